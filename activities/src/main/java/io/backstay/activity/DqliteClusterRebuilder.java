@@ -11,7 +11,6 @@ import io.backstay.dqlite.RecoverableState;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.SignedContent;
 import io.backstay.wire.DqliteCommand;
 import io.backstay.wire.DqliteFile;
@@ -130,11 +129,11 @@ final class DqliteClusterRebuilder {
     }
     return RecoverableState.assemble(copies)
         .orElseThrow(() ->
-            new BackstayException(
-                ErrorInfo.of(ErrorCode.CORRUPT, "none of the nodes has usable data")
-                    .next(
-                        "copy the directories to one host, then run 'backstay dqlite inspect'"
-                            + " to see the damage")));
+            ErrorCode.CORRUPT
+                .exception("none of the nodes has usable data")
+                .next(
+                    "copy the directories to one host, then run 'backstay dqlite inspect'"
+                        + " to see the damage"));
   }
 
   /**
@@ -158,20 +157,18 @@ final class DqliteClusterRebuilder {
               .map(ClusterMember::address)
               .collect(Collectors.toSet());
       if (!members.contains(address))
-        throw new BackstayException(
-            ErrorInfo.of(
-                    ErrorCode.BAD_INPUT,
-                    "cannot determine which cluster node this directory belongs to")
-                .attempted("recover %s at %s".formatted(place.path(), place.server()))
-                .found("the nodes " + String.join(", ", members.stream().sorted().toList()))
-                .next("prefix the path with the node's address: ADDRESS=NODE:/path"));
+        throw ErrorCode.BAD_INPUT
+            .exception("cannot determine which cluster node this directory belongs to")
+            .attempted("recover %s at %s".formatted(place.path(), place.server()))
+            .found("the nodes " + String.join(", ", members.stream().sorted().toList()))
+            .next("prefix the path with the node's address: ADDRESS=NODE:/path");
       addresses.add(address);
     }
     if (new HashSet<>(addresses).size() == addresses.size()) return addresses;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.BAD_INPUT, "two directories belong to the same node")
-            .found(String.join(", ", addresses))
-            .next("specify one directory per node"));
+    throw ErrorCode.BAD_INPUT
+        .exception("two directories belong to the same node")
+        .found(String.join(", ", addresses))
+        .next("specify one directory per node");
   }
 
   private static Optional<String> onHost(ClusterConfiguration cluster, String host) {

@@ -105,7 +105,7 @@ final class MemoryCatalog {
       case Command.AdoptVolume adopt -> {
         String volume = adopt.record().volume();
         if (records.containsKey(volume))
-          throw new BackstayException(ErrorCode.ALREADY_EXISTS, "there is a " + volume);
+          throw ErrorCode.ALREADY_EXISTS.exception("there is a " + volume);
         records.put(volume, adopt.record().withVersion(adopt.record().version() + 1));
         yield new Reply.SignedRecord(sign(records.get(volume)));
       }
@@ -135,7 +135,7 @@ final class MemoryCatalog {
         yield new Reply.Done();
       }
       case Command.ListOpenRuns _ -> new Reply.OpenRuns(List.copyOf(open.values()));
-      default -> throw new BackstayException(ErrorCode.UNSUPPORTED, "not for a catalog");
+      default -> throw ErrorCode.UNSUPPORTED.exception("not for a catalog");
     };
   }
 
@@ -206,7 +206,7 @@ final class MemoryCatalog {
     VolumeRecord stored = records.get(record.volume());
     long version = stored == null ? 0 : stored.version();
     if (!record.equals(stored) && record.version() != version + 1) {
-      throw new BackstayException(ErrorCode.VERSION_CONFLICT, "stored version is " + version);
+      throw ErrorCode.VERSION_CONFLICT.exception("stored version is " + version);
     }
     records.put(record.volume(), record);
     return new Reply.SignedRecord(sign(record));
@@ -217,7 +217,7 @@ final class MemoryCatalog {
         .anyMatch(
             reservation -> reservation.volume().equals(volume) && reservation.epoch() == epoch))
       return;
-    throw new BackstayException(ErrorCode.FENCED, "epoch %d lost %s".formatted(epoch, volume));
+    throw ErrorCode.FENCED.exception("epoch %d lost %s".formatted(epoch, volume));
   }
 
   static SignedContent sign(VolumeRecord record) {

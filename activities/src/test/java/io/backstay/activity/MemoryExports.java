@@ -39,7 +39,7 @@ final class MemoryExports {
         known.volume().equals(wanted.volume())
             && known.gid() == wanted.gid()
             && known.writable() == wanted.writable();
-    if (!same) throw new BackstayException(ErrorCode.ALREADY_EXISTS, wanted.name() + " is open");
+    if (!same) throw ErrorCode.ALREADY_EXISTS.exception(wanted.name() + " is open");
     return new Reply.Exports(List.of(known));
   }
 

@@ -120,7 +120,7 @@ final class MemoryPoints {
     return its(volume).stream()
         .filter(point -> point.gid() == gid)
         .findFirst()
-        .orElseThrow(() -> new BackstayException(ErrorCode.POINT_NOT_FOUND, "no gid " + gid));
+        .orElseThrow(() -> ErrorCode.POINT_NOT_FOUND.exception("no gid " + gid));
   }
 
   void keep(Command.KeepSnapshot keep) throws BackstayException {

@@ -146,7 +146,7 @@ final class MemoryServer {
         holds.remove(hold.operation());
         yield new Reply.Done();
       }
-      default -> throw new BackstayException(ErrorCode.UNSUPPORTED, "not for " + record.name());
+      default -> throw ErrorCode.UNSUPPORTED.exception("not for " + record.name());
     };
   }
 
@@ -196,13 +196,13 @@ final class MemoryServer {
     try {
       return new DqliteCommandHandler(_ -> Optional.empty()).handle(command);
     } catch (IOException e) {
-      throw new BackstayException(ErrorCode.UNUSABLE_PATH, e.toString());
+      throw ErrorCode.UNUSABLE_PATH.exception(e.toString());
     }
   }
 
   private MemoryOperation find(String id) throws BackstayException {
     MemoryOperation operation = ledger.get(id);
-    if (operation == null) throw new BackstayException(ErrorCode.UNKNOWN_OPERATION, "no " + id);
+    if (operation == null) throw ErrorCode.UNKNOWN_OPERATION.exception("no " + id);
     return operation;
   }
 
@@ -214,7 +214,7 @@ final class MemoryServer {
             && !known.start.requester().equals(start.requester());
     if (known == null || isOfEarlierRun) return begin(start);
     if (!known.start.work().withoutGrant().equals(start.work().withoutGrant())) {
-      throw new BackstayException(ErrorCode.INPUT_MISMATCH, start.operation() + " differs");
+      throw ErrorCode.INPUT_MISMATCH.exception(start.operation() + " differs");
     }
     if (known.state == State.PARKED) known.state = State.RUNNING;
     return known;
@@ -223,8 +223,7 @@ final class MemoryServer {
   private MemoryOperation begin(Command.StartOperation start) throws BackstayException {
     long seen = epochs.getOrDefault(start.volume(), 0L);
     if (start.epoch() > 0 && start.epoch() < seen) {
-      throw new BackstayException(
-          ErrorCode.FENCED, "epoch %d is below %d".formatted(start.epoch(), seen));
+      throw ErrorCode.FENCED.exception("epoch %d is below %d".formatted(start.epoch(), seen));
     }
     if (start.epoch() > seen) supersede(start.volume());
     admit(start);
@@ -247,13 +246,13 @@ final class MemoryServer {
     switch (start.work()) {
       case Work.AddVolume add -> {
         if (known && !volumes.get(start.volume()).equals(read(add.record())))
-          throw new BackstayException(ErrorCode.WRONG_STATE, "another " + start.volume());
+          throw ErrorCode.WRONG_STATE.exception("another " + start.volume());
       }
       case Work.ClearVolume clear -> {
         if (record.role() != Role.PROXY) requireVolume(start.volume());
         if (!points.of(start.volume()).isEmpty()) requireGrant(clear.grant());
         for (Hold hold : holds.values())
-          throw new BackstayException(ErrorCode.HELD, "held by " + hold.operation());
+          throw ErrorCode.HELD.exception("held by " + hold.operation());
       }
       case Work.Backup _, Work.Resize _, Work.SetVolume _, Work.Replicate _, Work.Retain _ ->
           requireVolume(start.volume());
@@ -261,21 +260,21 @@ final class MemoryServer {
         points.find(start.volume(), restore.gid());
         if (!written.add(restore.path())) {
           if (restore.overwrite() == Work.OverwriteMode.ONLY_EMPTY) {
-            throw new BackstayException(ErrorCode.NOT_EMPTY, restore.path() + " is not empty");
+            throw ErrorCode.NOT_EMPTY.exception(restore.path() + " is not empty");
           }
           requireGrant(restore.grant());
         }
       }
       case PoolWork.ChangeDisk change -> requireGrant(change.grant());
       case PoolWork.CheckObjects _ -> {}
-      case BucketWork _ -> throw new BackstayException(ErrorCode.NOT_FOUND, "no bucket here");
+      case BucketWork _ -> throw ErrorCode.NOT_FOUND.exception("no bucket here");
       case RestoreInPlaceRequest restore -> requireGrant(restore.grant());
       case Work.Verify verify -> points.find(start.volume(), verify.gid());
       case Work.SetRetention set -> requireGrant(set.grant());
       case Work.DeletePoint delete -> {
         points.find(start.volume(), delete.gid());
         if (points.of(start.volume()).getLast().gid() == delete.gid())
-          throw new BackstayException(ErrorCode.NEWEST_POINT, "the newest point");
+          throw ErrorCode.NEWEST_POINT.exception("the newest point");
         requireGrant(delete.grant());
       }
       case Work.Snapshot _, Work.IntegrityWork _ -> requireVolume(start.volume());
@@ -291,12 +290,12 @@ final class MemoryServer {
   }
 
   private static void requireGrant(Optional<SignedContent> grant) throws BackstayException {
-    if (grant.isEmpty()) throw new BackstayException(ErrorCode.GRANT_REQUIRED, "needs a grant");
+    if (grant.isEmpty()) throw ErrorCode.GRANT_REQUIRED.exception("needs a grant");
   }
 
   private void requireVolume(String volume) throws BackstayException {
     if (!volumes.containsKey(volume))
-      throw new BackstayException(ErrorCode.UNKNOWN_VOLUME, "no %s here".formatted(volume));
+      throw ErrorCode.UNKNOWN_VOLUME.exception("no %s here".formatted(volume));
   }
 
   private Reply listPoints(Command.ListPoints list) throws BackstayException {

@@ -90,10 +90,10 @@ public final class NodeDirectory {
     found.requireTrustedParents();
     found.requireUnused(found.home);
     if (found.files().isEmpty())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_FOUND, "this is not a dqlite node directory")
-              .found("%s contains no dqlite files, such as metadata1 or open-1".formatted(path))
-              .next("specify the directory that contains these files"));
+      throw ErrorCode.NOT_FOUND
+          .exception("this is not a dqlite node directory")
+          .found("%s contains no dqlite files, such as metadata1 or open-1".formatted(path))
+          .next("specify the directory that contains these files");
     return found;
   }
 
@@ -152,10 +152,10 @@ public final class NodeDirectory {
     for (Path file : all(directory)) {
       Optional<String> user = writerLookup.findWriter(file);
       if (user.isPresent())
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.IN_USE, "a node is still running in this directory")
-                .found("%s writes to %s".formatted(user.get(), file))
-                .next("stop the application on every host in the cluster, then rerun the command"));
+        throw ErrorCode.IN_USE
+            .exception("a node is still running in this directory")
+            .found("%s writes to %s".formatted(user.get(), file))
+            .next("stop the application on every host in the cluster, then rerun the command");
     }
   }
 
@@ -253,16 +253,16 @@ public final class NodeDirectory {
       Object owner = Files.getAttribute(at, "unix:uid");
       boolean isOthers = !owner.equals(ROOT) && !owner.equals(user);
       if (!isOthers && !isWritableByOthers(at)) continue;
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.UNUSABLE_PATH, "another user could replace this directory")
-              .attempted("recover the dqlite node in " + home)
-              .found(
-                  isOthers
-                      ? "%s belongs to %s".formatted(at, Files.getOwner(at).getName())
-                      : "all users can write to " + at)
-              .next(
-                  "copy all node directories to a location that only you can write to, then"
-                      + " run 'backstay dqlite recover' without --in-place"));
+      throw ErrorCode.UNUSABLE_PATH
+          .exception("another user could replace this directory")
+          .attempted("recover the dqlite node in " + home)
+          .found(
+              isOthers
+                  ? "%s belongs to %s".formatted(at, Files.getOwner(at).getName())
+                  : "all users can write to " + at)
+          .next(
+              "copy all node directories to a location that only you can write to, then"
+                  + " run 'backstay dqlite recover' without --in-place");
     }
   }
 
@@ -275,10 +275,10 @@ public final class NodeDirectory {
   /** Refuses a link: another user could have planted it to redirect our writes (rule U5). */
   private static void requireNoLink(Path made) throws BackstayException {
     if (!Files.isSymbolicLink(made)) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.UNUSABLE_PATH, "there is a link where the new directory should be")
-            .found(made.toString())
-            .next("find out who created the link, remove it, then rerun the command"));
+    throw ErrorCode.UNUSABLE_PATH
+        .exception("there is a link where the new directory should be")
+        .found(made.toString())
+        .next("find out who created the link, remove it, then rerun the command");
   }
 
   /**
@@ -293,18 +293,18 @@ public final class NodeDirectory {
     requireNoLink(recoveredPath(run));
     requireUnused(home);
     if (!changeStamp().equals(state))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.VERSION_CONFLICT, "the node has run since its files were read")
-              .found("changed files in " + home)
-              .next("stop the application on every host in the cluster, then rerun the command"));
+      throw ErrorCode.VERSION_CONFLICT
+          .exception("the node has run since its files were read")
+          .found("changed files in " + home)
+          .next("stop the application on every host in the cluster, then rerun the command");
     NodeCopy made = NodeDirectoryReader.read(recoveredPath(run));
     if (!made.damages().isEmpty() || !made.endPosition().equals(end))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.CORRUPT, "the new directory differs from what was sent")
-              .found(
-                  "%s ends at %s instead of %s: %s"
-                      .formatted(made.directory(), made.endPosition(), end, made.damages()))
-              .next("repeat the command"));
+      throw ErrorCode.CORRUPT
+          .exception("the new directory differs from what was sent")
+          .found(
+              "%s ends at %s instead of %s: %s"
+                  .formatted(made.directory(), made.endPosition(), end, made.damages()))
+          .next("repeat the command");
     adopt(recoveredPath(run));
     Files.move(home, oldPath(run));
     sync(home.getParent());
@@ -351,15 +351,15 @@ public final class NodeDirectory {
   public void install(String run) throws IOException, BackstayException {
     Path made = recoveredPath(run);
     if (!Files.exists(oldPath(run)))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_STATE, "the old directory was not renamed")
-              .found("no " + oldPath(run)));
+      throw ErrorCode.WRONG_STATE
+          .exception("the old directory was not renamed")
+          .found("no " + oldPath(run));
     if (!Files.exists(made)) return;
     if (Files.exists(home))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.ALREADY_EXISTS, "the application was started too early")
-              .found("it has created " + home)
-              .next("stop the application and rename that directory"));
+      throw ErrorCode.ALREADY_EXISTS
+          .exception("the application was started too early")
+          .found("it has created " + home)
+          .next("stop the application and rename that directory");
     Files.move(made, home);
     sync(home.getParent());
   }

@@ -2,7 +2,6 @@ package io.backstay.dqlite;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -228,12 +227,12 @@ public final class RecoverableState {
   public RecoverableState requireOneCluster() throws BackstayException {
     Optional<SplitCluster> split = split();
     if (split.isEmpty()) return this;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "these nodes belong to two different clusters")
-            .found(
-                "first cluster (the recovered one, if any): %s; second cluster: %s"
-                    .formatted(names(split.get().recovered()), names(split.get().old())))
-            .next("specify only the nodes of the cluster that you want to keep"));
+    throw ErrorCode.WRONG_STATE
+        .exception("these nodes belong to two different clusters")
+        .found(
+            "first cluster (the recovered one, if any): %s; second cluster: %s"
+                .formatted(names(split.get().recovered()), names(split.get().old())))
+        .next("specify only the nodes of the cluster that you want to keep");
   }
 
   private static String names(List<NodeCopy> copies) {

@@ -102,8 +102,7 @@ public final class Gateway implements AutoCloseable {
         yield new Reply.Done();
       }
       default ->
-          throw new BackstayException(
-              ErrorCode.UNSUPPORTED,
+          throw ErrorCode.UNSUPPORTED.exception(
               "a gateway does not support " + command.getClass().getSimpleName());
     };
   }

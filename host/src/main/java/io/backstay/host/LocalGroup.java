@@ -206,12 +206,11 @@ public final class LocalGroup implements Closeable {
   private void requireStopped(String server) throws BackstayException {
     Optional<ProcessIdentity> process = controller.findProcess(server);
     if (process.isEmpty()) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, server + " is still running")
-            .attempted("start %s without its files".formatted(server))
-            .found(
-                "pid %d, which may still be using the missing files".formatted(process.get().pid()))
-            .next("stop the group first: backstay down; then run this command again"));
+    throw ErrorCode.WRONG_STATE
+        .exception(server + " is still running")
+        .attempted("start %s without its files".formatted(server))
+        .found("pid %d, which may still be using the missing files".formatted(process.get().pid()))
+        .next("stop the group first: backstay down; then run this command again");
   }
 
   private void replace(String lost, Consumer<String> onProgress)
@@ -239,14 +238,12 @@ public final class LocalGroup implements Closeable {
       return;
     }
     if (role.filter(ServerDirectoryCheck::appliesTo).isEmpty())
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.UNKNOWN_SERVER,
-                  "this host has no storage server, proxy, archive or catalog with that name")
-              .attempted("start %s without its files".formatted(lost))
-              .next(
-                  "run the command on the server's host; 'backstay server list' shows which"
-                      + " host that is"));
+      throw ErrorCode.UNKNOWN_SERVER
+          .exception("this host has no storage server, proxy, archive or catalog with that name")
+          .attempted("start %s without its files".formatted(lost))
+          .next(
+              "run the command on the server's host; 'backstay server list' shows which"
+                  + " host that is");
     new ServerDirectoryCheck(layout, lost)
         .replaceLost()
         .ifPresent(quarantined ->
@@ -265,9 +262,9 @@ public final class LocalGroup implements Closeable {
     GroupFile file = requireRunning();
     ServerRpc servers = connection().servers(file);
     if (servers.catalog().server(server).isEmpty() && !file.hasServer(server))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.UNKNOWN_SERVER, "there is no server '%s'".formatted(server))
-              .next("to see the group's servers: backstay status"));
+      throw ErrorCode.UNKNOWN_SERVER
+          .exception("there is no server '%s'".formatted(server))
+          .next("to see the group's servers: backstay status");
     client(file).servers().requireUnused(server);
     return controller.removeServer(server, servers, onProgress);
   }
@@ -311,22 +308,19 @@ public final class LocalGroup implements Closeable {
     } catch (NoSuchFileException e) {
       if (!new GroupFilesChecker(layout).isNewGroup())
         throw damagedError(attempted, "no " + layout.groupFile());
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_FOUND, "there is no group here")
-              .attempted(attempted)
-              .found("no " + layout.groupFile())
-              .next(
-                  "make it: "
-                      + start
-                      + "; or specify another directory with --dir or BACKSTAY_DIR"));
+      throw ErrorCode.NOT_FOUND
+          .exception("there is no group here")
+          .attempted(attempted)
+          .found("no " + layout.groupFile())
+          .next("make it: " + start + "; or specify another directory with --dir or BACKSTAY_DIR");
     } catch (AccessDeniedException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "permission denied")
-              .attempted(attempted)
-              .found(
-                  "%s does not have permission to read %s"
-                      .formatted(System.getProperty("user.name"), layout.groupFile()))
-              .next("run the command as " + owner() + ", or specify another directory with --dir"));
+      throw ErrorCode.NOT_AUTHORISED
+          .exception("permission denied")
+          .attempted(attempted)
+          .found(
+              "%s does not have permission to read %s"
+                  .formatted(System.getProperty("user.name"), layout.groupFile()))
+          .next("run the command as " + owner() + ", or specify another directory with --dir");
     } catch (UnsupportedFormatException e) {
       throw new BackstayException(e.error().attempted(attempted));
     } catch (DamagedGroupException e) {
@@ -335,13 +329,11 @@ public final class LocalGroup implements Closeable {
   }
 
   private BackstayException damagedError(String attempted, String found) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.CORRUPT, "the group's configuration file is missing or damaged")
-            .attempted(attempted)
-            .found(found)
-            .next(
-                "%s; this restores the file from the copy stored on each archive"
-                    .formatted(start)));
+    return ErrorCode.CORRUPT
+        .exception("the group's configuration file is missing or damaged")
+        .attempted(attempted)
+        .found(found)
+        .next("%s; this restores the file from the copy stored on each archive".formatted(start));
   }
 
   /**
@@ -401,11 +393,10 @@ public final class LocalGroup implements Closeable {
     GroupFile file = requireRunning();
     if (file.isFirstHost() && Files.isDirectory(layout.caDirectory()))
       return new BucketAdmin(layout, connection().servers(file), env);
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.WRONG_STATE,
-                "a bucket's key belongs in the recovery kit, which only the first host can write")
-            .next("run this command on " + file.firstCatalogNode().addressHost()));
+    throw ErrorCode.WRONG_STATE
+        .exception(
+            "a bucket's key belongs in the recovery kit, which only the first host can write")
+        .next("run this command on " + file.firstCatalogNode().addressHost());
   }
 
   /**

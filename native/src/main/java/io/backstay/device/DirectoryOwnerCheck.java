@@ -2,7 +2,6 @@ package io.backstay.device;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -100,10 +99,10 @@ public final class DirectoryOwnerCheck {
   }
 
   private BackstayException insecureError(String found, String next) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "another user could modify " + directory)
-            .attempted("use the files in " + directory)
-            .found(found)
-            .next(next + "; or use a directory that only you can modify"));
+    return ErrorCode.NOT_AUTHORISED
+        .exception("another user could modify " + directory)
+        .attempted("use the files in " + directory)
+        .found(found)
+        .next(next + "; or use a directory that only you can modify");
   }
 }

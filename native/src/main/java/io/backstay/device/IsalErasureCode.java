@@ -5,7 +5,6 @@ import com.sun.jna.NativeLibrary;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErasureScheme;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.ErasureCode;
 import java.lang.foreign.MemorySegment;
 import java.lang.ref.Reference;
@@ -75,11 +74,11 @@ public final class IsalErasureCode implements ErasureCode {
     try {
       return new IsalErasureCode(scheme);
     } catch (UnsatisfiedLinkError | NoClassDefFoundError e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.OTHER, "a pool of disks needs the library ISA-L")
-              .attempted("load " + LIBRARY)
-              .found("it is not installed")
-              .next("install the library; on Debian and Ubuntu: apt install libisal2"));
+      throw ErrorCode.OTHER
+          .exception("a pool of disks needs the library ISA-L")
+          .attempted("load " + LIBRARY)
+          .found("it is not installed")
+          .next("install the library; on Debian and Ubuntu: apt install libisal2");
     }
   }
 

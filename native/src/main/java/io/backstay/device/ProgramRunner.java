@@ -2,7 +2,6 @@ package io.backstay.device;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -65,11 +64,11 @@ public final class ProgramRunner {
   public void requireInstalled(String debianPackage, String... names) throws BackstayException {
     Optional<String> missing = missingPrograms(List.of(names));
     if (missing.isEmpty()) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.OTHER, "a required program is missing")
-            .attempted("find " + String.join(", ", names))
-            .found("not there: " + missing.get())
-            .next("install the program; on Debian and Ubuntu: apt install " + debianPackage));
+    throw ErrorCode.OTHER
+        .exception("a required program is missing")
+        .attempted("find " + String.join(", ", names))
+        .found("not there: " + missing.get())
+        .next("install the program; on Debian and Ubuntu: apt install " + debianPackage);
   }
 
   /** Starts a program that runs until it is stopped. Its error output is discarded. */

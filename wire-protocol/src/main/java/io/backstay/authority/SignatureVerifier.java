@@ -3,7 +3,6 @@ package io.backstay.authority;
 import io.backstay.model.AccessToken;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Grant;
 import io.backstay.model.Names;
 import io.backstay.model.NodeList;
@@ -384,17 +383,17 @@ public final class SignatureVerifier {
   }
 
   private BackstayException wrongGroup(String found) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_GROUP, "the signed content belongs to another group")
-            .attempted("to check a signature")
-            .found(found + ", but this is group " + group));
+    return ErrorCode.WRONG_GROUP
+        .exception("the signed content belongs to another group")
+        .attempted("to check a signature")
+        .found(found + ", but this is group " + group);
   }
 
   private static BackstayException verificationError(String message, String found, String next) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_AUTHORISED, message)
-            .attempted("to check a signature")
-            .found(found)
-            .next(next));
+    return ErrorCode.NOT_AUTHORISED
+        .exception(message)
+        .attempted("to check a signature")
+        .found(found)
+        .next(next);
   }
 }

@@ -157,13 +157,13 @@ public record AccessToken(
 
   /** A refusal that tells the holder how to get a new pass. */
   public BackstayException accessDenied(String message, String found) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_AUTHORISED, message)
-            .attempted("use the pass of " + name)
-            .found(found)
-            .next(
-                use == Kind.LINK
-                    ? "get a new link: backstay console"
-                    : "get a new token: backstay group token add"));
+    return ErrorCode.NOT_AUTHORISED
+        .exception(message)
+        .attempted("use the pass of " + name)
+        .found(found)
+        .next(
+            use == Kind.LINK
+                ? "get a new link: backstay console"
+                : "get a new token: backstay group token add");
   }
 }

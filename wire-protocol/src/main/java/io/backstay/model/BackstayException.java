@@ -7,15 +7,29 @@ import java.util.Objects;
  */
 public final class BackstayException extends Exception implements ErrorInfoProvider {
   private static final long serialVersionUID = 1L;
-  private final transient ErrorInfo error;
+  private transient ErrorInfo error;
 
   public BackstayException(ErrorInfo error) {
     super(error.message());
     this.error = Objects.requireNonNull(error, "error");
   }
 
-  public BackstayException(ErrorCode code, String message) {
-    this(ErrorInfo.of(code, message));
+  /** Sets the attempted action and its target. */
+  public BackstayException attempted(String action) {
+    error = error.attempted(action);
+    return this;
+  }
+
+  /** Sets what prevented the action. */
+  public BackstayException found(String cause) {
+    error = error.found(cause);
+    return this;
+  }
+
+  /** Sets the next step for the user. */
+  public BackstayException next(String advice) {
+    error = error.next(advice);
+    return this;
   }
 
   @Override

@@ -164,6 +164,11 @@ public enum ErrorCode {
     return retryAdvice;
   }
 
+  /** An exception with this code. The message is one sentence, without a full stop. */
+  public BackstayException exception(String message) {
+    return new BackstayException(ErrorInfo.of(this, message));
+  }
+
   public int exitCode() {
     return exitCode;
   }

@@ -43,13 +43,13 @@ public record RestoreInPlaceRequest(
         record.standbys().stream().map(Standby::storage).filter(isLost.negate()).findFirst();
     if (found.isEmpty()) return;
     String standby = found.get();
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "the volume has a standby")
-            .attempted("restore %s in place".formatted(record.volume()))
-            .found("storages: " + String.join(", ", record.storages()))
-            .next(
-                "if %2$s has the correct data, run: backstay volume standby promote %1$s %2$s; otherwise, first run: backstay volume standby remove %1$s --server %2$s"
-                    .formatted(record.volume(), standby)));
+    throw ErrorCode.WRONG_STATE
+        .exception("the volume has a standby")
+        .attempted("restore %s in place".formatted(record.volume()))
+        .found("storages: " + String.join(", ", record.storages()))
+        .next(
+            "if %2$s has the correct data, run: backstay volume standby promote %1$s %2$s; otherwise, first run: backstay volume standby remove %1$s --server %2$s"
+                .formatted(record.volume(), standby));
   }
 
   @Override

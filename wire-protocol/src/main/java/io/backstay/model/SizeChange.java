@@ -21,11 +21,11 @@ public record SizeChange(String volume, long fromBytes, long toBytes) {
    */
   public void requireNoShrink() throws BackstayException {
     if (toBytes >= fromBytes) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WOULD_SHRINK, "a volume cannot shrink")
-            .attempted(attempted())
-            .found("%d bytes".formatted(fromBytes))
-            .next("add a smaller volume and copy the data that you want to keep"));
+    throw ErrorCode.WOULD_SHRINK
+        .exception("a volume cannot shrink")
+        .attempted(attempted())
+        .found("%d bytes".formatted(fromBytes))
+        .next("add a smaller volume and copy the data that you want to keep");
   }
 
   /**
@@ -33,11 +33,11 @@ public record SizeChange(String volume, long fromBytes, long toBytes) {
    */
   public void requireSpace(String device, long deviceBytes) throws BackstayException {
     if (deviceBytes >= toBytes) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.TOO_SMALL, "the volume's device is smaller than the requested size")
-            .attempted(attempted())
-            .found("%s has %d bytes".formatted(device, deviceBytes))
-            .next("enlarge the device, then rerun the command"));
+    throw ErrorCode.TOO_SMALL
+        .exception("the volume's device is smaller than the requested size")
+        .attempted(attempted())
+        .found("%s has %d bytes".formatted(device, deviceBytes))
+        .next("enlarge the device, then rerun the command");
   }
 
   public String attempted() {

@@ -25,10 +25,10 @@ public record VmReadPermission(String group, String volumes, Optional<String> st
   public void requireAllowed(String reader, String volume, String own) throws BackstayException {
     if (storage.orElse(own).equals(reader)
         && Names.selectorPattern(volumes).matcher(volume).matches()) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "the permission is for another VM or server")
-            .attempted("read %s on %s".formatted(volume, reader))
-            .found("a permission for %s on %s".formatted(volumes, storage.orElse(own)))
-            .next("use the backstay command, which signs the permission"));
+    throw ErrorCode.NOT_AUTHORISED
+        .exception("the permission is for another VM or server")
+        .attempted("read %s on %s".formatted(volume, reader))
+        .found("a permission for %s on %s".formatted(volumes, storage.orElse(own)))
+        .next("use the backstay command, which signs the permission");
   }
 }

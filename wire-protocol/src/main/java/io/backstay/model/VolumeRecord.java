@@ -158,12 +158,12 @@ public record VolumeRecord(
    */
   public void requireActive() throws BackstayException {
     if (retired.isEmpty()) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, volume + " is retired")
-            .found("it still has its restore points, but no source")
-            .next(
-                "restore a point with 'backstay restore %1$s --to PATH', add the disk under another name, or delete the points with 'backstay volume delete %1$s'"
-                    .formatted(volume)));
+    throw ErrorCode.WRONG_STATE
+        .exception(volume + " is retired")
+        .found("it still has its restore points, but no source")
+        .next(
+            "restore a point with 'backstay restore %1$s --to PATH', add the disk under another name, or delete the points with 'backstay volume delete %1$s'"
+                .formatted(volume));
   }
 
   /** Whether new writes reach this archive through the log. */
@@ -370,13 +370,12 @@ public record VolumeRecord(
    */
   public void requireValidUpdate(VolumeRecord next) throws BackstayException {
     if (canUpdateTo(next)) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.VERSION_CONFLICT, "this is not the next version of the volume's record")
-            .attempted("use record version %d for %s".formatted(next.version, volume))
-            .found(
-                "this server has version %d, and the new record is not its successor"
-                    .formatted(version))
-            .next("backstay doctor " + volume));
+    throw ErrorCode.VERSION_CONFLICT
+        .exception("this is not the next version of the volume's record")
+        .attempted("use record version %d for %s".formatted(next.version, volume))
+        .found(
+            "this server has version %d, and the new record is not its successor"
+                .formatted(version))
+        .next("backstay doctor " + volume);
   }
 }

@@ -2,7 +2,6 @@ package io.backstay.wire;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -19,21 +18,20 @@ public final class VolumeInUseCheck {
       throws BackstayException {
     Optional<String> usage = attachment.flatMap(AttachmentStatus::describeUse);
     if (usage.isPresent())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.IN_USE, "%s is in use".formatted(volume))
-              .attempted("disconnect %s from its device".formatted(volume))
-              .found(usage.get())
-              .next(
-                  "unmount the device and stop the programs that use it. If that hangs, run this on the volume's host: backstay volume detach %s --force"
-                      .formatted(volume)));
+      throw ErrorCode.IN_USE
+          .exception("%s is in use".formatted(volume))
+          .attempted("disconnect %s from its device".formatted(volume))
+          .found(usage.get())
+          .next(
+              "unmount the device and stop the programs that use it. If that hangs, run this on the volume's host: backstay volume detach %s --force"
+                  .formatted(volume));
     if (clients.isEmpty()) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.IN_USE, "%s is in use".formatted(volume))
-            .attempted("disconnect %s from its clients".formatted(volume))
-            .found("connected over NBD: " + String.join(", ", clients))
-            .next(
-                "disconnect the clients, for example with 'backstay volume stop %s'"
-                    .formatted(volume)));
+    throw ErrorCode.IN_USE
+        .exception("%s is in use".formatted(volume))
+        .attempted("disconnect %s from its clients".formatted(volume))
+        .found("connected over NBD: " + String.join(", ", clients))
+        .next(
+            "disconnect the clients, for example with 'backstay volume stop %s'".formatted(volume));
   }
 
   /**

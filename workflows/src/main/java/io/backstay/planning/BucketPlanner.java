@@ -103,7 +103,7 @@ final class BucketPlanner {
 
   private static void requireNoSeed(ReplicateWorkflow.Input input) throws BackstayException {
     if (input.seed() != null)
-      throw new BackstayException(ErrorCode.BAD_INPUT, "a seed file cannot be used with a bucket");
+      throw ErrorCode.BAD_INPUT.exception("a seed file cannot be used with a bucket");
   }
 
   private ChosenPoint find(String archive, String bucket, VolumeRecord record, PointSelector which)

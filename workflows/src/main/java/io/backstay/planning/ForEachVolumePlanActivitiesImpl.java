@@ -6,7 +6,6 @@ import com.fasterxml.jackson.core.type.TypeReference;
 import io.backstay.activity.ActivityRpcClient;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
@@ -215,9 +214,9 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
     try {
       return RunPayloads.read(Cbor.jsonMapper().writeValueAsBytes(fields), type.input());
     } catch (IOException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.BAD_INPUT, "'with' is not a valid input for " + type.name())
-              .found(RunPayloads.describeError(e)));
+      throw ErrorCode.BAD_INPUT
+          .exception("'with' is not a valid input for " + type.name())
+          .found(RunPayloads.describeError(e));
     }
   }
 }

@@ -3,7 +3,6 @@ package io.backstay.planning;
 import io.backstay.activity.ActivityRpcClient;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeRecord;
@@ -74,36 +73,34 @@ final class UndeletePlanner {
   }
 
   private static BackstayException notFound(UndeleteWorkflow.Input input) {
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.UNKNOWN_VOLUME, "no archive can undelete '%s'".formatted(input.name()))
-            .attempted(input.summary())
-            .found(
-                "the volume was never cleared, was cleared more than 7 days ago, or was"
-                    + " purged because the disk filled up")
-            .next("to list everything that can be undeleted: backstay volume list --deleted"));
+    return ErrorCode.UNKNOWN_VOLUME
+        .exception("no archive can undelete '%s'".formatted(input.name()))
+        .attempted(input.summary())
+        .found(
+            "the volume was never cleared, was cleared more than 7 days ago, or was"
+                + " purged because the disk filled up")
+        .next("to list everything that can be undeleted: backstay volume list --deleted");
   }
 
   /** The run waits, because the volume may be on one of these archives (rule K4). */
   private static BackstayException unreachableError(
       UndeleteWorkflow.Input input, List<String> unreachable) {
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.UNREACHABLE,
-                "no answer from %s, which may have '%s'"
-                    .formatted(String.join(", ", unreachable), input.name()))
-            .attempted(input.summary())
-            .next("Backstay will retry until the server is back"));
+    return ErrorCode.UNREACHABLE
+        .exception(
+            "no answer from %s, which may have '%s'"
+                .formatted(String.join(", ", unreachable), input.name()))
+        .attempted(input.summary())
+        .next("Backstay will retry until the server is back");
   }
 
   private static BackstayException nameTakenError(
       UndeleteWorkflow.Input input, TrashEntry cleared) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.ALREADY_EXISTS, "another volume now has this name")
-            .attempted(input.summary())
-            .found("%s was cleared at %s".formatted(cleared.copy(), cleared.deleted()))
-            .next(
-                "restore the cleared volume's data to a file: backstay restore %s --archive %s --to PATH"
-                    .formatted(cleared.copy(), cleared.archive())));
+    return ErrorCode.ALREADY_EXISTS
+        .exception("another volume now has this name")
+        .attempted(input.summary())
+        .found("%s was cleared at %s".formatted(cleared.copy(), cleared.deleted()))
+        .next(
+            "restore the cleared volume's data to a file: backstay restore %s --archive %s --to PATH"
+                .formatted(cleared.copy(), cleared.archive()));
   }
 }

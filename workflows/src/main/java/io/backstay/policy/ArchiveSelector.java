@@ -2,7 +2,6 @@ package io.backstay.policy;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
@@ -33,10 +32,9 @@ public final class ArchiveSelector {
                       .formatted(e.error().next(), record.volume(), name, record.primary())));
     }
     if (record.allArchives().contains(name)) return archive;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.BAD_INPUT, "%s is not an archive for %s".formatted(name, record.volume()))
-            .found("the volume's archives: " + String.join(", ", record.allArchives())));
+    throw ErrorCode.BAD_INPUT
+        .exception("%s is not an archive for %s".formatted(name, record.volume()))
+        .found("the volume's archives: " + String.join(", ", record.allArchives()));
   }
 
   /**
@@ -44,9 +42,9 @@ public final class ArchiveSelector {
    */
   public static void requireLog(VolumeRecord record, String attempted) throws BackstayException {
     if (record.kind() == VolumeKind.LOGGED) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NEEDS_LOG, "a plain volume has no log")
-            .attempted("%s %s".formatted(attempted, record.volume()))
-            .next("to create a restore point, run a full backup"));
+    throw ErrorCode.NEEDS_LOG
+        .exception("a plain volume has no log")
+        .attempted("%s %s".formatted(attempted, record.volume()))
+        .next("to create a restore point, run a full backup");
   }
 }

@@ -95,11 +95,11 @@ public record BucketResolver(CatalogView view, Map<String, Reply.Volumes> replie
     for (String archive : candidates) if (info(archive, bucket).isPresent()) return archive;
     for (String archive : candidates)
       if (!replies.containsKey(archive))
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.UNREACHABLE, archive + " cannot be reached")
-                .attempted("find an archive or a bucket named " + bucket)
-                .found("there is no such archive, and only archives know the buckets")
-                .next("check the name, and the servers with 'backstay status'"));
+        throw ErrorCode.UNREACHABLE
+            .exception(archive + " cannot be reached")
+            .attempted("find an archive or a bucket named " + bucket)
+            .found("there is no such archive, and only archives know the buckets")
+            .next("check the name, and the servers with 'backstay status'");
     if (archivesUsing(bucket).isEmpty())
       throw new BackstayException(
           view.notFoundError(
@@ -108,13 +108,11 @@ public record BucketResolver(CatalogView view, Map<String, Reply.Volumes> replie
                       "there is no archive server '%s', and no such bucket".formatted(bucket))
                   .found(String.join(", ", archives(view)))
                   .next("to see the group's servers and buckets: backstay status")));
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.UNKNOWN_SERVER,
-                "%s does not use the bucket %s".formatted(candidates.getFirst(), bucket))
-            .found("it is used by " + String.join(", ", archivesUsing(bucket)))
-            .next(
-                "use one of these archives, or repeat 'backstay bucket add' with all the archives that need it"));
+    throw ErrorCode.UNKNOWN_SERVER
+        .exception("%s does not use the bucket %s".formatted(candidates.getFirst(), bucket))
+        .found("it is used by " + String.join(", ", archivesUsing(bucket)))
+        .next(
+            "use one of these archives, or repeat 'backstay bucket add' with all the archives that need it");
   }
 
   /**

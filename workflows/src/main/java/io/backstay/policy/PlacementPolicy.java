@@ -2,7 +2,6 @@ package io.backstay.policy;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
@@ -270,13 +269,12 @@ public final class PlacementPolicy {
   }
 
   private BackstayException tooFewError(int copies) {
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.TOO_FEW_ARCHIVES, "%d copies need %d archives".formatted(copies, copies))
-            .found(archives.isEmpty() ? "no archives" : "archives in the group: " + names(archives))
-            .next(
-                "add archives with 'backstay up --archives %d', or request fewer copies"
-                    .formatted(copies)));
+    return ErrorCode.TOO_FEW_ARCHIVES
+        .exception("%d copies need %d archives".formatted(copies, copies))
+        .found(archives.isEmpty() ? "no archives" : "archives in the group: " + names(archives))
+        .next(
+            "add archives with 'backstay up --archives %d', or request fewer copies"
+                .formatted(copies));
   }
 
   /**
@@ -295,13 +293,12 @@ public final class PlacementPolicy {
                     .formatted(label, set.formatted(among.getLast().name()))
                 : "label each archive with its location: "
                     + set.formatted(nowhere.getFirst().name());
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.TOO_FEW_ARCHIVES,
-                "%d copies require archives %s %d different %ss"
-                    .formatted(copies, preposition(label), copies, label))
-            .found(places(among, nowhere, label))
-            .next(next));
+    return ErrorCode.TOO_FEW_ARCHIVES
+        .exception(
+            "%d copies require archives %s %d different %ss"
+                .formatted(copies, preposition(label), copies, label))
+        .found(places(among, nowhere, label))
+        .next(next);
   }
 
   /**

@@ -2,7 +2,6 @@ package io.backstay.policy;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.OpenRun;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -32,10 +31,10 @@ public interface Plan {
         Class<?> type = Class.forName(saved.type(), false, Plan.class.getClassLoader());
         return Cbor.jsonMapper().readValue(saved.json(), type.asSubclass(Persistent.class));
       } catch (IOException | ClassNotFoundException | ClassCastException e) {
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.BAD_INPUT, "the run's earlier plan cannot be read")
-                .found(e.toString())
-                .next("start the run again"));
+        throw ErrorCode.BAD_INPUT
+            .exception("the run's earlier plan cannot be read")
+            .found(e.toString())
+            .next("start the run again");
       }
     }
   }
@@ -52,11 +51,11 @@ public interface Plan {
 
   /** The refusal used when 'volume add' was interrupted before it reached the given server. */
   static BackstayException notAddedError(String server, String attempted) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "the volume was not fully added")
-            .attempted(attempted)
-            .found(server + " has no such volume")
-            .next("rerun the 'backstay volume add' command, or run 'backstay volume delete'"));
+    return ErrorCode.WRONG_STATE
+        .exception("the volume was not fully added")
+        .attempted(attempted)
+        .found(server + " has no such volume")
+        .next("rerun the 'backstay volume add' command, or run 'backstay volume delete'");
   }
 
   static String formatBytes(long bytes) {

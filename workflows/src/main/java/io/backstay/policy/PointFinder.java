@@ -2,7 +2,6 @@ package io.backstay.policy;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.WriteLogConfig;
@@ -225,8 +224,6 @@ public final class PointFinder {
   }
 
   private static ErrorFactory errorFactory(String message, String found) {
-    return next ->
-        new BackstayException(
-            ErrorInfo.of(ErrorCode.POINT_NOT_FOUND, message).found(found).next(next));
+    return next -> ErrorCode.POINT_NOT_FOUND.exception(message).found(found).next(next);
   }
 }

@@ -2,7 +2,6 @@ package io.backstay.worker;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Role;
 import io.backstay.model.ScheduleRecord;
@@ -47,9 +46,9 @@ public final class CatalogScheduleStore {
         .filter(schedule -> schedule.name().equals(name))
         .findFirst()
         .orElseThrow(() ->
-            new BackstayException(
-                ErrorInfo.of(ErrorCode.NOT_FOUND, "there is no schedule named '%s'".formatted(name))
-                    .next("to see all schedules: backstay schedule list")));
+            ErrorCode.NOT_FOUND
+                .exception("there is no schedule named '%s'".formatted(name))
+                .next("to see all schedules: backstay schedule list"));
   }
 
   /** Replaces the schedule if its version matches the catalog's. Returns the updated record. */

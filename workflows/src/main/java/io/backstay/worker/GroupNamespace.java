@@ -3,7 +3,6 @@ package io.backstay.worker;
 import com.google.protobuf.util.Durations;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.temporal.api.namespace.v1.NamespaceConfig;
@@ -193,15 +192,12 @@ final class GroupNamespace {
   private void requireOwned(DescribeNamespaceResponse found) throws BackstayException {
     Optional<String> owner = owner(found);
     if (owner.isEmpty() || owner.get().equals(group)) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.WRONG_GROUP,
-                "Temporal namespace %s belongs to another Backstay group".formatted(name))
-            .attempted(
-                "use the namespace for " + (group.isEmpty() ? "a new group" : "group " + group))
-            .found("it belongs to group " + owner.get())
-            .next(
-                "backstay up --temporal %s --namespace ANOTHER; if that group is gone: temporal operator namespace update --namespace %s --data %s="
-                    .formatted(temporal.getOptions().getTarget(), name, OWNER)));
+    throw ErrorCode.WRONG_GROUP
+        .exception("Temporal namespace %s belongs to another Backstay group".formatted(name))
+        .attempted("use the namespace for " + (group.isEmpty() ? "a new group" : "group " + group))
+        .found("it belongs to group " + owner.get())
+        .next(
+            "backstay up --temporal %s --namespace ANOTHER; if that group is gone: temporal operator namespace update --namespace %s --data %s="
+                .formatted(temporal.getOptions().getTarget(), name, OWNER));
   }
 }

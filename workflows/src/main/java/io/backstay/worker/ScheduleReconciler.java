@@ -2,7 +2,6 @@ package io.backstay.worker;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.platform.Env;
 import io.backstay.wire.Reply;
@@ -115,15 +114,13 @@ public final class ScheduleReconciler {
   public void requireUnusedName(String name) throws BackstayException, UnreachableException {
     Optional<DescribeScheduleResponse> found = temporal.find(name);
     if (found.isEmpty() || temporal.isOwned(found.get())) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.ALREADY_EXISTS,
-                "Temporal already has a schedule with this name, and Backstay did not create it")
-            .attempted("add schedule " + name)
-            .next(
-                "choose another name, or delete the existing schedule: backstay temporal"
-                    + " schedule delete --schedule-id "
-                    + name));
+    throw ErrorCode.ALREADY_EXISTS
+        .exception("Temporal already has a schedule with this name, and Backstay did not create it")
+        .attempted("add schedule " + name)
+        .next(
+            "choose another name, or delete the existing schedule: backstay temporal"
+                + " schedule delete --schedule-id "
+                + name);
   }
 
   /** The state of the schedule in Temporal; empty if Temporal does not have it. */

@@ -3,7 +3,6 @@ package io.backstay.worker;
 import io.backstay.activity.ExecutionInfo;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Reservation;
 import io.backstay.platform.Env;
 import io.backstay.wire.ServerRpc;
@@ -246,12 +245,12 @@ public final class TemporalRunClient implements AutoCloseable {
 
   private void requireNotMoved(RunInput<?> input) throws BackstayException, UnreachableException {
     if (!call("looking up the namespace", () -> groupNamespace.isLeaving(env.now()))) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "the group has moved to another Temporal server")
-            .attempted("start " + input.summary())
-            .found("this host still uses " + temporal.getOptions().getTarget())
-            .next(
-                "on a host of the group, repeat 'backstay temporal move'; on an operator's machine, use a new directory from 'backstay group operator add'"));
+    throw ErrorCode.WRONG_STATE
+        .exception("the group has moved to another Temporal server")
+        .attempted("start " + input.summary())
+        .found("this host still uses " + temporal.getOptions().getTarget())
+        .next(
+            "on a host of the group, repeat 'backstay temporal move'; on an operator's machine, use a new directory from 'backstay group operator add'");
   }
 
   /**
@@ -274,13 +273,12 @@ public final class TemporalRunClient implements AutoCloseable {
         return attach(input, running.get());
       }
     }
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.ALREADY_RUNNING,
-                "cannot attach to a run with id %s: these runs start and finish too quickly"
-                    .formatted(input.workflowId()))
-            .attempted("start " + input.summary())
-            .next("to see these runs: backstay run list"));
+    throw ErrorCode.ALREADY_RUNNING
+        .exception(
+            "cannot attach to a run with id %s: these runs start and finish too quickly"
+                .formatted(input.workflowId()))
+        .attempted("start " + input.summary())
+        .next("to see these runs: backstay run list");
   }
 
   /**
@@ -364,13 +362,11 @@ public final class TemporalRunClient implements AutoCloseable {
     Instant begins =
         RunLister.toInstant(running.description().getWorkflowExecutionInfo().getExecutionTime());
     if (!begins.isAfter(env.now())) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.ALREADY_RUNNING,
-                "%s is scheduled in Temporal to start later".formatted(input.workflowId()))
-            .attempted("start " + input.summary())
-            .found("it starts at " + begins)
-            .next("cancel it: backstay run cancel " + input.workflowId()));
+    throw ErrorCode.ALREADY_RUNNING
+        .exception("%s is scheduled in Temporal to start later".formatted(input.workflowId()))
+        .attempted("start " + input.summary())
+        .found("it starts at " + begins)
+        .next("cancel it: backstay run cancel " + input.workflowId());
   }
 
   private static StartResult attach(RunInput<?> input, ExecutionInfo running)
@@ -380,15 +376,13 @@ public final class TemporalRunClient implements AutoCloseable {
       return new StartResult(
           key(running.execution()), StartResult.Mode.ATTACHED, input.inputHash());
     }
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.ALREADY_RUNNING,
-                "%s is already running with a different input".formatted(input.workflowId()))
-            .attempted("start " + input.summary())
-            .found("input of the existing run: " + RunInputs.withoutGrant(running))
-            .next(
-                "wait for it (backstay run wait %1$s) or cancel it (backstay run cancel %1$s)"
-                    .formatted(input.workflowId())));
+    throw ErrorCode.ALREADY_RUNNING
+        .exception("%s is already running with a different input".formatted(input.workflowId()))
+        .attempted("start " + input.summary())
+        .found("input of the existing run: " + RunInputs.withoutGrant(running))
+        .next(
+            "wait for it (backstay run wait %1$s) or cancel it (backstay run cancel %1$s)"
+                .formatted(input.workflowId()));
   }
 
   /**
@@ -637,9 +631,9 @@ public final class TemporalRunClient implements AutoCloseable {
   }
 
   private static BackstayException notFound(String run) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_FOUND, "there is no run '%s'".formatted(run.strip()))
-            .next("to see all runs: backstay run list"));
+    return ErrorCode.NOT_FOUND
+        .exception("there is no run '%s'".formatted(run.strip()))
+        .next("to see all runs: backstay run list");
   }
 
   private UnreachableException unreachable(String attempted, Exception cause) {

@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.util.Timestamps;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.platform.Env;
 import io.backstay.platform.ExponentialBackoff;
@@ -88,20 +87,20 @@ public final class TemporalScheduleStore {
       String found = String.valueOf(e.getStatus().getDescription());
       switch (e.getStatus().getCode()) {
         case ALREADY_EXISTS ->
-            throw new BackstayException(
-                ErrorInfo.of(ErrorCode.ALREADY_EXISTS, "a schedule with that name already exists")
-                    .attempted(attempted)
-                    .next("remove the existing schedule first, or choose another name"));
+            throw ErrorCode.ALREADY_EXISTS
+                .exception("a schedule with that name already exists")
+                .attempted(attempted)
+                .next("remove the existing schedule first, or choose another name");
         case NOT_FOUND ->
-            throw new BackstayException(
-                ErrorInfo.of(ErrorCode.NOT_FOUND, "there is no schedule with this name")
-                    .attempted(attempted)
-                    .next("to see all schedules: backstay schedule list"));
+            throw ErrorCode.NOT_FOUND
+                .exception("there is no schedule with this name")
+                .attempted(attempted)
+                .next("to see all schedules: backstay schedule list");
         case INVALID_ARGUMENT ->
-            throw new BackstayException(
-                ErrorInfo.of(ErrorCode.BAD_INPUT, "Temporal rejected the schedule")
-                    .attempted(attempted)
-                    .found(found));
+            throw ErrorCode.BAD_INPUT
+                .exception("Temporal rejected the schedule")
+                .attempted(attempted)
+                .found(found);
         case RESOURCE_EXHAUSTED ->
             throw new UnreachableException(
                 "%s: Temporal is running but overloaded (%s)".formatted(attempted, found), e);

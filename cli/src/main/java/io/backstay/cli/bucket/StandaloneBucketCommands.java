@@ -18,7 +18,6 @@ import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.host.bucket.StandaloneBucket;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
 import io.backstay.policy.PointFinder;
 import io.backstay.transfer.TransferListener;
@@ -254,13 +253,13 @@ final class StandaloneBucketCommands {
 
     private void requireNew() throws BackstayException {
       if (Files.exists(file, LinkOption.NOFOLLOW_LINKS))
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.NOT_EMPTY, "%s exists".formatted(file))
-                .next("choose a new file name; existing files and devices are never overwritten"));
+        throw ErrorCode.NOT_EMPTY
+            .exception("%s exists".formatted(file))
+            .next("choose a new file name; existing files and devices are never overwritten");
       if (!Files.isDirectory(file.toAbsolutePath().getParent()))
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.NOT_FOUND, "the directory of %s does not exist".formatted(file))
-                .next("create the directory, or choose another one"));
+        throw ErrorCode.NOT_FOUND
+            .exception("the directory of %s does not exist".formatted(file))
+            .next("create the directory, or choose another one");
     }
 
     private PointUploads choose(PointIndex.Listing listing, PointSelector which)
@@ -271,9 +270,9 @@ final class StandaloneBucketCommands {
               .filter(point -> series.map(point.record().series().id()::equals).orElse(true))
               .toList();
       if (points.isEmpty())
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.POINT_NOT_FOUND, "the bucket has no usable point of " + volume)
-                .next(next));
+        throw ErrorCode.POINT_NOT_FOUND
+            .exception("the bucket has no usable point of " + volume)
+            .next(next);
       if (which.isNewest()) {
         StoredPoint newest = points.getLast();
         if (listing.unusable().stream()
@@ -284,11 +283,11 @@ final class StandaloneBucketCommands {
                   .findFirst()
                   .orElseThrow(),
               points);
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.CORRUPT, "the newest point may be among the unusable ones")
-                .next(
-                    "to restore the newest usable point (%s), add --gid %d"
-                        .formatted(UnitFormat.time(newest.point().time()), newest.point().gid())));
+        throw ErrorCode.CORRUPT
+            .exception("the newest point may be among the unusable ones")
+            .next(
+                "to restore the newest usable point (%s), add --gid %d"
+                    .formatted(UnitFormat.time(newest.point().time()), newest.point().gid()));
       }
       long gid;
       try {
@@ -314,9 +313,9 @@ final class StandaloneBucketCommands {
               .toList();
       if (found.stream().map(point -> point.point().time()).distinct().count() == 1)
         return PointUploads.of(found.getFirst(), found);
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.BAD_INPUT, "several different points have gid " + gid)
-              .next("choose one with --series or --before; " + next));
+      throw ErrorCode.BAD_INPUT
+          .exception("several different points have gid " + gid)
+          .next("choose one with --series or --before; " + next);
     }
 
     private static TransferListener progressTransfer(
@@ -373,12 +372,11 @@ final class StandaloneBucketCommands {
                   volume,
                   "%d of the %d points of %s in the bucket".formatted(count, all.size(), volume));
         if (!bucket.deleteSeries(volume, series))
-          throw new BackstayException(
-              ErrorInfo.of(
-                      ErrorCode.LOCKED, "the store refused to delete some objects of the series")
-                  .found("they are locked, or the credentials may not delete them")
-                  .next(
-                      "repeat the command when the locks have ended; an archive extends them as long as it uploads to this series"));
+          throw ErrorCode.LOCKED
+              .exception("the store refused to delete some objects of the series")
+              .found("they are locked, or the credentials may not delete them")
+              .next(
+                  "repeat the command when the locks have ended; an archive extends them as long as it uploads to this series");
         print(
             new DeleteResult(volume, series, count),
             _ -> "%s: series %s was deleted, with %d points".formatted(volume, series, count));

@@ -14,7 +14,6 @@ import io.backstay.host.join.CatalogRecovery;
 import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.platform.Directory;
 import io.backstay.server.CatalogCopy;
@@ -151,10 +150,10 @@ public final class CatalogCommands {
     @Override
     public Integer call() throws Exception {
       if (Files.exists(file, LinkOption.NOFOLLOW_LINKS))
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.NOT_EMPTY, "%s exists".formatted(file))
-                .attempted("export the catalog")
-                .next("choose a new file name"));
+        throw ErrorCode.NOT_EMPTY
+            .exception("%s exists".formatted(file))
+            .attempted("export the catalog")
+            .next("choose a new file name");
       Reply.CatalogRecords records = shell.client().catalog().records();
       Files.write(
           file,
@@ -218,11 +217,10 @@ public final class CatalogCommands {
         if (RaftFiles.existsIn(files) || found.mark().isPresent() || found.damage().isPresent())
           return found;
       }
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.NOT_FOUND, "%s is not the directory of a catalog node".formatted(given))
-              .attempted("inspect " + given)
-              .next("specify a directory such as servers/c0 in a group's directory"));
+      throw ErrorCode.NOT_FOUND
+          .exception("%s is not the directory of a catalog node".formatted(given))
+          .attempted("inspect " + given)
+          .next("specify a directory such as servers/c0 in a group's directory");
     }
   }
 

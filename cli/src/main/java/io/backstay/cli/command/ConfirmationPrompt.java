@@ -61,11 +61,11 @@ public final class ConfirmationPrompt {
         new BufferedReader(new InputStreamReader(shell.in(), StandardCharsets.UTF_8));
     String typed = reader.readLine();
     if (typed != null && typed.strip().equals(name)) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.CANCELLED, "nothing was changed")
-            .attempted("ask for '%s'".formatted(name))
-            .found(typed == null ? "no answer" : "you typed '%s'".formatted(typed))
-            .next("repeat the command"));
+    throw ErrorCode.CANCELLED
+        .exception("nothing was changed")
+        .attempted("ask for '%s'".formatted(name))
+        .found(typed == null ? "no answer" : "you typed '%s'".formatted(typed))
+        .next("repeat the command");
   }
 
   private static final String YES = "yes";
@@ -82,11 +82,11 @@ public final class ConfirmationPrompt {
     List<String> lines = used.lines();
     if (lines.isEmpty()) return;
     if (!shell.isInteractive())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.IN_USE, "clients would lose access to their disks")
-              .attempted(attempted)
-              .found(String.join(System.lineSeparator(), lines))
-              .next("disconnect the clients, or add --yes to proceed anyway"));
+      throw ErrorCode.IN_USE
+          .exception("clients would lose access to their disks")
+          .attempted(attempted)
+          .found(String.join(System.lineSeparator(), lines))
+          .next("disconnect the clients, or add --yes to proceed anyway");
     lines.forEach(shell.output()::printMessage);
     requireTypedName(
         shell, "These clients will lose access to their disks. Type 'yes' to continue: ", YES);

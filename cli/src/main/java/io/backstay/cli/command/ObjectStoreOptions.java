@@ -4,7 +4,6 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.BucketAddress;
 import io.backstay.model.BucketCredentials;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.Console;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -94,14 +93,14 @@ public final class ObjectStoreOptions {
               secret.get(),
               Optional.ofNullable(given.get("AWS_SESSION_TOKEN"))
                   .filter(token -> !token.isEmpty())));
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.BAD_INPUT, "no credentials were provided")
-            .attempted("connect to " + address)
-            .next(
-                credentials == null
-                    ? "add --credentials-file FILE, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
-                    : "put the lines 'aws_access_key_id = ...' and 'aws_secret_access_key = ...' into "
-                        + credentials));
+    throw ErrorCode.BAD_INPUT
+        .exception("no credentials were provided")
+        .attempted("connect to " + address)
+        .next(
+            credentials == null
+                ? "add --credentials-file FILE, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
+                : "put the lines 'aws_access_key_id = ...' and 'aws_secret_access_key = ...' into "
+                    + credentials);
   }
 
   /** The file's settings, under the names of the matching environment variables. */

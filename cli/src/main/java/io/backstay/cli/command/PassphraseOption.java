@@ -6,7 +6,6 @@ import io.backstay.host.kit.PassphraseValidator;
 import io.backstay.host.kit.RecoveryKit;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.Console;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -38,10 +37,10 @@ public final class PassphraseOption {
     char[] chosen = read(shell, attempted);
     Optional<String> weakness = PassphraseValidator.findWeakness(chosen);
     if (weakness.isPresent())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.BAD_INPUT, weakness.get())
-              .attempted(attempted)
-              .next("choose four or more unrelated words"));
+      throw ErrorCode.BAD_INPUT
+          .exception(weakness.get())
+          .attempted(attempted)
+          .next("choose four or more unrelated words");
     return chosen;
   }
 
@@ -50,8 +49,7 @@ public final class PassphraseOption {
     char[] chosen = readNew(shell, attempted);
     if (file != null || Arrays.equals(chosen, prompt(shell, "Repeat the passphrase: ", attempted)))
       return chosen;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.BAD_INPUT, "the two passphrases differ").attempted(attempted));
+    throw ErrorCode.BAD_INPUT.exception("the two passphrases differ").attempted(attempted);
   }
 
   /**
@@ -71,11 +69,10 @@ public final class PassphraseOption {
       KitKey key = RecoveryKit.deriveKey(kit, typed);
       if (RecoveryKit.canDecrypt(key, kit)) return key;
     }
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.NOT_AUTHORISED, "this is not the passphrase of the group's recovery kit")
-            .attempted(attempted)
-            .next("try again, or set a new passphrase: backstay kit passphrase"));
+    throw ErrorCode.NOT_AUTHORISED
+        .exception("this is not the passphrase of the group's recovery kit")
+        .attempted(attempted)
+        .next("try again, or set a new passphrase: backstay kit passphrase");
   }
 
   private static char[] prompt(Shell shell, String question, String attempted)
@@ -83,9 +80,9 @@ public final class PassphraseOption {
     Console console = shell.isInteractive() ? System.console() : null;
     char[] typed = console == null ? null : console.readPassword(question);
     if (typed != null) return typed;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.BAD_INPUT, "no passphrase was provided")
-            .attempted(attempted)
-            .next("add --passphrase-file FILE"));
+    throw ErrorCode.BAD_INPUT
+        .exception("no passphrase was provided")
+        .attempted(attempted)
+        .next("add --passphrase-file FILE");
   }
 }

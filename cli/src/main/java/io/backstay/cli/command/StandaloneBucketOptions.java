@@ -5,7 +5,6 @@ import io.backstay.host.bucket.StandaloneBucket;
 import io.backstay.model.BackstayException;
 import io.backstay.model.BucketAddress;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.Optional;
@@ -27,12 +26,10 @@ public final class StandaloneBucketOptions {
   public StandaloneBucket open(Shell shell, String url, PassphraseOption passphrase)
       throws IOException, BackstayException {
     if (!ObjectStoreOptions.isBucketUrl(url))
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.NOT_FOUND,
-                  "'%s' is neither an s3:// address nor a directory".formatted(url))
-              .next(
-                  "mount the directory's disk. If this is a bucket's name, 'backstay bucket status' shows its address"));
+      throw ErrorCode.NOT_FOUND
+          .exception("'%s' is neither an s3:// address nor a directory".formatted(url))
+          .next(
+              "mount the directory's disk. If this is a bucket's name, 'backstay bucket status' shows its address");
     BucketAddress address = store.parseAddress(url);
     Optional<Instant> limit =
         Optional.ofNullable(before)

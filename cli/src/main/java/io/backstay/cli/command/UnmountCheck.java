@@ -3,7 +3,6 @@ package io.backstay.cli.command;
 import io.backstay.client.volume.ServedVolumeClient;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.wire.AttachmentStatus;
 import java.io.IOException;
 
@@ -31,12 +30,12 @@ public final class UnmountCheck {
     } catch (BackstayException | IOException e) {
       found = e.getMessage();
     }
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.IN_USE, volume + " is mounted, and unmounting it would hang")
-            .attempted("unmount " + volume)
-            .found(found)
-            .next(
-                "see 'backstay doctor' to get the volume served again. To discard its unwritten data instead, run: backstay volume detach %s --force"
-                    .formatted(volume)));
+    throw ErrorCode.IN_USE
+        .exception(volume + " is mounted, and unmounting it would hang")
+        .attempted("unmount " + volume)
+        .found(found)
+        .next(
+            "see 'backstay doctor' to get the volume served again. To discard its unwritten data instead, run: backstay volume detach %s --force"
+                .formatted(volume));
   }
 }

@@ -4,9 +4,7 @@ import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.device.LinuxDeviceProvider;
 import io.backstay.host.group.HostFiles;
-import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.DeviceProvider;
 import java.nio.file.Files;
@@ -40,12 +38,12 @@ public final class ApplyWdiffCommand extends ShellCommand {
   public Integer call() throws Exception {
     String path = image.toAbsolutePath().normalize().toString();
     if (!Files.exists(image))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_FOUND, "the image does not exist")
-              .found("nothing at " + path)
-              .next(
-                  "create the image first, with the same size as the volume: truncate -s SIZE "
-                      + image));
+      throw ErrorCode.NOT_FOUND
+          .exception("the image does not exist")
+          .found("nothing at " + path)
+          .next(
+              "create the image first, with the same size as the volume: truncate -s SIZE "
+                  + image);
     DeviceProvider devices = new LinuxDeviceProvider(shell.env());
     HostFiles.requireUnused(path, devices);
     try (BlockDevice device = devices.openExclusive(path, DeviceProvider.CacheMode.CACHED);

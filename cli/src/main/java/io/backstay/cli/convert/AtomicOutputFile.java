@@ -3,7 +3,6 @@ package io.backstay.cli.convert;
 import io.backstay.diff.DiffOutput;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -50,10 +49,10 @@ final class AtomicOutputFile implements Closeable {
           temporary,
           "another command may be writing this file; if not, delete the file and try again");
     } catch (NoSuchFileException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_FOUND, "the directory does not exist")
-              .found("nothing at " + path.toAbsolutePath().getParent())
-              .next("create the directory, or choose another one"));
+      throw ErrorCode.NOT_FOUND
+          .exception("the directory does not exist")
+          .found("nothing at " + path.toAbsolutePath().getParent())
+          .next("create the directory, or choose another one");
     }
   }
 
@@ -64,10 +63,10 @@ final class AtomicOutputFile implements Closeable {
   }
 
   private static BackstayException alreadyExistsError(Path path, String next) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_EMPTY, "the file already exists")
-            .found(path.toAbsolutePath() + " exists")
-            .next(next));
+    return ErrorCode.NOT_EMPTY
+        .exception("the file already exists")
+        .found(path.toAbsolutePath() + " exists")
+        .next(next);
   }
 
   DiffOutput output() {

@@ -4,7 +4,6 @@ import io.backstay.diff.DiffApplier;
 import io.backstay.diff.MergingDiffReader;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.BlockDevice;
 import io.backstay.wdiff.DiffRecord.Kind;
 import io.backstay.wlog.LogLayout;
@@ -86,14 +85,12 @@ final class WdiffApplier {
       }
     }
     if (end > image.sizeBytes())
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.TOO_SMALL,
-                  "the wdiffs belong to a volume that is larger than the image")
-              .found(
-                  "the wdiffs extend to byte %d, but %s is only %d bytes long"
-                      .formatted(end, name, image.sizeBytes()))
-              .next("enlarge the image: truncate -s %d %s".formatted(end, name)));
+      throw ErrorCode.TOO_SMALL
+          .exception("the wdiffs belong to a volume that is larger than the image")
+          .found(
+              "the wdiffs extend to byte %d, but %s is only %d bytes long"
+                  .formatted(end, name, image.sizeBytes()))
+          .next("enlarge the image: truncate -s %d %s".formatted(end, name));
     return bytes;
   }
 

@@ -6,7 +6,6 @@ import io.backstay.diff.IndexedDiffReader;
 import io.backstay.diff.SortedDiffReader;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.wdiff.DiffHeader;
 import io.backstay.wdiff.MalformedDiffException;
 import java.io.IOException;
@@ -53,9 +52,9 @@ public final class WdiffOpener {
    */
   static void requireExists(Path file, String what) throws BackstayException {
     if (Files.exists(file)) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_FOUND, "the file does not exist")
-            .found("nothing at " + file.toAbsolutePath())
-            .next("specify the path of an existing " + what));
+    throw ErrorCode.NOT_FOUND
+        .exception("the file does not exist")
+        .found("nothing at " + file.toAbsolutePath())
+        .next("specify the path of an existing " + what);
   }
 }

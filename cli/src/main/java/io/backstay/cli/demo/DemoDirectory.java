@@ -8,7 +8,6 @@ import io.backstay.host.supervisor.GroupController;
 import io.backstay.host.supervisor.ProcessTable;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
@@ -116,11 +115,11 @@ public final class DemoDirectory implements Closeable {
     Path directory = wanted.toAbsolutePath().normalize();
     if (Files.exists(directory.resolve(MARKER_FILE))) {
       if (!isLeftover(directory.toRealPath()))
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.NOT_EMPTY, "the directory belongs to another demo")
-                .attempted("run the demo in " + directory)
-                .found("a demo that is running, was kept, or belongs to another user")
-                .next("choose a new or empty directory"));
+        throw ErrorCode.NOT_EMPTY
+            .exception("the directory belongs to another demo")
+            .attempted("run the demo in " + directory)
+            .found("a demo that is running, was kept, or belongs to another user")
+            .next("choose a new or empty directory");
       onProgress.accept("removing the files left by an interrupted demo in " + directory);
       remove(shell, directory);
     }
@@ -128,22 +127,22 @@ public final class DemoDirectory implements Closeable {
     try (Stream<Path> inside = Files.list(directory)) {
       if (inside.findAny().isEmpty()) return directory;
     }
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_EMPTY, "the directory contains files that are not from a demo")
-            .attempted("run the demo in " + directory)
-            .found("files, but no " + MARKER_FILE)
-            .next("choose a new or empty directory"));
+    throw ErrorCode.NOT_EMPTY
+        .exception("the directory contains files that are not from a demo")
+        .attempted("run the demo in " + directory)
+        .found("files, but no " + MARKER_FILE)
+        .next("choose a new or empty directory");
   }
 
   private static void requireSpace(Path directory, long neededBytes)
       throws IOException, BackstayException {
     long usable = Files.getFileStore(directory).getUsableSpace();
     if (usable >= neededBytes) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NO_SPACE, "there is not enough space for the demo")
-            .attempted("run the demo in " + directory)
-            .found(UnitFormat.bytes(usable) + " free, needed " + UnitFormat.bytes(neededBytes))
-            .next("choose another directory: backstay demo --dir DIRECTORY"));
+    throw ErrorCode.NO_SPACE
+        .exception("there is not enough space for the demo")
+        .attempted("run the demo in " + directory)
+        .found(UnitFormat.bytes(usable) + " free, needed " + UnitFormat.bytes(neededBytes))
+        .next("choose another directory: backstay demo --dir DIRECTORY");
   }
 
   /** Removes directories left by this user's finished demos, except those marked "kept". */

@@ -6,7 +6,6 @@ import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.GroupClient;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.Env;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -90,10 +89,10 @@ final class DemoGroup {
   }
 
   static BackstayException failureError(String message, String found) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.VERIFICATION_FAILED, message)
-            .attempted("run the demo")
-            .found(found)
-            .next("run it again with --no-cleanup, and report this as a bug"));
+    return ErrorCode.VERIFICATION_FAILED
+        .exception(message)
+        .attempted("run the demo")
+        .found(found)
+        .next("run it again with --no-cleanup, and report this as a bug");
   }
 }

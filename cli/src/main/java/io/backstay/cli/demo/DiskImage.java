@@ -3,7 +3,6 @@ package io.backstay.cli.demo;
 import io.backstay.device.LinuxDeviceProvider;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.BufferPool;
 import io.backstay.platform.Env;
@@ -71,11 +70,10 @@ final class DiskImage {
   }
 
   static BackstayException unusableError(ErrorCode code, Path path, String found, String next) {
-    return new BackstayException(
-        ErrorInfo.of(code, "the demo cannot use this image")
-            .attempted("run the demo on a copy of " + path)
-            .found(found)
-            .next(next));
+    return code.exception("the demo cannot use this image")
+        .attempted("run the demo on a copy of " + path)
+        .found(found)
+        .next(next);
   }
 
   long sizeBytes() throws IOException {

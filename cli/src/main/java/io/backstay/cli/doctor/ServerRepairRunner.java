@@ -13,7 +13,6 @@ import io.backstay.diagnosis.RemedyStep;
 import io.backstay.host.group.GroupOptions;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -106,11 +105,11 @@ final class ServerRepairRunner {
       error = Optional.of(String.valueOf(e.getMessage()));
     }
     if (error.isPresent())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_STATE, "a server could not be restarted")
-              .attempted(step.command())
-              .found(error.get())
-              .next("backstay doctor"));
+      throw ErrorCode.WRONG_STATE
+          .exception("a server could not be restarted")
+          .attempted(step.command())
+          .found(error.get())
+          .next("backstay doctor");
   }
 
   /** Returns what is still wrong, if the step was only partly successful. */
@@ -162,22 +161,21 @@ final class ServerRepairRunner {
   private static BackstayException manualStepError(Problem problem) {
     String server = problem.subjectName();
     boolean isTask = problem.remedy().manualTask().isPresent();
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.GRANT_REQUIRED,
-                isTask
-                    ? "a manual step is required first"
-                    : "the files of %s are missing, but have not been confirmed as lost"
-                        .formatted(server))
-            .attempted("repair " + server)
-            .found(String.join("; ", problem.evidence()))
-            .next(
-                problem
-                    .remedy()
-                    .manualTask()
-                    .orElse(
-                        "if the files are on a disconnected disk, connect it and repeat the"
-                            + " command. If they are permanently lost, add --yes: the server will"
-                            + " start without them and recover what it can from other servers")));
+    return ErrorCode.GRANT_REQUIRED
+        .exception(
+            isTask
+                ? "a manual step is required first"
+                : "the files of %s are missing, but have not been confirmed as lost"
+                    .formatted(server))
+        .attempted("repair " + server)
+        .found(String.join("; ", problem.evidence()))
+        .next(
+            problem
+                .remedy()
+                .manualTask()
+                .orElse(
+                    "if the files are on a disconnected disk, connect it and repeat the"
+                        + " command. If they are permanently lost, add --yes: the server will"
+                        + " start without them and recover what it can from other servers"));
   }
 }

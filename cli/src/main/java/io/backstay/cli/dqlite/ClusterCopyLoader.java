@@ -6,7 +6,6 @@ import io.backstay.dqlite.NodeCopy;
 import io.backstay.dqlite.NodeDirectoryReader;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -30,13 +29,11 @@ final class ClusterCopyLoader {
         // Checks again, because a node may have been started in the meantime.
         requireUnused(directory);
       } catch (NotDirectoryException | NoSuchFileException | DamagedFileException e) {
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.NOT_FOUND, "this is not a node's data directory")
-                .found(
-                    e instanceof DamagedFileException
-                        ? e.getMessage()
-                        : directory + " is no directory")
-                .next("specify the directories that contain the files metadata1 and open-1"));
+        throw ErrorCode.NOT_FOUND
+            .exception("this is not a node's data directory")
+            .found(
+                e instanceof DamagedFileException ? e.getMessage() : directory + " is no directory")
+            .next("specify the directories that contain the files metadata1 and open-1");
       }
     }
     return copies;
@@ -50,10 +47,10 @@ final class ClusterCopyLoader {
     for (Path file : files) {
       Optional<String> writer = WriterDetector.findWriter(file);
       if (writer.isPresent())
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.IN_USE, "a node is still running in this directory")
-                .found("%s writes to %s".formatted(writer.get(), file))
-                .next("stop the node, copy its directory, and specify the path of the copy"));
+        throw ErrorCode.IN_USE
+            .exception("a node is still running in this directory")
+            .found("%s writes to %s".formatted(writer.get(), file))
+            .next("stop the node, copy its directory, and specify the path of the copy");
     }
   }
 }

@@ -13,7 +13,6 @@ import io.backstay.dqlite.RecoverableState;
 import io.backstay.dqlite.RecoverableState.Completeness;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -127,22 +126,21 @@ public final class DqliteCommands {
       if (destination.cluster != null) return recoverInPlace();
       Path target = destination.target;
       if (Files.exists(target))
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.ALREADY_EXISTS, "the output directory must not already exist")
-                .found(target + " exists")
-                .next("specify another path with --to"));
+        throw ErrorCode.ALREADY_EXISTS
+            .exception("the output directory must not already exist")
+            .found(target + " exists")
+            .next("specify another path with --to");
       Optional<ClusterConfiguration> wanted = Optional.empty();
       if (cluster.isPresent()) wanted = Optional.of(members(cluster.get()));
       List<NodeCopy> copies = ClusterCopyLoader.read(directories.stream().map(Path::of).toList());
       RecoverableState recoverableState =
           RecoverableState.assemble(copies)
               .orElseThrow(() ->
-                  new BackstayException(
-                      ErrorInfo.of(ErrorCode.CORRUPT, "none of the copies has usable data")
-                          .found(
-                              DqliteReportFormatter.damages(
-                                  InspectReport.of(copies, Optional.empty())))
-                          .next("look for copies of other nodes, or for older copies")));
+                  ErrorCode.CORRUPT
+                      .exception("none of the copies has usable data")
+                      .found(
+                          DqliteReportFormatter.damages(InspectReport.of(copies, Optional.empty())))
+                      .next("look for copies of other nodes, or for older copies"));
       recoverableState.requireOneCluster();
       ClusterConfiguration configuration = wanted.orElseGet(recoverableState::configuration);
       List<ClusterRebuilder.RebuiltNode> made = write(recoverableState, configuration, target);
@@ -159,22 +157,22 @@ public final class DqliteCommands {
       try {
         return ClusterRebuilder.write(recoverableState, configuration, target);
       } catch (IOException e) {
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.UNUSABLE_PATH, "the new directories cannot be written")
-                .found(String.valueOf(e.getMessage()))
-                .next(
-                    "the copies are unchanged; use --to with a path that has enough space for %d nodes"
-                        .formatted(configuration.members().size())));
+        throw ErrorCode.UNUSABLE_PATH
+            .exception("the new directories cannot be written")
+            .found(String.valueOf(e.getMessage()))
+            .next(
+                "the copies are unchanged; use --to with a path that has enough space for %d nodes"
+                    .formatted(configuration.members().size()));
       }
     }
 
     private int recoverInPlace() throws Exception {
       if (cluster.isPresent())
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.BAD_INPUT, "--cluster needs --to")
-                .next(
-                    "omit --cluster: the recovered cluster consists of the nodes whose"
-                        + " directories you specify"));
+        throw ErrorCode.BAD_INPUT
+            .exception("--cluster needs --to")
+            .next(
+                "omit --cluster: the recovered cluster consists of the nodes whose"
+                    + " directories you specify");
       return new InPlaceRecovery(shell).run(destination.cluster, directories, yes);
     }
 
@@ -192,12 +190,12 @@ public final class DqliteCommands {
     }
 
     private static BackstayException refusedError(Path file, String found) {
-      return new BackstayException(
-          ErrorInfo.of(ErrorCode.BAD_INPUT, "cannot read the list of nodes for the new cluster")
-              .found(file + ": " + found)
-              .next(
-                  "write three lines for each node: '- Address: HOST:PORT', '  ID: NUMBER', "
-                      + "'  Role: 0'"));
+      return ErrorCode.BAD_INPUT
+          .exception("cannot read the list of nodes for the new cluster")
+          .found(file + ": " + found)
+          .next(
+              "write three lines for each node: '- Address: HOST:PORT', '  ID: NUMBER', "
+                  + "'  Role: 0'");
     }
   }
 }

@@ -8,7 +8,6 @@ import io.backstay.host.failure.SimulatedFailureStore;
 import io.backstay.host.group.GroupFile;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.PoolInfo;
 import io.backstay.workflow.core.DurationParser;
@@ -81,11 +80,11 @@ final class SimulatedFailureCommands {
       String attempted =
           "simulate %s of %s".formatted(kind.externalName(), String.join(" and ", targets));
       if (length.isZero() || length.compareTo(DURATION_MAX) > 0)
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.BAD_INPUT, "a simulated failure cannot last longer than a day")
-                .attempted(attempted)
-                .found("--duration " + duration)
-                .next("specify a duration such as 5m"));
+        throw ErrorCode.BAD_INPUT
+            .exception("a simulated failure cannot last longer than a day")
+            .attempted(attempted)
+            .found("--duration " + duration)
+            .next("specify a duration such as 5m");
       requireTestGroup(shell.group(), attempted);
       List<String> servers = new ArrayList<>();
       for (String target : targets)
@@ -108,34 +107,34 @@ final class SimulatedFailureCommands {
               .flatMap(pool -> pool.disks().stream().map(PoolInfo.Disk::path))
               .toList();
       if (!disks.contains(path))
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.BAD_INPUT, "%s is not a disk of %s".formatted(path, archive))
-                .attempted(attempted)
-                .found(
-                    disks.isEmpty()
-                        ? archive + " has no pool of disks, or does not answer"
-                        : "its disks are " + String.join(", ", disks))
-                .next("specify a disk from 'backstay disk status', or leave out the path"));
+        throw ErrorCode.BAD_INPUT
+            .exception("%s is not a disk of %s".formatted(path, archive))
+            .attempted(attempted)
+            .found(
+                disks.isEmpty()
+                    ? archive + " has no pool of disks, or does not answer"
+                    : "its disks are " + String.join(", ", disks))
+            .next("specify a disk from 'backstay disk status', or leave out the path");
     }
 
     private static void requireTestGroup(GroupFile group, String attempted)
         throws BackstayException {
       if (!group.test())
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.WRONG_STATE, "failures can only be simulated in a test group")
-                .attempted(attempted)
-                .found("this group was created without --test")
-                .next("to create a test group: backstay up --test --dir NEW_DIRECTORY"));
+        throw ErrorCode.WRONG_STATE
+            .exception("failures can only be simulated in a test group")
+            .attempted(attempted)
+            .found("this group was created without --test")
+            .next("to create a test group: backstay up --test --dir NEW_DIRECTORY");
     }
 
     private static String leader(Shell shell, String attempted)
         throws IOException, InterruptedException, BackstayException {
       Optional<String> leader = shell.client().catalog().status().leader();
       return leader.orElseThrow(() ->
-          new BackstayException(
-              ErrorInfo.of(ErrorCode.UNREACHABLE, "the catalog has no leader")
-                  .attempted(attempted)
-                  .next("backstay catalog status")));
+          ErrorCode.UNREACHABLE
+              .exception("the catalog has no leader")
+              .attempted(attempted)
+              .next("backstay catalog status"));
     }
 
     /** Only this host's servers see the failure. For a partition, one side is enough. */
@@ -149,26 +148,26 @@ final class SimulatedFailureCommands {
       List<String> names = all.stream().map(ServerRecord::name).toList();
       for (String server : servers)
         if (!names.contains(server))
-          throw new BackstayException(
-              ErrorInfo.of(ErrorCode.UNKNOWN_SERVER, "the group has no server named " + server)
-                  .attempted(attempted)
-                  .found("the group's servers are " + String.join(", ", names))
-                  .next("specify one of these servers"));
+          throw ErrorCode.UNKNOWN_SERVER
+              .exception("the group has no server named " + server)
+              .attempted(attempted)
+              .found("the group's servers are " + String.join(", ", names))
+              .next("specify one of these servers");
       if (servers.stream().anyMatch(group::hasServer)) return;
       ServerRecord remote = all.get(names.indexOf(servers.getFirst()));
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_STATE, remote.name() + " runs on another host")
-              .attempted(attempted)
-              .next("run the command on " + remote.host()));
+      throw ErrorCode.WRONG_STATE
+          .exception(remote.name() + " runs on another host")
+          .attempted(attempted)
+          .next("run the command on " + remote.host());
     }
   }
 
   private static BackstayException twoServersRequiredError(List<String> servers) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.BAD_INPUT, "a partition requires two servers")
-            .attempted("simulate a partition")
-            .found(String.join(" ", servers))
-            .next("backstay drill partition s0 p0"));
+    return ErrorCode.BAD_INPUT
+        .exception("a partition requires two servers")
+        .attempted("simulate a partition")
+        .found(String.join(" ", servers))
+        .next("backstay drill partition s0 p0");
   }
 
   /** Waits long enough for the servers to notice the change. */

@@ -68,12 +68,12 @@ public final class OperatorCommands {
       throws BackstayException, IOException {
     GroupFile group = shell.group();
     if (group.isFirstHost()) return group;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "this command must be run on the catalog's host")
-            .attempted(attempted)
-            .next(
-                "run it there, for example: ssh %s backstay group operator list"
-                    .formatted(group.firstCatalogNode().addressHost())));
+    throw ErrorCode.WRONG_STATE
+        .exception("this command must be run on the catalog's host")
+        .attempted(attempted)
+        .next(
+            "run it there, for example: ssh %s backstay group operator list"
+                .formatted(group.firstCatalogNode().addressHost()));
   }
 
   /** Sends the updated list to all servers. Unreachable servers get it within an hour. */
@@ -115,11 +115,11 @@ public final class OperatorCommands {
         throw new IllegalArgumentException(
             "the name '%s' is reserved for this host".formatted(name));
       if (Files.exists(to))
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.NOT_EMPTY, "the directory exists")
-                .attempted(attempted)
-                .found(to.toString())
-                .next("choose a path that does not exist"));
+        throw ErrorCode.NOT_EMPTY
+            .exception("the directory exists")
+            .attempted(attempted)
+            .found(to.toString())
+            .next("choose a path that does not exist");
       OperatorCredentials files = write(group);
       OperatorList next =
           new OperatorStore(shell.layout())

@@ -12,7 +12,6 @@ import io.backstay.host.supervisor.ProcessRegistry;
 import io.backstay.host.supervisor.ProcessTable;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.Env;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -200,12 +199,11 @@ public class ScratchGroup {
     long until = env.nanoTime() + AWAIT_TIMEOUT.toNanos();
     for (T found = query.get(); !isExpected.test(found); found = query.get()) {
       if (env.nanoTime() > until)
-        throw new BackstayException(
-            ErrorInfo.of(
-                    ErrorCode.VERIFICATION_FAILED, "the group did not reach the expected state")
-                .attempted("wait for %s in %s".formatted(description, directory()))
-                .found(found.toString())
-                .next("report this as a bug"));
+        throw ErrorCode.VERIFICATION_FAILED
+            .exception("the group did not reach the expected state")
+            .attempted("wait for %s in %s".formatted(description, directory()))
+            .found(found.toString())
+            .next("report this as a bug");
       env.sleep(QUERY_INTERVAL);
     }
   }

@@ -5,7 +5,6 @@ import io.backstay.client.status.SimulatedFailure;
 import io.backstay.host.supervisor.ProcessIdentity;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.Env;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -125,13 +124,11 @@ public final class ThreeHostGroup {
       CliResult status = first.runJson("catalog", "status");
       if (isExpected.test(status)) return status.json().path("leader").asText();
       if (env.nanoTime() > until)
-        throw new BackstayException(
-            ErrorInfo.of(
-                    ErrorCode.VERIFICATION_FAILED,
-                    "'backstay catalog status' does not report the expected state")
-                .attempted("wait for %s in %s".formatted(expected, first.directory()))
-                .found(status.toString())
-                .next("run the command again with --no-cleanup, and report this as a bug"));
+        throw ErrorCode.VERIFICATION_FAILED
+            .exception("'backstay catalog status' does not report the expected state")
+            .attempted("wait for %s in %s".formatted(expected, first.directory()))
+            .found(status.toString())
+            .next("run the command again with --no-cleanup, and report this as a bug");
       env.sleep(ScratchGroup.QUERY_INTERVAL);
     }
   }

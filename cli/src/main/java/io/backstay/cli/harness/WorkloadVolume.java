@@ -3,7 +3,6 @@ package io.backstay.cli.harness;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -132,11 +131,11 @@ public class WorkloadVolume implements AutoCloseable {
   }
 
   private static BackstayException mismatchError(String message, String found) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.VERIFICATION_FAILED, message)
-            .attempted("compare all copies with the data that was written")
-            .found(found)
-            .next("run the command again with --no-cleanup, and report this as a bug"));
+    return ErrorCode.VERIFICATION_FAILED
+        .exception(message)
+        .attempted("compare all copies with the data that was written")
+        .found(found)
+        .next("run the command again with --no-cleanup, and report this as a bug");
   }
 
   @Override

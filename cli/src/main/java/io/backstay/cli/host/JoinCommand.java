@@ -189,11 +189,11 @@ public final class JoinCommand extends ShellCommand {
     if (!layout.exists()) return Optional.empty();
     GroupFile group = GroupFile.read(layout);
     if (!group.isFirstHost()) return Optional.of(group);
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_EMPTY, "this host already has a group of its own")
-            .attempted("join another group using the directory " + layout.directory())
-            .found("group " + group.group())
-            .next("choose an empty directory: backstay --dir DIRECTORY join LINE"));
+    throw ErrorCode.NOT_EMPTY
+        .exception("this host already has a group of its own")
+        .attempted("join another group using the directory " + layout.directory())
+        .found("group " + group.group())
+        .next("choose an empty directory: backstay --dir DIRECTORY join LINE");
   }
 
   /** Must run before the first request, because that request binds the invitation to this host. */
@@ -205,19 +205,17 @@ public final class JoinCommand extends ShellCommand {
     if (!JoinChannel.fingerprint(
             Pem.parseCertificate(Files.readAllBytes(authority), authority.toString()))
         .equals(invitation.authority()))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_GROUP, "this host belongs to another group")
-              .attempted(attempted)
-              .found("group " + present.group())
-              .next("choose an empty directory: backstay --dir DIRECTORY join LINE"));
+      throw ErrorCode.WRONG_GROUP
+          .exception("this host belongs to another group")
+          .attempted(attempted)
+          .found("group " + present.group())
+          .next("choose an empty directory: backstay --dir DIRECTORY join LINE");
     if (!present.host().equals(invitation.host()))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_STATE, "the invitation is for another host")
-              .attempted(attempted)
-              .found("this host already belongs to the group as " + present.host())
-              .next(
-                  "paste the line on %s; the invitation is still valid"
-                      .formatted(invitation.host())));
+      throw ErrorCode.WRONG_STATE
+          .exception("the invitation is for another host")
+          .attempted(attempted)
+          .found("this host already belongs to the group as " + present.host())
+          .next("paste the line on %s; the invitation is still valid".formatted(invitation.host()));
   }
 
   /** The servers' keys are created here and never leave this host. */
@@ -281,13 +279,13 @@ public final class JoinCommand extends ShellCommand {
       if (response.error().isPresent()) throw new BackstayException(response.error().get());
       return response;
     } catch (IOException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.UNREACHABLE, "the first host of the group does not answer")
-              .attempted("ask %s to join".formatted(invitation.at()))
-              .found(String.valueOf(e.getMessage()))
-              .next(
-                  "check for a firewall between the two hosts, and make sure that the"
-                      + " invitation is less than an hour old; then repeat the command"));
+      throw ErrorCode.UNREACHABLE
+          .exception("the first host of the group does not answer")
+          .attempted("ask %s to join".formatted(invitation.at()))
+          .found(String.valueOf(e.getMessage()))
+          .next(
+              "check for a firewall between the two hosts, and make sure that the"
+                  + " invitation is less than an hour old; then repeat the command");
     }
   }
 

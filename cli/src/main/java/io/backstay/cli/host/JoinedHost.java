@@ -4,7 +4,6 @@ import io.backstay.cli.command.Shell;
 import io.backstay.host.group.GroupFile;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
 import java.io.IOException;
 import java.util.List;
@@ -19,25 +18,24 @@ record JoinedHost(String name, List<ServerRecord> servers) {
       throws BackstayException, IOException, InterruptedException {
     GroupFile group = shell.group();
     if (!group.isFirstHost())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_STATE, "this command must be run on the first host")
-              .attempted(attempted)
-              .next(
-                  "to list the hosts from there: ssh %s backstay host list"
-                      .formatted(group.firstCatalogNode().addressHost())));
+      throw ErrorCode.WRONG_STATE
+          .exception("this command must be run on the first host")
+          .attempted(attempted)
+          .next(
+              "to list the hosts from there: ssh %s backstay host list"
+                  .formatted(group.firstCatalogNode().addressHost()));
     List<ServerRecord> servers =
         shell.client().servers().list().stream()
             .filter(server -> server.host().equals(name))
             .toList();
     if (servers.isEmpty() || name.equals(group.host()))
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.UNKNOWN_SERVER,
-                  name.equals(group.host())
-                      ? "%s is this host, and it runs the catalog".formatted(name)
-                      : "the group has no host '%s'".formatted(name))
-              .attempted(attempted)
-              .next("backstay host list"));
+      throw ErrorCode.UNKNOWN_SERVER
+          .exception(
+              name.equals(group.host())
+                  ? "%s is this host, and it runs the catalog".formatted(name)
+                  : "the group has no host '%s'".formatted(name))
+          .attempted(attempted)
+          .next("backstay host list");
     return new JoinedHost(name, servers);
   }
 }

@@ -7,7 +7,6 @@ import io.backstay.host.group.InvitationMisuseStore;
 import io.backstay.host.join.Invitation;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
 import java.io.IOException;
 import java.util.List;
@@ -62,20 +61,20 @@ final class RemoveHostCommand extends ShellCommand {
     try {
       shell.localGroup().connection().requireReachable(group, server);
       if (!lost) return;
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_STATE, "%s is not lost".formatted(host))
-              .attempted(attempted)
-              .found("%s answers at %s".formatted(server.name(), server.address()))
-              .next("backstay host remove %s, without --lost".formatted(host)));
+      throw ErrorCode.WRONG_STATE
+          .exception("%s is not lost".formatted(host))
+          .attempted(attempted)
+          .found("%s answers at %s".formatted(server.name(), server.address()))
+          .next("backstay host remove %s, without --lost".formatted(host));
     } catch (IOException e) {
       if (lost) return;
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.UNREACHABLE, "%s does not answer".formatted(host))
-              .attempted(attempted)
-              .found(String.valueOf(e.getMessage()))
-              .next(
-                  "start the host's servers: ssh %1$s backstay up; if the host is permanently lost: backstay host remove %2$s --lost"
-                      .formatted(server.addressHost(), host)));
+      throw ErrorCode.UNREACHABLE
+          .exception("%s does not answer".formatted(host))
+          .attempted(attempted)
+          .found(String.valueOf(e.getMessage()))
+          .next(
+              "start the host's servers: ssh %1$s backstay up; if the host is permanently lost: backstay host remove %2$s --lost"
+                  .formatted(server.addressHost(), host));
     }
   }
 

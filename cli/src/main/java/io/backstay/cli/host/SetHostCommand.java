@@ -6,7 +6,6 @@ import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.HostNetworkConfig;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
 import io.backstay.net.HostPort;
 import java.io.IOException;
@@ -65,10 +64,10 @@ final class SetHostCommand extends ShellCommand {
             .filter(hosts -> hosts.listen().equals(HostNetworkConfig.WILDCARD_ADDRESS))
             .isPresent();
     if (!listens)
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_STATE, "the servers do not listen on all addresses")
-              .attempted(attempted)
-              .next("backstay down; then: backstay up --address %s".formatted(address)));
+      throw ErrorCode.WRONG_STATE
+          .exception("the servers do not listen on all addresses")
+          .attempted(attempted)
+          .next("backstay down; then: backstay up --address %s".formatted(address));
     HostNetworkConfig.requireUsable(address, HostNetworkConfig.WILDCARD_ADDRESS);
     LocalGroup local = shell.localGroup();
     print(
@@ -94,14 +93,11 @@ final class SetHostCommand extends ShellCommand {
     try {
       shell.localGroup().connection().requireReachable(group, server);
     } catch (IOException e) {
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.UNREACHABLE,
-                  "%s does not answer at the new address".formatted(server.name()))
-              .attempted(attempted)
-              .found(String.valueOf(e.getMessage()))
-              .next(
-                  "first assign the new address to the host, then start its servers: backstay up"));
+      throw ErrorCode.UNREACHABLE
+          .exception("%s does not answer at the new address".formatted(server.name()))
+          .attempted(attempted)
+          .found(String.valueOf(e.getMessage()))
+          .next("first assign the new address to the host, then start its servers: backstay up");
     }
   }
 }

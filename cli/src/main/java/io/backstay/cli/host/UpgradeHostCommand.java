@@ -121,13 +121,11 @@ final class UpgradeHostCommand extends ShellCommand {
                 .formatted(
                     server.name(), server.host(), server.software().orElse("it does not answer")));
     if (others.isEmpty()) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.WRONG_STATE,
-                "not all servers are running %s".formatted(Version.fullVersion()))
-            .attempted("enable the new features")
-            .found(String.join("\n", others))
-            .next("on each of these hosts, run: backstay host upgrade"));
+    throw ErrorCode.WRONG_STATE
+        .exception("not all servers are running %s".formatted(Version.fullVersion()))
+        .attempted("enable the new features")
+        .found(String.join("\n", others))
+        .next("on each of these hosts, run: backstay host upgrade");
   }
 
   private static boolean isOutdated(StatusReport.Server server) {

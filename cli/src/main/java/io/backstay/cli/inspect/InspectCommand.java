@@ -6,7 +6,6 @@ import io.backstay.client.connection.CommandError;
 import io.backstay.diff.DiffSource;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
@@ -104,9 +103,9 @@ public final class InspectCommand extends ShellCommand {
 
   private static FileChannel open(Path file) throws IOException, BackstayException {
     if (Files.exists(file)) return FileChannel.open(file, StandardOpenOption.READ);
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_FOUND, "the file does not exist")
-            .found("nothing at " + file.toAbsolutePath())
-            .next("specify the path of an existing file or block device"));
+    throw ErrorCode.NOT_FOUND
+        .exception("the file does not exist")
+        .found("nothing at " + file.toAbsolutePath())
+        .next("specify the path of an existing file or block device");
   }
 }

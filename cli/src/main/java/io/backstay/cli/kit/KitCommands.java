@@ -27,7 +27,6 @@ import io.backstay.host.kit.RecoveryKit;
 import io.backstay.host.supervisor.CatalogLossHandler;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
@@ -77,12 +76,12 @@ public final class KitCommands {
         throws IOException, BackstayException {
       GroupFile here = shell.localGroup().readGroupFile();
       if (here.isFirstHost()) return;
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_STATE, "the group's keys are stored only on the first host")
-              .attempted(attempted)
-              .next(
-                  "ssh %s backstay kit %s"
-                      .formatted(here.firstCatalogNode().addressHost(), subcommand)));
+      throw ErrorCode.WRONG_STATE
+          .exception("the group's keys are stored only on the first host")
+          .attempted(attempted)
+          .next(
+              "ssh %s backstay kit %s"
+                  .formatted(here.firstCatalogNode().addressHost(), subcommand));
     }
 
     /** Returns the archives of this host that received the kit. */
@@ -121,10 +120,10 @@ public final class KitCommands {
     public Integer call() throws Exception {
       requireFirstHost("write a recovery kit", "write FILE");
       if (Files.exists(file))
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.NOT_EMPTY, "%s exists".formatted(file))
-                .attempted("write a recovery kit")
-                .next("choose a new file name; the older kit remains usable"));
+        throw ErrorCode.NOT_EMPTY
+            .exception("%s exists".formatted(file))
+            .attempted("write a recovery kit")
+            .next("choose a new file name; the older kit remains usable");
       Path group = shell.layout().directory();
       KitKey key = passphrase.groupKey(shell, "write " + file);
       RecoveryKit kit = RecoveryKit.of(group, shell.env().now());
@@ -303,13 +302,12 @@ public final class KitCommands {
       if (!KitSourceFile.isIntact(shell.layout().groupFile())) return;
       String here = GroupFile.read(shell.layout()).group();
       if (kit.groupId().equals(here)) return;
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_GROUP, "the recovery kit belongs to another group")
-              .attempted("restore the files of " + shell.layout().directory())
-              .found(
-                  "a kit for %s, but this directory contains group %s"
-                      .formatted(kit.groupId(), here))
-              .next("use the kit for this group, or choose another directory with --dir"));
+      throw ErrorCode.WRONG_GROUP
+          .exception("the recovery kit belongs to another group")
+          .attempted("restore the files of " + shell.layout().directory())
+          .found(
+              "a kit for %s, but this directory contains group %s".formatted(kit.groupId(), here))
+          .next("use the kit for this group, or choose another directory with --dir");
     }
 
     private OpenedKit fromBucket() throws IOException, BackstayException {
@@ -325,13 +323,13 @@ public final class KitCommands {
       List<Path> files = new ArrayList<>(KitCopyStore.files(shell.layout()));
       if (file != null) files.addFirst(file);
       if (files.isEmpty())
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.BAD_INPUT, "no recovery kit was found")
-                .attempted("find a recovery kit on an archive's disk")
-                .found("none in %s/*".formatted(shell.layout().serversDirectory()))
-                .next(
-                    "mount an archive's disk there, or specify the kit file: backstay kit"
-                        + " restore FILE"));
+        throw ErrorCode.BAD_INPUT
+            .exception("no recovery kit was found")
+            .attempted("find a recovery kit on an archive's disk")
+            .found("none in %s/*".formatted(shell.layout().serversDirectory()))
+            .next(
+                "mount an archive's disk there, or specify the kit file: backstay kit"
+                    + " restore FILE");
       char[] typed = passphrase.read(shell, "read " + files.getFirst());
       List<OpenedKit> opened = new ArrayList<>();
       Optional<BackstayException> refused = Optional.empty();

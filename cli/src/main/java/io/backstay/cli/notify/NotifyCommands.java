@@ -7,9 +7,7 @@ import io.backstay.host.group.GroupFile;
 import io.backstay.host.notify.Notification;
 import io.backstay.host.notify.Notifier;
 import io.backstay.host.notify.NotifySettings;
-import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.Optional;
@@ -86,15 +84,15 @@ public final class NotifyCommands {
     @Override
     public Integer call() throws Exception {
       if (command == null && webhook == null)
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.BAD_INPUT, "no recipient was specified")
-                .attempted("set notifications")
-                .next("specify --command or --webhook"));
+        throw ErrorCode.BAD_INPUT
+            .exception("no recipient was specified")
+            .attempted("set notifications")
+            .next("specify --command or --webhook");
       if (webhook != null && !webhook.matches("https?://[^\\s]+"))
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.BAD_INPUT, "'%s' is not a valid web URL".formatted(webhook))
-                .attempted("set notifications")
-                .next("specify a URL such as https://chat.example.com/hooks/x"));
+        throw ErrorCode.BAD_INPUT
+            .exception("'%s' is not a valid web URL".formatted(webhook))
+            .attempted("set notifications")
+            .next("specify a URL such as https://chat.example.com/hooks/x");
       shell.group();
       NotifySettings settings =
           new NotifySettings(Optional.ofNullable(command), Optional.ofNullable(webhook));

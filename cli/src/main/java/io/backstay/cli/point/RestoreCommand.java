@@ -22,7 +22,6 @@ import io.backstay.host.attach.LocalAttachment;
 import io.backstay.host.group.GroupFile;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.core.HostPath;
 import io.backstay.workflow.core.PointSelector;
@@ -155,12 +154,11 @@ public final class RestoreCommand extends VolumeCommand {
     HostPath hostPath = HostPath.parse("target", to);
     boolean isLocal = hostPath.host().map(group.host()::equals).orElse(true);
     if (overwrite && !isLocal)
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.UNREACHABLE,
-                  "data on another host can be overwritten only by a run, and Temporal is not available")
-              .attempted("restore %s to %s".formatted(volume, to))
-              .next("restore to a new file or an empty device, or run the command on that host"));
+      throw ErrorCode.UNREACHABLE
+          .exception(
+              "data on another host can be overwritten only by a run, and Temporal is not available")
+          .attempted("restore %s to %s".formatted(volume, to))
+          .next("restore to a new file or an empty device, or run the command on that host");
     shell
         .output()
         .printMessage(

@@ -26,7 +26,6 @@ import io.backstay.host.group.Version;
 import io.backstay.host.supervisor.DirectoryLock;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.nbd.NbdLimits;
 import io.backstay.nbd.UnixSocketEndpoint;
@@ -143,11 +142,11 @@ public final class ServerRunner {
   private static DirectoryLock lock(Path own) throws IOException, BackstayException {
     Optional<DirectoryLock> lock = DirectoryLock.tryAcquire(own.resolve(LOCK));
     if (lock.isPresent()) return lock.get();
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.ALREADY_RUNNING, "another process is already serving this directory")
-            .attempted("serve " + own)
-            .found(own.resolve(LOCK) + " is held")
-            .next("stop that process first"));
+    throw ErrorCode.ALREADY_RUNNING
+        .exception("another process is already serving this directory")
+        .attempted("serve " + own)
+        .found(own.resolve(LOCK) + " is held")
+        .next("stop that process first");
   }
 
   private RoleService role(ServerProcess process, Directory directory)

@@ -198,8 +198,8 @@ final class WorkerService implements RoleService {
     if (command instanceof Command.ForConsole request)
       return console
           .orElseThrow(() ->
-              new BackstayException(
-                  ErrorCode.UNREACHABLE, assignment.mismatch().orElse("the worker is starting")))
+              ErrorCode.UNREACHABLE.exception(
+                  assignment.mismatch().orElse("the worker is starting")))
           .handle(request);
     if (command instanceof Command.DescribeWorker)
       return new Reply.WorkerInfo(
@@ -209,8 +209,8 @@ final class WorkerService implements RoleService {
           worker.flatMap(BackstayWorker::newCopies),
           Optional.of(assignment.generation()).filter(generation -> generation > 0),
           isDiskFull());
-    throw new BackstayException(
-        ErrorCode.UNSUPPORTED, "a worker does not support " + command.getClass().getSimpleName());
+    throw ErrorCode.UNSUPPORTED.exception(
+        "a worker does not support " + command.getClass().getSimpleName());
   }
 
   /** The only state that a worker stores is its copy of the catalog. */

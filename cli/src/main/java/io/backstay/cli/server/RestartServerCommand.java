@@ -10,7 +10,6 @@ import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.Version;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
 import java.util.List;
 import picocli.CommandLine.Command;
@@ -78,12 +77,11 @@ public final class RestartServerCommand extends ShellCommand {
 
   private static void requireLocal(GroupFile file, String name) throws BackstayException {
     if (file.hasServer(name)) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.UNKNOWN_SERVER, "there is no server '%s' on this host".formatted(name))
-            .attempted("restart " + name)
-            .found(String.join(", ", file.servers().stream().map(ServerRecord::name).toList()))
-            .next("to see all servers: backstay server list"));
+    throw ErrorCode.UNKNOWN_SERVER
+        .exception("there is no server '%s' on this host".formatted(name))
+        .attempted("restart " + name)
+        .found(String.join(", ", file.servers().stream().map(ServerRecord::name).toList()))
+        .next("to see all servers: backstay server list");
   }
 
   private static String text(Result result) {

@@ -11,7 +11,6 @@ import io.backstay.host.supervisor.GroupController;
 import io.backstay.model.ActiveHost;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.Command.SetActiveHost;
@@ -92,17 +91,15 @@ public final class MoveTemporalCommand extends ShellCommand {
       List<String> without =
           remoteWorkers(connection, group).stream().map(ServerRecord::name).toList();
       if (group.isFirstHost() && without.isEmpty()) return;
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.WRONG_STATE,
-                  "encryption can be enabled only if all workers are on the group's first host")
-              .attempted("encrypt the workflow data stored at " + address)
-              .found("workers on other hosts: " + String.join(", ", without))
-              .next(
-                  "on the first host, run backstay server remove NAME for each of these"
-                      + " workers, and repeat this command. Then add a new worker to each host, so"
-                      + " that the host receives the key: backstay host invite HOST --workers 1"
-                      + " --archives 0"));
+      throw ErrorCode.WRONG_STATE
+          .exception("encryption can be enabled only if all workers are on the group's first host")
+          .attempted("encrypt the workflow data stored at " + address)
+          .found("workers on other hosts: " + String.join(", ", without))
+          .next(
+              "on the first host, run backstay server remove NAME for each of these"
+                  + " workers, and repeat this command. Then add a new worker to each host, so"
+                  + " that the host receives the key: backstay host invite HOST --workers 1"
+                  + " --archives 0");
     }
   }
 
@@ -142,13 +139,11 @@ public final class MoveTemporalCommand extends ShellCommand {
 
   private static BackstayException notReadyError(
       GroupFile.TemporalEndpoint place, TemporalValidator.Finding bad) {
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.WRONG_STATE,
-                "the Temporal server does not meet this group's requirements")
-            .attempted("use %s, namespace %s".formatted(place.address(), place.namespace()))
-            .found(bad.found())
-            .next(bad.next().orElseThrow()));
+    return ErrorCode.WRONG_STATE
+        .exception("the Temporal server does not meet this group's requirements")
+        .attempted("use %s, namespace %s".formatted(place.address(), place.namespace()))
+        .found(bad.found())
+        .next(bad.next().orElseThrow());
   }
 
   /** Names the new server in the catalog, and then closes the old one if it is a cluster. */

@@ -4,9 +4,7 @@ import io.backstay.cli.command.Shell;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.OperatorCredentials;
 import io.backstay.host.group.TemporalServerSetup;
-import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.worker.TemporalClientConfig;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -67,11 +65,11 @@ public final class TemporalCommand implements Callable<Integer> {
     try {
       return program.start().waitFor();
     } catch (IOException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_FOUND, "the Temporal CLI is not installed on this host")
-              .attempted(String.join(" ", line))
-              .found(String.valueOf(e.getMessage()))
-              .next("install the Temporal CLI and add it to your PATH"));
+      throw ErrorCode.NOT_FOUND
+          .exception("the Temporal CLI is not installed on this host")
+          .attempted(String.join(" ", line))
+          .found(String.valueOf(e.getMessage()))
+          .next("install the Temporal CLI and add it to your PATH");
     }
   }
 }

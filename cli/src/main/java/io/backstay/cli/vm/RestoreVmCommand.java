@@ -9,7 +9,6 @@ import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.vm.RestoreVmRequest;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.VmRestorePreview;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -146,9 +145,8 @@ final class RestoreVmCommand extends ShellCommand {
       VmRestorePreview preview =
           prepared
               .preview()
-              .orElseThrow(() ->
-                  new BackstayException(
-                      ErrorCode.ALREADY_RUNNING, "this restore is already running"));
+              .orElseThrow(
+                  () -> ErrorCode.ALREADY_RUNNING.exception("this restore is already running"));
       print(preview, _ -> text(prepared, preview));
       return 0;
     }
@@ -200,11 +198,11 @@ final class RestoreVmCommand extends ShellCommand {
   private void confirm(List<String> questions) throws BackstayException, IOException {
     if (questions.isEmpty()) return;
     if (!yes && !shell.isInteractive())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.GRANT_REQUIRED, "the restore needs your confirmation")
-              .attempted("restore " + name)
-              .found(String.join(System.lineSeparator(), questions))
-              .next("add --yes to confirm"));
+      throw ErrorCode.GRANT_REQUIRED
+          .exception("the restore needs your confirmation")
+          .attempted("restore " + name)
+          .found(String.join(System.lineSeparator(), questions))
+          .next("add --yes to confirm");
     questions.forEach(shell.output()::printMessage);
     if (!yes) ConfirmationPrompt.requireTypedName(shell, "Type 'yes' to continue: ", "yes");
   }

@@ -6,7 +6,6 @@ import io.backstay.hook.HookRegistry;
 import io.backstay.hook.HookRegistry.Hook;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.VolumeRecord;
 import io.backstay.server.ServerConfig;
 import java.io.IOException;
@@ -76,11 +75,11 @@ final class HookOptions {
     if (Files.exists(config))
       return HookRegistry.of(
           new ProgramRunner(shell.searchPath()), Path.of(ServerConfig.read(config).directory()));
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.UNSUPPORTED, "the volume's storage server is not on this host")
-            .attempted("access the backup hooks of " + record.volume())
-            .found(record.storage() + " is on another host")
-            .next("run this command on that host"));
+    throw ErrorCode.UNSUPPORTED
+        .exception("the volume's storage server is not on this host")
+        .attempted("access the backup hooks of " + record.volume())
+        .found(record.storage() + " is on another host")
+        .next("run this command on that host");
   }
 
   static String text(Hook hook) {

@@ -6,7 +6,6 @@ import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.NbdAddress;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
@@ -109,9 +108,9 @@ final class VolumeCertificateCommand extends ShellCommand {
       throws BackstayException, IOException, InterruptedException {
     VolumeRecord record = shell.client().volumes().record(volume);
     if (record.kind() == VolumeKind.LOGGED) return record;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NEEDS_LOG, "Backstay does not serve plain volumes")
-            .attempted("grant an NBD client access to " + volume));
+    throw ErrorCode.NEEDS_LOG
+        .exception("Backstay does not serve plain volumes")
+        .attempted("grant an NBD client access to " + volume);
   }
 
   private Instant issue(GroupFile group, Map<String, Long> createdVersion, NbdClientTlsFiles files)
@@ -122,11 +121,11 @@ final class VolumeCertificateCommand extends ShellCommand {
           .getNotAfter()
           .toInstant();
     } catch (FileAlreadyExistsException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_EMPTY, "the directory contains other files")
-              .attempted("write a certificate for %s to %s".formatted(client, files.directory()))
-              .found("%s: %s".formatted(e.getFile(), e.getReason()))
-              .next("choose a separate directory for this client"));
+      throw ErrorCode.NOT_EMPTY
+          .exception("the directory contains other files")
+          .attempted("write a certificate for %s to %s".formatted(client, files.directory()))
+          .found("%s: %s".formatted(e.getFile(), e.getReason()))
+          .next("choose a separate directory for this client");
     }
   }
 

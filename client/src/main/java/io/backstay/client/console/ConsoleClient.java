@@ -8,7 +8,6 @@ import io.backstay.client.connection.VolumeLookup;
 import io.backstay.model.AccessToken;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
 import io.backstay.model.SignedContent;
@@ -81,9 +80,9 @@ public final class ConsoleClient {
     List<String> gateways =
         new ArrayList<>(FanOutResult.serverNames(connection.servers(), Role.GATEWAY));
     if (gateways.isEmpty())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_FOUND, "the group has no gateway to serve the console")
-              .next("add one: backstay up --gateways 1"));
+      throw ErrorCode.NOT_FOUND
+          .exception("the group has no gateway to serve the console")
+          .next("add one: backstay up --gateways 1");
     gateways.sort(Comparator.comparing(name -> !localGateways.contains(name)));
     AccessToken token = newToken(wanted, AccessToken.Kind.LINK);
     SignedContent signed = signer.sign(Cbor.write(token));
@@ -177,10 +176,10 @@ public final class ConsoleClient {
     for (String id : revoked)
       connection.servers().send(ServerRpc.CATALOG, new Command.RevokeTokens(Optional.of(id)));
     if (tokens.isEmpty() && !AccessToken.isValidId(idOrName))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_FOUND, "there is no pass '%s'".formatted(idOrName))
-              .found("none with this name is in use; any unopened links for it were revoked")
-              .next("to see all passes: backstay group token list"));
+      throw ErrorCode.NOT_FOUND
+          .exception("there is no pass '%s'".formatted(idOrName))
+          .found("none with this name is in use; any unopened links for it were revoked")
+          .next("to see all passes: backstay group token list");
     return new RevokeResult(tokens);
   }
 

@@ -10,7 +10,6 @@ import io.backstay.model.AccessToken;
 import io.backstay.model.AuditEntry;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.model.Reservation;
 import io.backstay.model.RunAction;
@@ -172,11 +171,11 @@ public final class ConsoleRunStarter {
     if (info(record.primary(), volume).flatMap(Reply.VolumeInfo::newestPoint).isEmpty())
       return new FullBackupWorkflow.Input(volume, null, null);
     if (record.log().isPresent() && isLogSent(record))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.LOG_INTACT, "the volume is backed up continuously")
-              .attempted("back up " + volume)
-              .found("its log has no gap")
-              .next("to keep this moment, take a snapshot instead"));
+      throw ErrorCode.LOG_INTACT
+          .exception("the volume is backed up continuously")
+          .attempted("back up " + volume)
+          .found("its log has no gap")
+          .next("to keep this moment, take a snapshot instead");
     return new HashBackupWorkflow.Input(volume, null, null);
   }
 
@@ -185,11 +184,11 @@ public final class ConsoleRunStarter {
       throws BackstayException, IOException, InterruptedException {
     ArchiveSelector.requireLog(record, "take a snapshot of");
     if (isLogSent(record)) return new SnapshotWorkflow.Input(record.volume(), null, true, null);
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_PROTECTED, "a snapshot would not be restorable")
-            .attempted("take a snapshot of " + record.volume())
-            .found("the volume has no backup yet, or its log has a gap")
-            .next("start a backup first"));
+    throw ErrorCode.NOT_PROTECTED
+        .exception("a snapshot would not be restorable")
+        .attempted("take a snapshot of " + record.volume())
+        .found("the volume has no backup yet, or its log has a gap")
+        .next("start a backup first");
   }
 
   private boolean isLogSent(VolumeRecord record)
@@ -249,22 +248,21 @@ public final class ConsoleRunStarter {
 
   private static BackstayException tooSoonError(Command.StartRun request, String id, Instant last) {
     Instant again = last.plus(START_INTERVAL_MIN).plusSeconds(1).truncatedTo(ChronoUnit.SECONDS);
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.BUSY,
-                "the console can start this action only once per volume in %d minutes"
-                    .formatted(START_INTERVAL_MIN.toMinutes()))
-            .attempted(attempted(request))
-            .found("%s started at %s".formatted(id, last.truncatedTo(ChronoUnit.SECONDS)))
-            .next("try again at %s, or use the command line".formatted(again)));
+    return ErrorCode.BUSY
+        .exception(
+            "the console can start this action only once per volume in %d minutes"
+                .formatted(START_INTERVAL_MIN.toMinutes()))
+        .attempted(attempted(request))
+        .found("%s started at %s".formatted(id, last.truncatedTo(ChronoUnit.SECONDS)))
+        .next("try again at %s, or use the command line".formatted(again));
   }
 
   private static BackstayException alreadyRunningError(Command.StartRun request, String id) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.ALREADY_RUNNING, "another run of this volume is in progress")
-            .attempted(attempted(request))
-            .found(id + " is running")
-            .next("try again when it has finished"));
+    return ErrorCode.ALREADY_RUNNING
+        .exception("another run of this volume is in progress")
+        .attempted(attempted(request))
+        .found(id + " is running")
+        .next("try again when it has finished");
   }
 
   private static String attempted(Command.StartRun request) {

@@ -3,7 +3,6 @@ package io.backstay.client.console;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.SignedContent;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -109,8 +108,8 @@ public final class TokenCodec {
   }
 
   private static BackstayException malformed() {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "the link or token is malformed or incomplete")
-            .next("copy it again, or get a new one: backstay console"));
+    return ErrorCode.NOT_AUTHORISED
+        .exception("the link or token is malformed or incomplete")
+        .next("copy it again, or get a new one: backstay console");
   }
 }

@@ -9,7 +9,6 @@ import io.backstay.files.GuestPaths;
 import io.backstay.files.Partition;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
 import io.backstay.model.SignedContent;
 import io.backstay.policy.PointFinder;
@@ -166,13 +165,10 @@ public final class FileClient {
       Message.FilesFound found = streamReader.header();
       // A repair drops files and replaces lost blocks with zeroes, and a download cannot warn.
       if (found.repaired())
-        throw new BackstayException(
-            ErrorInfo.of(
-                    ErrorCode.CORRUPT,
-                    "the file system is damaged; 'backstay file get' copies what is left")
-                .found(
-                    "it could only be read after a repair, which may have dropped or changed files")
-                .next("choose another point, or use: backstay file get"));
+        throw ErrorCode.CORRUPT
+            .exception("the file system is damaged; 'backstay file get' copies what is left")
+            .found("it could only be read after a repair, which may have dropped or changed files")
+            .next("choose another point, or use: backstay file get");
       FileEntry entry = found.entry();
       switch (entry.kind()) {
         case FILE -> stream(streamReader, new SingleFileSink(to, name(point, path)));
@@ -182,10 +178,10 @@ public final class FileClient {
           }
         }
         case LINK ->
-            throw new BackstayException(
-                ErrorInfo.of(ErrorCode.BAD_INPUT, "a symbolic link cannot be downloaded")
-                    .found("it points to " + entry.link().orElse("an unknown path"))
-                    .next("download its target"));
+            throw ErrorCode.BAD_INPUT
+                .exception("a symbolic link cannot be downloaded")
+                .found("it points to " + entry.link().orElse("an unknown path"))
+                .next("download its target");
       }
     }
   }

@@ -6,7 +6,6 @@ import io.backstay.files.FileSink;
 import io.backstay.files.GuestPaths;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.URI;
@@ -84,11 +83,10 @@ public final class FileExtractor implements FileSink, Closeable {
       throws IOException, BackstayException {
     Path target = directory.resolve(localPath(name));
     if (Files.exists(target, LinkOption.NOFOLLOW_LINKS))
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.ALREADY_EXISTS, "a file or directory with this name already exists")
-              .attempted("copy a file to " + target)
-              .next("choose another directory, or move %s elsewhere".formatted(target)));
+      throw ErrorCode.ALREADY_EXISTS
+          .exception("a file or directory with this name already exists")
+          .attempted("copy a file to " + target)
+          .next("choose another directory, or move %s elsewhere".formatted(target));
     PathHandle parent = PathHandle.createDirectories(directory);
     try {
       return new FileExtractor(target, parent, parent.createPrivateChild(".backstay-"));

@@ -6,7 +6,6 @@ import io.backstay.files.FileSink;
 import io.backstay.files.GuestPaths;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Frame;
@@ -78,11 +77,10 @@ final class FileStreamReader implements Closeable {
       Frame frame = receive();
       try (Payload payload = frame.payload()) {
         if (payload.firstDamagedBlock() >= 0)
-          throw new BackstayException(
-              ErrorInfo.of(ErrorCode.CORRUPT, "the received data does not match its checksum")
-                  .attempted("download from " + channel.peer().name())
-                  .next(
-                      "try again; if this happens again, check the point with 'backstay verify'"));
+          throw ErrorCode.CORRUPT
+              .exception("the received data does not match its checksum")
+              .attempted("download from " + channel.peer().name())
+              .next("try again; if this happens again, check the point with 'backstay verify'");
         switch (frame.message()) {
           case Message.FileBegin(FileEntry entry, int mode, Optional<String> inode)
               when remainingBytes == 0 -> {

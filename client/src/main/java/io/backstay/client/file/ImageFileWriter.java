@@ -98,10 +98,10 @@ public final class ImageFileWriter implements Closeable {
       throws BackstayException {
     if (overwritePolicy == OverwritePolicy.REPLACE
         || !Files.exists(path, LinkOption.NOFOLLOW_LINKS)) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_EMPTY, "the file already exists")
-            .attempted("restore to " + path)
-            .next("choose another file, or add --overwrite"));
+    throw ErrorCode.NOT_EMPTY
+        .exception("the file already exists")
+        .attempted("restore to " + path)
+        .next("choose another file, or add --overwrite");
   }
 
   /** Writes the point, gives the file its name, and returns the number of bytes received. */

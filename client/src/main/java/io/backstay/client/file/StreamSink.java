@@ -3,7 +3,6 @@ package io.backstay.client.file;
 import io.backstay.files.FileSink;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -39,9 +38,9 @@ abstract class StreamSink implements FileSink {
   }
 
   static BackstayException incompleteError(String problem) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.CORRUPT, "the download would be incomplete")
-            .found(problem)
-            .next("to copy whatever can be read: backstay file get"));
+    return ErrorCode.CORRUPT
+        .exception("the download would be incomplete")
+        .found(problem)
+        .next("to copy whatever can be read: backstay file get");
   }
 }

@@ -7,7 +7,6 @@ import io.backstay.client.run.GrantScope;
 import io.backstay.client.run.RunHandle;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.wire.Command;
 import io.backstay.wire.DqliteSwapPlan;
 import io.backstay.wire.ServerRpc;
@@ -178,11 +177,9 @@ public final class RecoveryClient {
       throws BackstayException, IOException {
     return questionOfRun(workflowId)
         .orElseThrow(() ->
-            new BackstayException(
-                ErrorInfo.of(
-                        ErrorCode.NOT_FOUND,
-                        "no recovery '%s' is waiting for approval".formatted(workflowId))
-                    .next("to see which recoveries are waiting: backstay run list --waiting")));
+            ErrorCode.NOT_FOUND
+                .exception("no recovery '%s' is waiting for approval".formatted(workflowId))
+                .next("to see which recoveries are waiting: backstay run list --waiting"));
   }
 
   /**
@@ -233,10 +230,10 @@ public final class RecoveryClient {
         return;
       connection.env().sleep(POLL_INTERVAL);
     }
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.UNREACHABLE, "the recovery has not started the restore yet")
-            .attempted("approve " + approvalRequest.finding())
-            .next("once the restore has started: backstay run approve " + restore));
+    throw ErrorCode.UNREACHABLE
+        .exception("the recovery has not started the restore yet")
+        .attempted("approve " + approvalRequest.finding())
+        .next("once the restore has started: backstay run approve " + restore);
   }
 
   private RecoveryApprovalClient recoveries() throws UnreachableException {

@@ -2,7 +2,6 @@ package io.backstay.client.run;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.PathPermission;
 import io.backstay.model.RestoreInPlaceRequest;
 import io.backstay.model.VolumeRecord;
@@ -75,10 +74,9 @@ public record GrantScope(String command, String target, Optional<String> server)
   /** The run must use exactly this point; a lookup by time or label might find a different one. */
   private static String gid(ApplyWorkflow.Input apply) throws BackstayException {
     if (apply.gid() != null) return apply.gid().toString();
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.BAD_INPUT, "a run can be approved only if it specifies the point by gid")
-            .attempted("approve " + apply.summary())
-            .next("cancel the run, and start it again with a gid from 'backstay point list'"));
+    throw ErrorCode.BAD_INPUT
+        .exception("a run can be approved only if it specifies the point by gid")
+        .attempted("approve " + apply.summary())
+        .next("cancel the run, and start it again with a gid from 'backstay point list'");
   }
 }

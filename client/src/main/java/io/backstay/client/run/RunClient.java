@@ -7,7 +7,6 @@ import io.backstay.client.connection.PartialResult;
 import io.backstay.client.connection.RunWaitReason;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.OpenRun;
 import io.backstay.model.OperationReport;
 import io.backstay.model.StuckRun;
@@ -146,11 +145,11 @@ public final class RunClient {
     try {
       grantIssuer.issue(open.get(), input);
     } catch (UnreachableException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.UNREACHABLE, "the run has started, but could not be approved")
-              .attempted(input.summary())
-              .found(e.getMessage())
-              .next("when the catalog is back: backstay run approve " + run.workflowId()));
+      throw ErrorCode.UNREACHABLE
+          .exception("the run has started, but could not be approved")
+          .attempted(input.summary())
+          .found(e.getMessage())
+          .next("when the catalog is back: backstay run approve " + run.workflowId());
     }
   }
 
@@ -366,9 +365,9 @@ public final class RunClient {
   }
 
   private static BackstayException notWaitingError(String id) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_FOUND, "no run '%s' is waiting for approval".formatted(id))
-            .next("to see the runs in progress: backstay run list --open"));
+    return ErrorCode.NOT_FOUND
+        .exception("no run '%s' is waiting for approval".formatted(id))
+        .next("to see the runs in progress: backstay run list --open");
   }
 
   private static boolean isReachable(ServerRpc servers, String server) throws InterruptedException {

@@ -6,7 +6,6 @@ import io.backstay.client.connection.NoOperatorKeyException;
 import io.backstay.client.connection.PartialResult;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.VmReadPermission;
 import io.backstay.policy.IdleSchedule;
@@ -92,19 +91,19 @@ public final class ScheduleClient {
         IdleSchedule.find(record, store.servers().catalog(), _ -> isForBucket);
     for (IdleSchedule idleSchedule : idle)
       if (idleSchedule.reason() == IdleSchedule.Reason.UNKNOWN_ARCHIVE)
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.UNKNOWN_SERVER, idleSchedule.description())
-                .attempted("add schedule " + record.name())
-                .next("to see all servers: backstay server list"));
+        throw ErrorCode.UNKNOWN_SERVER
+            .exception(idleSchedule.description())
+            .attempted("add schedule " + record.name())
+            .next("to see all servers: backstay server list");
     requireUnusedName(record.name());
     try {
       store.write(record);
     } catch (BackstayException e) {
       if (e.error().code() != ErrorCode.VERSION_CONFLICT) throw e;
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.ALREADY_EXISTS, "a schedule with that name already exists")
-              .attempted("add schedule " + record.name())
-              .next("remove the existing schedule first, or choose another name"));
+      throw ErrorCode.ALREADY_EXISTS
+          .exception("a schedule with that name already exists")
+          .attempted("add schedule " + record.name())
+          .next("remove the existing schedule first, or choose another name");
     }
     for (IdleSchedule idleSchedule : idle)
       warnings.accept("the schedule was added, but " + idleSchedule.description());
@@ -224,11 +223,10 @@ public final class ScheduleClient {
     } catch (BackstayException e) {
       for (String schedule : written) store.remove(schedule);
       if (e.error().code() != ErrorCode.VERSION_CONFLICT) throw e;
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.ALREADY_EXISTS, "a policy or schedule with that name already exists")
-              .attempted("add policy " + name)
-              .next("backstay policy remove %s, or choose another name".formatted(name)));
+      throw ErrorCode.ALREADY_EXISTS
+          .exception("a policy or schedule with that name already exists")
+          .attempted("add policy " + name)
+          .next("backstay policy remove %s, or choose another name".formatted(name));
     }
   }
 
@@ -244,9 +242,9 @@ public final class ScheduleClient {
             .filter(schedule -> schedule.policy().equals(Optional.of(name)))
             .toList();
     if (parts.isEmpty())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_FOUND, "there is no policy '%s'".formatted(name))
-              .next("to see all policies: backstay policy list"));
+      throw ErrorCode.NOT_FOUND
+          .exception("there is no policy '%s'".formatted(name))
+          .next("to see all policies: backstay policy list");
     for (ScheduleRecord part : parts) store.remove(part.name());
     return publish(name, "removed");
   }

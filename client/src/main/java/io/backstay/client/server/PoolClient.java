@@ -8,7 +8,6 @@ import io.backstay.client.run.RunHandle;
 import io.backstay.client.status.PoolStatus;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.PoolWork;
 import io.backstay.model.Role;
 import io.backstay.wire.Command;
@@ -54,10 +53,10 @@ public final class PoolClient {
     Reply.ServerInfo info =
         servers.query(archive, new Command.DescribeServer(), Reply.ServerInfo.class);
     if (info.role() != Role.ARCHIVE)
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.BAD_INPUT, archive + " is not an archive")
-              .found("it is a " + info.role().externalName())
-              .next("to see the archives that have a pool: backstay disk status"));
+      throw ErrorCode.BAD_INPUT
+          .exception(archive + " is not an archive")
+          .found("it is a " + info.role().externalName())
+          .next("to see the archives that have a pool: backstay disk status");
     return info.pool().orElseThrow(() -> new BackstayException(PoolCommand.noPoolError(archive)));
   }
 
@@ -135,10 +134,10 @@ public final class PoolClient {
       throws BackstayException, IOException, InterruptedException {
     PoolInfo pool = info(archive);
     if (pool.state() != PoolInfo.State.UNAVAILABLE) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "the pool of %s is unavailable".formatted(archive))
-            .found(pool.reason())
-            .next("backstay disk status " + archive));
+    throw ErrorCode.WRONG_STATE
+        .exception("the pool of %s is unavailable".formatted(archive))
+        .found(pool.reason())
+        .next("backstay disk status " + archive);
   }
 
   private RunHandle<ChangeDiskWorkflow.Result> start(ChangeDiskWorkflow.Input input)

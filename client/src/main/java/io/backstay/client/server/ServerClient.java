@@ -5,7 +5,6 @@ import io.backstay.client.connection.PartialResult;
 import io.backstay.model.AuditEntry;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.SignedContent;
@@ -105,14 +104,14 @@ public final class ServerClient {
   }
 
   private static BackstayException unknownServerError(Reply.CatalogRecords records, String name) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.UNKNOWN_SERVER, "there is no server '%s'".formatted(name))
-            .found(
-                records.servers().stream()
-                    .map(ServerRecord::name)
-                    .sorted()
-                    .collect(Collectors.joining(", ")))
-            .next("to see all servers: backstay server list"));
+    return ErrorCode.UNKNOWN_SERVER
+        .exception("there is no server '%s'".formatted(name))
+        .found(
+            records.servers().stream()
+                .map(ServerRecord::name)
+                .sorted()
+                .collect(Collectors.joining(", ")))
+        .next("to see all servers: backstay server list");
   }
 
   /** Stores a server's new address. */
@@ -181,11 +180,10 @@ public final class ServerClient {
             .catalog()
             .filter(known -> known.other().isPresent())
             .orElseThrow(() ->
-                new BackstayException(
-                    ErrorInfo.of(
-                            ErrorCode.WRONG_STATE, server + " has not diverged from the catalog")
-                        .attempted("let %s rejoin the group".formatted(server))
-                        .next("backstay doctor")));
+                ErrorCode.WRONG_STATE
+                    .exception(server + " has not diverged from the catalog")
+                    .attempted("let %s rejoin the group".formatted(server))
+                    .next("backstay doctor"));
     String history = info.other().orElseThrow().history().id();
     servers.send(server, new Command.Rejoin(history));
     return new RejoinResult(server, info.known().history().id(), history);

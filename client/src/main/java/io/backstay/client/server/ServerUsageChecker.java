@@ -2,7 +2,6 @@ package io.backstay.client.server;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.wire.Command.ListExports;
 import io.backstay.wire.Command.ListVolumes;
 import io.backstay.wire.ExportInfo;
@@ -40,11 +39,11 @@ final class ServerUsageChecker {
     }
     if (!(reply instanceof Reply.Exports open) || open.exports().isEmpty()) return;
     ExportInfo first = open.exports().getFirst();
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, server + " is still needed")
-            .attempted("remove %s from the group".formatted(server))
-            .found("the server is serving export %s of %s".formatted(first.name(), first.volume()))
-            .next("backstay export close %s %s".formatted(first.volume(), first.name())));
+    throw ErrorCode.WRONG_STATE
+        .exception(server + " is still needed")
+        .attempted("remove %s from the group".formatted(server))
+        .found("the server is serving export %s of %s".formatted(first.name(), first.volume()))
+        .next("backstay export close %s %s".formatted(first.volume(), first.name()));
   }
 
   /**

@@ -5,7 +5,6 @@ import io.backstay.client.connection.PartialResult;
 import io.backstay.diagnosis.Problem;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
 import io.backstay.platform.Env;
@@ -43,15 +42,13 @@ public final class BucketClient {
         all.stream().filter(bucket -> name.map(bucket.name()::equals).orElse(true)).toList();
     if (name.isEmpty() || !wanted.isEmpty()) return reported.toPartialResult(wanted);
     reported.requireAnySuccess("find the bucket " + name.get());
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.NOT_FOUND,
-                "no reachable archive uses a bucket named '%s'".formatted(name.get()))
-            .found(
-                all.isEmpty()
-                    ? "no buckets"
-                    : "buckets " + Names.summarize(all.stream().map(BucketStatus::name).toList()))
-            .next("to add one: backstay bucket add --help"));
+    throw ErrorCode.NOT_FOUND
+        .exception("no reachable archive uses a bucket named '%s'".formatted(name.get()))
+        .found(
+            all.isEmpty()
+                ? "no buckets"
+                : "buckets " + Names.summarize(all.stream().map(BucketStatus::name).toList()))
+        .next("to add one: backstay bucket add --help");
   }
 
   private FanOutResult<Reply.Volumes> queryArchives(Command.ListVolumes which)

@@ -6,7 +6,6 @@ import io.backstay.client.connection.VolumeLookup;
 import io.backstay.diagnosis.Problem;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.ReplicaRepairInfo;
@@ -67,11 +66,11 @@ public final class StatusClient {
   public static StatusReport requireVolumes(StatusReport report, String catalog)
       throws BackstayException {
     if (report.catalogConfirmed().isPresent()) return report;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.UNREACHABLE, "the list of volumes is not available")
-            .attempted("query the catalog " + catalog)
-            .found(report.unreachableProcesses().getOrDefault(catalog, "the request timed out"))
-            .next("check the servers with 'backstay status', then try again"));
+    throw ErrorCode.UNREACHABLE
+        .exception("the list of volumes is not available")
+        .attempted("query the catalog " + catalog)
+        .found(report.unreachableProcesses().getOrDefault(catalog, "the request timed out"))
+        .next("check the servers with 'backstay status', then try again");
   }
 
   /**

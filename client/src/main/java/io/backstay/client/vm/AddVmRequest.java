@@ -8,7 +8,6 @@ import io.backstay.client.schedule.PolicySpec;
 import io.backstay.client.schedule.ScheduleClient;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
 import io.backstay.model.VmDisk;
@@ -136,9 +135,9 @@ public record AddVmRequest(
       throws BackstayException {
     for (String archive : archives)
       if (view.server(archive).filter(server -> server.role() == Role.ARCHIVE).isEmpty())
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.UNKNOWN_SERVER, "there is no archive named " + archive)
-                .next("to see all servers: backstay server list"));
+        throw ErrorCode.UNKNOWN_SERVER
+            .exception("there is no archive named " + archive)
+            .next("to see all servers: backstay server list");
   }
 
   static GroupVmInventory.HostedVm find(GroupVmInventory vmInventory, String name)
@@ -146,20 +145,19 @@ public record AddVmRequest(
     List<GroupVmInventory.HostedVm> found = vmInventory.findByName(name);
     if (found.size() == 1) return found.getFirst();
     if (found.isEmpty())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_FOUND, "there is no virtual machine '%s'".formatted(name))
-              .found(
-                  (vmInventory.all().isEmpty()
-                          ? VmClient.NONE
-                          : Names.summarize(
-                              vmInventory.all().stream().map(vm -> vm.vm().name()).toList()))
-                      + vmInventory.describeUnknownHosts())
-              .next("see: backstay vm list"));
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.BAD_INPUT, "several hosts have a virtual machine '%s'".formatted(name))
-            .found(String.join(", ", found.stream().map(vm -> vm.storage().host()).toList()))
-            .next("choose one with --host HOST"));
+      throw ErrorCode.NOT_FOUND
+          .exception("there is no virtual machine '%s'".formatted(name))
+          .found(
+              (vmInventory.all().isEmpty()
+                      ? VmClient.NONE
+                      : Names.summarize(
+                          vmInventory.all().stream().map(vm -> vm.vm().name()).toList()))
+                  + vmInventory.describeUnknownHosts())
+          .next("see: backstay vm list");
+    throw ErrorCode.BAD_INPUT
+        .exception("several hosts have a virtual machine '%s'".formatted(name))
+        .found(String.join(", ", found.stream().map(vm -> vm.storage().host()).toList()))
+        .next("choose one with --host HOST");
   }
 
   /** One server for each host with libvirt. No host may be missed, or its VMs would be too. */
@@ -171,12 +169,12 @@ public record AddVmRequest(
           if (listed.hasLibvirt()) byHost.putIfAbsent(vmInventory.host(storage), storage);
         });
     if (!byHost.isEmpty() && vmInventory.errors().isEmpty()) return List.copyOf(byHost.values());
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "not all hosts can list their virtual machines")
-            .found(
-                (byHost.isEmpty() ? "no host has libvirt's virsh" : "some hosts responded")
-                    + vmInventory.describeUnknownHosts())
-            .next("choose a host with --host HOST"));
+    throw ErrorCode.WRONG_STATE
+        .exception("not all hosts can list their virtual machines")
+        .found(
+            (byHost.isEmpty() ? "no host has libvirt's virsh" : "some hosts responded")
+                + vmInventory.describeUnknownHosts())
+        .next("choose a host with --host HOST");
   }
 
   /** A backup makes the same changes, so it completes them if this command is interrupted. */
@@ -203,15 +201,14 @@ public record AddVmRequest(
     for (String storage : storages)
       if (!vmInventory.replies().containsKey(storage)
           || vmInventory.replies().get(storage).error().isPresent())
-        throw new BackstayException(
-            ErrorInfo.of(
-                    ErrorCode.UNREACHABLE,
-                    "%s stopped responding while its virtual machines were being added"
-                        .formatted(storage))
-                .found(
-                    "some disks may be missing, and no backup was started"
-                        + vmInventory.describeUnknownHosts())
-                .next("repeat the command; it adds only what is missing"));
+        throw ErrorCode.UNREACHABLE
+            .exception(
+                "%s stopped responding while its virtual machines were being added"
+                    .formatted(storage))
+            .found(
+                "some disks may be missing, and no backup was started"
+                    + vmInventory.describeUnknownHosts())
+            .next("repeat the command; it adds only what is missing");
   }
 
   private Result buildResult(
@@ -265,15 +262,15 @@ public record AddVmRequest(
         "%s is backed up from %s, which has not confirmed that the VM has left"
             .formatted(name, home);
     if (vm.isEmpty()) return problem;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.IN_USE, problem)
-            .attempted("back up %s from %s".formatted(name, hostedVm.storage().host()))
-            .next(
-                "undefine the VM on %s and repeat the command. If that host is lost: backstay volume set %s --device %s:%s"
-                    .formatted(
-                        home,
-                        VmVolumes.volume(hostedVm.vm().prefix(), VmDisk.DEFINITION),
-                        hostedVm.storage().host(),
-                        new VmDisk(hostedVm.vm().uuid(), VmDisk.DEFINITION).pseudoPath())));
+    throw ErrorCode.IN_USE
+        .exception(problem)
+        .attempted("back up %s from %s".formatted(name, hostedVm.storage().host()))
+        .next(
+            "undefine the VM on %s and repeat the command. If that host is lost: backstay volume set %s --device %s:%s"
+                .formatted(
+                    home,
+                    VmVolumes.volume(hostedVm.vm().prefix(), VmDisk.DEFINITION),
+                    hostedVm.storage().host(),
+                    new VmDisk(hostedVm.vm().uuid(), VmDisk.DEFINITION).pseudoPath()));
   }
 }

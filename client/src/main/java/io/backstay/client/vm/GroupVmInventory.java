@@ -3,7 +3,6 @@ package io.backstay.client.vm;
 import io.backstay.client.connection.ClientConnection;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
@@ -68,14 +67,12 @@ record GroupVmInventory(
                 on.isEmpty() || on.get().equals(server.host()) || on.get().equals(server.name()))
             .toList();
     if (on.isEmpty() || !found.isEmpty()) return found;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.UNKNOWN_SERVER,
-                "'%s' is not a host with a storage server".formatted(on.get()))
-            .found(
-                "such hosts: "
-                    + Names.summarize(all.stream().map(ServerRecord::host).distinct().toList()))
-            .next("to add one: backstay host invite NAME --storages 1"));
+    throw ErrorCode.UNKNOWN_SERVER
+        .exception("'%s' is not a host with a storage server".formatted(on.get()))
+        .found(
+            "such hosts: "
+                + Names.summarize(all.stream().map(ServerRecord::host).distinct().toList()))
+        .next("to add one: backstay host invite NAME --storages 1");
   }
 
   /** Each VM once for each host. If a host has several servers, it is the one that backs it up. */

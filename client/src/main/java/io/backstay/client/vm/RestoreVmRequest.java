@@ -4,7 +4,6 @@ import io.backstay.client.connection.ClientConnection;
 import io.backstay.client.run.RunClient;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
@@ -109,10 +108,9 @@ public record RestoreVmRequest(
     if (lostHost
         .filter(host -> !host.equals(home) && view.server(volumes.storage()).isPresent())
         .isPresent())
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.BAD_INPUT, "%s is on %s, not on %s".formatted(vm, home, lostHost.get()))
-              .next("it may have been restored already; see: backstay vm list"));
+      throw ErrorCode.BAD_INPUT
+          .exception("%s is on %s, not on %s".formatted(vm, home, lostHost.get()))
+          .next("it may have been restored already; see: backstay vm list");
     Optional<String> copyReason =
         Optional.of(copyReason(vmInventory, volumes))
             .filter(_ ->
@@ -152,15 +150,14 @@ public record RestoreVmRequest(
                 GroupVmInventory.storages(vmInventory.view(), Optional.of(host)).getFirst());
     if (storage.isPresent() && vmInventory.replies().containsKey(storage.get().name()))
       return storage.get();
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.UNREACHABLE, "the storage server on %s does not respond".formatted(host))
-            .attempted("restore " + vm)
-            .next(
-                host.equals(home)
-                    ? "if that host is lost, start the VM on another one: backstay vm restore %s --host HOST --lost %s --start"
-                        .formatted(vm, home)
-                    : "see: backstay doctor"));
+    throw ErrorCode.UNREACHABLE
+        .exception("the storage server on %s does not respond".formatted(host))
+        .attempted("restore " + vm)
+        .next(
+            host.equals(home)
+                ? "if that host is lost, start the VM on another one: backstay vm restore %s --host HOST --lost %s --start"
+                    .formatted(vm, home)
+                : "see: backstay doctor");
   }
 
   private VmRestoreRequest order(VmVolumes volumes, ServerRecord storage, Optional<String> name) {
@@ -204,12 +201,12 @@ public record RestoreVmRequest(
     boolean isSame = input.order().toBuilder().approved(List.of()).build().equals(order);
     if (isSame && (input.order().approved().isEmpty() || isGranted(connection, id)))
       return Optional.of(input);
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.ALREADY_RUNNING, "another restore of this VM is in progress")
-            .found(input.summary())
-            .next(
-                "wait for it (backstay run wait %1$s) or cancel it (backstay run cancel %1$s)"
-                    .formatted(id)));
+    throw ErrorCode.ALREADY_RUNNING
+        .exception("another restore of this VM is in progress")
+        .found(input.summary())
+        .next(
+            "wait for it (backstay run wait %1$s) or cancel it (backstay run cancel %1$s)"
+                .formatted(id));
   }
 
   private static boolean isGranted(ClientConnection connection, String id)
@@ -238,16 +235,14 @@ public record RestoreVmRequest(
   /** The disks of an existing VM are replaced only if the operator clearly means that VM. */
   private void requireUnambiguous(VmRestorePreview preview) throws BackstayException {
     if (!vm.equals(preview.vm()) && !vm.equals(preview.uuid()))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_STATE, "the virtual machine has another name")
-              .attempted("restore %s in place".formatted(vm))
-              .found("it is now named " + preview.vm())
-              .next(
-                  "to restore that VM: backstay vm restore %s --in-place"
-                      .formatted(preview.uuid())));
+      throw ErrorCode.WRONG_STATE
+          .exception("the virtual machine has another name")
+          .attempted("restore %s in place".formatted(vm))
+          .found("it is now named " + preview.vm())
+          .next("to restore that VM: backstay vm restore %s --in-place".formatted(preview.uuid()));
     if (!inPlace)
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.ALREADY_EXISTS, "%s already exists on that host".formatted(vm))
-              .next("add --in-place to replace its disks, or --as NAME for a copy"));
+      throw ErrorCode.ALREADY_EXISTS
+          .exception("%s already exists on that host".formatted(vm))
+          .next("add --in-place to replace its disks, or --as NAME for a copy");
   }
 }

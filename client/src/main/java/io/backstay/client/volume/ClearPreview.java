@@ -59,11 +59,11 @@ public record ClearPreview(
     VolumeRecord record = VolumeLookup.find(servers, volume);
     if (deleteData) record.requireActive();
     if (deleteData && record.kind() == VolumeKind.PLAIN)
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NEEDS_LOG, "Backstay never deletes the source of a plain volume")
-              .attempted("delete the data of " + volume)
-              .found("the data is in " + record.device())
-              .next("omit --delete-data; if you no longer need the source, delete it manually"));
+      throw ErrorCode.NEEDS_LOG
+          .exception("Backstay never deletes the source of a plain volume")
+          .attempted("delete the data of " + volume)
+          .found("the data is in " + record.device())
+          .next("omit --delete-data; if you no longer need the source, delete it manually");
     PreconditionErrors obstacles = new PreconditionErrors();
     if (!Names.isQuarantined(volume) && record.retired().isEmpty()) {
       obstacles.check(() -> ClearVolumePlan.requireNoStandby(record));

@@ -4,7 +4,6 @@ import io.backstay.client.connection.VolumeLookup;
 import io.backstay.client.server.DisksInUse;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.wire.AttachmentStatus;
@@ -33,9 +32,9 @@ public final class ServedVolumeClient {
     this.volume = volume;
     VolumeRecord record = VolumeLookup.find(servers, volume);
     if (record.kind() == VolumeKind.PLAIN)
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NEEDS_LOG, "Backstay does not serve plain volumes")
-              .attempted("change how %s is served".formatted(volume)));
+      throw ErrorCode.NEEDS_LOG
+          .exception("Backstay does not serve plain volumes")
+          .attempted("change how %s is served".formatted(volume));
     this.storage = storage(record, named);
     this.info = send(new Command.ListVolumes(volume));
     this.log = info.log();
@@ -89,10 +88,10 @@ public final class ServedVolumeClient {
     record.requireActive();
     if (storage == null) return record.storage();
     if (record.storages().contains(storage)) return storage;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.BAD_INPUT, "%s does not serve %s".formatted(storage, volume))
-            .attempted("change how %s is served".formatted(volume))
-            .found("the volume's storage servers: " + String.join(", ", record.storages())));
+    throw ErrorCode.BAD_INPUT
+        .exception("%s does not serve %s".formatted(storage, volume))
+        .attempted("change how %s is served".formatted(volume))
+        .found("the volume's storage servers: " + String.join(", ", record.storages()));
   }
 
   private Reply.VolumeInfo send(Command command)
@@ -100,14 +99,13 @@ public final class ServedVolumeClient {
     Reply.Volumes all = servers.query(storage, command, Reply.Volumes.class);
     return all.find(volume)
         .orElseThrow(() ->
-            new BackstayException(
-                ErrorInfo.of(
-                        ErrorCode.WRONG_STATE, "%s does not have %s".formatted(storage, volume))
-                    .attempted("change how %s is served".formatted(volume))
-                    .found(
-                        "the catalog lists the volume on %s, so that server's files may be lost"
-                            .formatted(storage))
-                    .next("backstay doctor " + volume)));
+            ErrorCode.WRONG_STATE
+                .exception("%s does not have %s".formatted(storage, volume))
+                .attempted("change how %s is served".formatted(volume))
+                .found(
+                    "the catalog lists the volume on %s, so that server's files may be lost"
+                        .formatted(storage))
+                .next("backstay doctor " + volume));
   }
 
   /** The state of the volume after a change. */

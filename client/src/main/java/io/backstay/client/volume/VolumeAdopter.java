@@ -4,7 +4,6 @@ import io.backstay.client.connection.FanOutResult;
 import io.backstay.diagnosis.UnknownVolume;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.GroupHistory;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeRecord;
@@ -54,11 +53,10 @@ final class VolumeAdopter {
   }
 
   private BackstayException notFound() {
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.UNKNOWN_VOLUME, "no server has a volume named '%s'".formatted(volume))
-            .attempted("adopt " + volume)
-            .next("to see which volumes can be adopted: backstay doctor"));
+    return ErrorCode.UNKNOWN_VOLUME
+        .exception("no server has a volume named '%s'".formatted(volume))
+        .attempted("adopt " + volume)
+        .next("to see which volumes can be adopted: backstay doctor");
   }
 
   /** Versions are comparable only within one history; a rehearsal, for example, has its own. */

@@ -79,8 +79,7 @@ public final class VolumeClient {
         report.volumes().stream()
             .filter(listed -> listed.name().equals(volume))
             .findFirst()
-            .orElseThrow(() ->
-                new BackstayException(ErrorCode.UNKNOWN_VOLUME, volume + " was just removed"));
+            .orElseThrow(() -> ErrorCode.UNKNOWN_VOLUME.exception(volume + " was just removed"));
     Optional<PointBrowser.NewestPoints> newest = newest(servers, record, found);
     return new VolumeDetails(
         found,

@@ -115,8 +115,7 @@ public final class RunRoutes {
       if (e.error().code() != ErrorCode.NOT_FOUND) throw e;
     }
     // The same answer whether or not the run exists.
-    throw new BackstayException(
-        ErrorCode.NOT_FOUND, "there is no such run for the volumes of this pass");
+    throw ErrorCode.NOT_FOUND.exception("there is no such run for the volumes of this pass");
   }
 
   private static void schedules(ApiCall call)

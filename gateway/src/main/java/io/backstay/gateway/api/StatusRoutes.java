@@ -133,7 +133,6 @@ final class StatusRoutes {
         .filter(volume -> volume.name().equals(call.volume()))
         .findFirst()
         .orElseThrow(() ->
-            new BackstayException(
-                ErrorCode.UNKNOWN_VOLUME, "there is no volume '%s'".formatted(call.volume())));
+            ErrorCode.UNKNOWN_VOLUME.exception("there is no volume '%s'".formatted(call.volume())));
   }
 }

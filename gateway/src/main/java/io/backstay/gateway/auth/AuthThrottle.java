@@ -3,7 +3,6 @@ package io.backstay.gateway.auth;
 import io.backstay.client.console.TokenCodec;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.wire.Cbor;
 import java.util.LinkedHashSet;
 import java.util.SequencedSet;
@@ -33,9 +32,9 @@ final class AuthThrottle {
    */
   <T> T runThrottled(Check<T> check) throws BackstayException {
     if (!queueSlots.tryAcquire())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.BUSY, "too many links and tokens are waiting to be checked")
-              .next("try again; if this lasts, find out who floods the console with requests"));
+      throw ErrorCode.BUSY
+          .exception("too many links and tokens are waiting to be checked")
+          .next("try again; if this lasts, find out who floods the console with requests");
     permit.acquireUninterruptibly();
     try {
       return check.run();

@@ -7,7 +7,6 @@ import io.backstay.model.AccessToken;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.RevocationList;
 import io.backstay.model.SignedContent;
 import io.backstay.platform.Env;
@@ -180,11 +179,9 @@ public final class Authenticator implements AutoCloseable {
         catalog
             .get()
             .orElseThrow(() ->
-                new BackstayException(
-                    ErrorInfo.of(
-                            ErrorCode.UNREACHABLE,
-                            "this gateway cannot check passes until it has reached the catalog")
-                        .next("to check the servers: backstay status")));
+                ErrorCode.UNREACHABLE
+                    .exception("this gateway cannot check passes until it has reached the catalog")
+                    .next("to check the servers: backstay status"));
     accessToken.requireValid(view.revocations(), env.now());
     synchronized (this) {
       accessToken.requireValid(signedOut, env.now());
@@ -260,10 +257,10 @@ public final class Authenticator implements AutoCloseable {
   }
 
   private static BackstayException invalidTokenError(String message, String found) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_AUTHORISED, message)
-            .found(found)
-            .next("get a new link: backstay console"));
+    return ErrorCode.NOT_AUTHORISED
+        .exception(message)
+        .found(found)
+        .next("get a new link: backstay console");
   }
 
   @Override

@@ -9,7 +9,6 @@ import io.backstay.gateway.survey.SurveyPoller;
 import io.backstay.model.AccessToken;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -182,9 +181,9 @@ public final class ApiCall {
       throws BackstayException {
     if (sizeBytes.isEmpty()
         && request.getConnectionMetaData().getHttpVersion() == HttpVersion.HTTP_1_0)
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.UNSUPPORTED, "this download requires HTTP/1.1")
-              .next("for nginx, set: proxy_http_version 1.1"));
+      throw ErrorCode.UNSUPPORTED
+          .exception("this download requires HTTP/1.1")
+          .next("for nginx, set: proxy_http_version 1.1");
     String name = fileName.replaceAll("[\\p{C}/\\\\]", "_");
     writer.setHeader(
         "Content-Disposition",

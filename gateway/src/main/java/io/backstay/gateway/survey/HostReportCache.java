@@ -39,8 +39,7 @@ public final class HostReportCache implements HostProbe {
    */
   public void add(Peer sender, HostReport report) throws BackstayException {
     if (!mayReport(sender, report.host()))
-      throw new BackstayException(
-          ErrorCode.NOT_AUTHORISED,
+      throw ErrorCode.NOT_AUTHORISED.exception(
           "%s may not report for host %s".formatted(sender.name(), report.host()));
     byHost.put(report.host(), new CachedReport(report, env.nanoTime()));
   }

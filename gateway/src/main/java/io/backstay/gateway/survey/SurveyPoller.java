@@ -6,7 +6,6 @@ import io.backstay.client.status.Overview;
 import io.backstay.client.status.StatusReport;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.Env;
 import io.backstay.platform.PeriodicTask;
 import io.backstay.platform.WakeSignal;
@@ -134,11 +133,9 @@ public final class SurveyPoller implements AutoCloseable {
     return latest
         .filter(result -> age(result).compareTo(AGE_MAX) <= 0)
         .orElseThrow(() ->
-            new BackstayException(
-                ErrorInfo.of(
-                        ErrorCode.UNREACHABLE,
-                        "this gateway does not know the current state of the group")
-                    .next("ask the servers directly: backstay status")));
+            ErrorCode.UNREACHABLE
+                .exception("this gateway does not know the current state of the group")
+                .next("ask the servers directly: backstay status"));
   }
 
   /** The last 48 hours of all volumes, as of a minute ago at most. */

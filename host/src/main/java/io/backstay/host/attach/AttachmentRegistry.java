@@ -5,7 +5,6 @@ import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
@@ -44,19 +43,18 @@ public final class AttachmentRegistry {
     String volume = record.volume();
     record.requireActive();
     if (record.kind() != VolumeKind.LOGGED)
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NEEDS_LOG, "only logged volumes can be attached")
-              .found(
-                  "%s is a plain volume; programs use %s directly"
-                      .formatted(volume, record.device())));
+      throw ErrorCode.NEEDS_LOG
+          .exception("only logged volumes can be attached")
+          .found(
+              "%s is a plain volume; programs use %s directly".formatted(volume, record.device()));
     if (!record.standbys().isEmpty())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_STATE, "a volume with a standby cannot be attached")
-              .found(
-                  "an attached device waits for a failed server, but a RAID needs an error to switch to the standby")
-              .next(
-                  "connect NBD clients to both addresses in 'backstay volume show %s'"
-                      .formatted(volume)));
+      throw ErrorCode.WRONG_STATE
+          .exception("a volume with a standby cannot be attached")
+          .found(
+              "an attached device waits for a failed server, but a RAID needs an error to switch to the standby")
+          .next(
+              "connect NBD clients to both addresses in 'backstay volume show %s'"
+                  .formatted(volume));
     return forVolume(volume, record.storage());
   }
 
@@ -71,12 +69,10 @@ public final class AttachmentRegistry {
   }
 
   public static BackstayException wrongHostError(String found) {
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.UNSUPPORTED,
-                "a volume can be attached only on the host of its storage server")
-            .found(found)
-            .next("run 'backstay volume attach' on that host, which 'backstay server list' shows"));
+    return ErrorCode.UNSUPPORTED
+        .exception("a volume can be attached only on the host of its storage server")
+        .found(found)
+        .next("run 'backstay volume attach' on that host, which 'backstay server list' shows");
   }
 
   /** The volume's existing attachment. Asks no server. */

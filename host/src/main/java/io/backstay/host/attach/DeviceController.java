@@ -5,7 +5,6 @@ import io.backstay.device.MemoryPressureGuard;
 import io.backstay.device.ProgramRunner;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.nbd.ContentId;
 import io.backstay.nbd.UnixSocketEndpoint;
 import io.backstay.platform.Env;
@@ -168,9 +167,9 @@ public final class DeviceController implements DeviceAttacher {
   @Override
   public void attach(String volume) throws BackstayException, IOException, InterruptedException {
     if (!store.contains(volume))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_FOUND, "the volume has no attachment on this host")
-              .next("on the volume's host, run: backstay volume attach " + volume));
+      throw ErrorCode.NOT_FOUND
+          .exception("the volume has no attachment on this host")
+          .next("on the volume's host, run: backstay volume attach " + volume);
     reconciler(volume).reconcile();
   }
 

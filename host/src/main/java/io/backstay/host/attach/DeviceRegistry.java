@@ -7,7 +7,6 @@ import io.backstay.device.ProgramRunner;
 import io.backstay.device.UdevMatch;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -69,23 +68,23 @@ final class DeviceRegistry {
     if (kernel.isPresent()) return new KernelNbdDriver(kernel.get());
     FuseDriver fallback = new FuseDriver(programRunner);
     if (fallback.missingPrerequisites().isEmpty()) return fallback;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.UNSUPPORTED, "this host has no driver for attached volumes")
-            .found(
-                "no usable NBD driver in the kernel, and the fallback lacks "
-                    + String.join(", ", fallback.missingPrerequisites()))
-            .next(
-                "install the nbd module of Linux 5.14 or newer. In a container, provide /dev/fuse and loop devices, and install qemu-storage-daemon (Debian: apt install qemu-system-common)"));
+    throw ErrorCode.UNSUPPORTED
+        .exception("this host has no driver for attached volumes")
+        .found(
+            "no usable NBD driver in the kernel, and the fallback lacks "
+                + String.join(", ", fallback.missingPrerequisites()))
+        .next(
+            "install the nbd module of Linux 5.14 or newer. In a container, provide /dev/fuse and loop devices, and install qemu-storage-daemon (Debian: apt install qemu-system-common)");
   }
 
   static void requireRoot() throws BackstayException {
     String user = System.getProperty("user.name");
     if (user.equals("root")) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "only root can attach and detach volumes")
-            .found("this process runs as " + user)
-            .next(
-                "use a group that root has started. Other users can connect NBD clients to the address in 'backstay volume show'"));
+    throw ErrorCode.NOT_AUTHORISED
+        .exception("only root can attach and detach volumes")
+        .found("this process runs as " + user)
+        .next(
+            "use a group that root has started. Other users can connect NBD clients to the address in 'backstay volume show'");
   }
 
   /** The driver that created this device: FUSE for a loop device, otherwise kernel NBD. */
@@ -140,12 +139,11 @@ final class DeviceRegistry {
     Optional<AttachedDevice> other =
         linkedDevice(volume).filter(device -> !device.id().owner().equals(owner));
     if (other.isEmpty()) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.IN_USE, Attachment.deviceLink(volume) + " already exists")
-            .found(
-                "it is %s, a volume of another group on this host"
-                    .formatted(other.get().disk().path()))
-            .next("detach that volume, or give this one a different name"));
+    throw ErrorCode.IN_USE
+        .exception(Attachment.deviceLink(volume) + " already exists")
+        .found(
+            "it is %s, a volume of another group on this host".formatted(other.get().disk().path()))
+        .next("detach that volume, or give this one a different name");
   }
 
   /** Creates the device's link, with udev's help where it runs. Idempotent. */

@@ -5,7 +5,6 @@ import io.backstay.device.KernelDisk;
 import io.backstay.device.ProgramRunner;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.Env;
 import io.backstay.platform.WakeSignal;
 import java.io.IOException;
@@ -114,12 +113,10 @@ public final class LocalAttachment {
     Path point = Path.of(requested.mountPoint().orElseThrow());
     Optional<Path> mounted = managedMountPoint();
     if (mounted.isPresent() && !before.equals(Optional.of(requested)))
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.IN_USE, "%s is already mounted at %s".formatted(volume, mounted.get()))
-              .next(
-                  "to change its mount point or options, first run: backstay volume detach "
-                      + volume));
+      throw ErrorCode.IN_USE
+          .exception("%s is already mounted at %s".formatted(volume, mounted.get()))
+          .next(
+              "to change its mount point or options, first run: backstay volume detach " + volume);
     DeviceUseScanner users = new DeviceUseScanner();
     Optional<KernelDisk> disk = disk();
     if (disk.isPresent() && users.mountPoints(disk.get()).contains(point)) return;
@@ -139,11 +136,11 @@ public final class LocalAttachment {
   }
 
   private BackstayException unusableError(Path point, String found) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.UNUSABLE_PATH, point + " cannot be used as a mount point")
-            .attempted("mount %s at %s".formatted(volume, point))
-            .found(found)
-            .next("choose an empty or new directory"));
+    return ErrorCode.UNUSABLE_PATH
+        .exception(point + " cannot be used as a mount point")
+        .attempted("mount %s at %s".formatted(volume, point))
+        .found(found)
+        .next("choose an empty or new directory");
   }
 
   private void requireFileSystem() throws BackstayException, InterruptedException, IOException {
@@ -153,18 +150,18 @@ public final class LocalAttachment {
         "blkid", "--probe", "--usages", "filesystem", "--match-token", "USAGE=filesystem", link))
       return;
     boolean isBlank = !programRunner.succeeds("blkid", "--probe", link);
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, volume + " has no file system")
-            .attempted("mount " + volume)
-            .found(
-                isBlank
-                    ? "no known format; Backstay never formats a volume"
-                    : "a partition table or a container, such as LVM or LUKS")
-            .next(
-                (isBlank
-                        ? "if the volume is new, run: backstay volume attach %s; mkfs.ext4 %s"
-                        : "attach the volume without a mount point, and use the contents of %2$s: backstay volume attach %1$s")
-                    .formatted(volume, link)));
+    throw ErrorCode.WRONG_STATE
+        .exception(volume + " has no file system")
+        .attempted("mount " + volume)
+        .found(
+            isBlank
+                ? "no known format; Backstay never formats a volume"
+                : "a partition table or a container, such as LVM or LUKS")
+        .next(
+            (isBlank
+                    ? "if the volume is new, run: backstay volume attach %s; mkfs.ext4 %s"
+                    : "attach the volume without a mount point, and use the contents of %2$s: backstay volume attach %1$s")
+                .formatted(volume, link));
   }
 
   /** Where Backstay has mounted the device; empty if it is not mounted there now. */
@@ -197,13 +194,13 @@ public final class LocalAttachment {
     }
     if (users.isEmpty()) return;
     if (mounted.isPresent()) remount();
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.IN_USE, volume + " is in use")
-            .attempted("release " + Attachment.deviceLink(volume))
-            .found("it is " + String.join(" and ", users))
-            .next(
-                "unmount it and stop its users. To fail their requests instead, run: backstay volume detach %s --force"
-                    .formatted(volume)));
+    throw ErrorCode.IN_USE
+        .exception(volume + " is in use")
+        .attempted("release " + Attachment.deviceLink(volume))
+        .found("it is " + String.join(" and ", users))
+        .next(
+            "unmount it and stop its users. To fail their requests instead, run: backstay volume detach %s --force"
+                .formatted(volume));
   }
 
   /** Mounts the device again after {@link #release}, if it exists. */

@@ -6,7 +6,6 @@ import io.backstay.device.ProgramRunner;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -76,9 +75,9 @@ final class MountService {
   }
 
   static BackstayException occupiedError(Path point) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.IN_USE, "a file system is already mounted at " + point)
-            .next("unmount it, or choose another directory"));
+    return ErrorCode.IN_USE
+        .exception("a file system is already mounted at " + point)
+        .next("unmount it, or choose another directory");
   }
 
   /**
@@ -91,11 +90,11 @@ final class MountService {
       programRunner.run("umount", point.toString());
     } catch (IOException e) {
       List<String> processes = new DeviceUseScanner().processesUsing(point);
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.IN_USE, point + " is in use")
-              .attempted("unmount " + point)
-              .found(processes.isEmpty() ? e.getMessage() : "used by " + Names.summarize(processes))
-              .next("stop the programs that use it, then repeat the command"));
+      throw ErrorCode.IN_USE
+          .exception(point + " is in use")
+          .attempted("unmount " + point)
+          .found(processes.isEmpty() ? e.getMessage() : "used by " + Names.summarize(processes))
+          .next("stop the programs that use it, then repeat the command");
     }
   }
 }

@@ -7,7 +7,6 @@ import io.backstay.host.group.ServerUser;
 import io.backstay.host.group.SystemdSlices;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
@@ -79,10 +78,10 @@ final class SystemdUnitInstaller {
       String point = attachment.mountPoint().get();
       Path unit = DIRECTORY.resolve(name(Path.of(point), "mount"));
       if (Files.exists(unit, LinkOption.NOFOLLOW_LINKS) && !belongsTo(volume, unit))
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.IN_USE, "another mount unit uses " + point)
-                .found(unit.toString())
-                .next("remove that unit, or choose another directory"));
+        throw ErrorCode.IN_USE
+            .exception("another mount unit uses " + point)
+            .found(unit.toString())
+            .next("remove that unit, or choose another directory");
       String options = ("_netdev,nofail," + attachment.mountOptions()).replaceFirst(",$", "");
       write(
           unit,

@@ -132,23 +132,21 @@ public final class BucketAdmin {
                     : keyIds.contains(new BucketKey(settings.key()).id()))
             .min(Comparator.comparing(BucketSettings::removed));
     if (named.isPresent() && !named.equals(there))
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.ALREADY_EXISTS,
-                  "the bucket %s is at %s already".formatted(request.name(), named.get().address()))
-              .found("%s does not contain its copy".formatted(request.address()))
-              .next(
-                  "to move the bucket, first copy all its objects; to start a new one, choose another name, or run: backstay bucket remove "
-                      + request.name()));
+      throw ErrorCode.ALREADY_EXISTS
+          .exception(
+              "the bucket %s is at %s already".formatted(request.name(), named.get().address()))
+          .found("%s does not contain its copy".formatted(request.address()))
+          .next(
+              "to move the bucket, first copy all its objects; to start a new one, choose another name, or run: backstay bucket remove "
+                  + request.name());
     if (named.isEmpty() && there.filter(settings -> !settings.removed()).isPresent())
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.ALREADY_EXISTS,
-                  "%s belongs to the bucket %s already"
-                      .formatted(request.address(), there.get().name()))
-              .next(
-                  "use that name to change its address or settings; to rename it, first run: backstay bucket remove "
-                      + there.get().name()));
+      throw ErrorCode.ALREADY_EXISTS
+          .exception(
+              "%s belongs to the bucket %s already"
+                  .formatted(request.address(), there.get().name()))
+          .next(
+              "use that name to change its address or settings; to rename it, first run: backstay bucket remove "
+                  + there.get().name());
     return there;
   }
 
@@ -181,24 +179,22 @@ public final class BucketAdmin {
   private CatalogView currentCatalog() throws BackstayException, IOException, InterruptedException {
     CatalogView view = servers.catalog();
     if (!view.isCopy()) return view;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.UNREACHABLE, "the catalog cannot be reached")
-            .next("start the group with 'backstay up', then try again"));
+    throw ErrorCode.UNREACHABLE
+        .exception("the catalog cannot be reached")
+        .next("start the group with 'backstay up', then try again");
   }
 
   private void requireFree(AddRequest request, CatalogView view) throws BackstayException {
     Names.requireValidNew("bucket", request.name());
     if (view.server(request.name()).isPresent())
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.ALREADY_EXISTS,
-                  "a server is named %s already".formatted(request.name()))
-              .next("choose another name for the bucket"));
+      throw ErrorCode.ALREADY_EXISTS
+          .exception("a server is named %s already".formatted(request.name()))
+          .next("choose another name for the bucket");
     for (String archive : request.archives())
       if (!BucketResolver.archives(view).contains(archive))
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.UNKNOWN_SERVER, "there is no archive named " + archive)
-                .next("to see all servers: backstay server list"));
+        throw ErrorCode.UNKNOWN_SERVER
+            .exception("there is no archive named " + archive)
+            .next("to see all servers: backstay server list");
   }
 
   private void probe(BucketSettings settings, CatalogView view, boolean isNew)
@@ -267,14 +263,14 @@ public final class BucketAdmin {
         .filter(settings -> settings.name().equals(name))
         .findFirst()
         .orElseThrow(() ->
-            new BackstayException(
-                ErrorInfo.of(ErrorCode.NOT_FOUND, "there is no bucket '%s'".formatted(name))
-                    .found(
-                        all.isEmpty()
-                            ? "no buckets"
-                            : "buckets "
-                                + Names.summarize(all.stream().map(BucketSettings::name).toList()))
-                    .next("to add one: backstay bucket add --help")));
+            ErrorCode.NOT_FOUND
+                .exception("there is no bucket '%s'".formatted(name))
+                .found(
+                    all.isEmpty()
+                        ? "no buckets"
+                        : "buckets "
+                            + Names.summarize(all.stream().map(BucketSettings::name).toList()))
+                .next("to add one: backstay bucket add --help"));
   }
 
   /**

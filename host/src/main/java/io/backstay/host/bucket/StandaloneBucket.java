@@ -99,15 +99,12 @@ public final class StandaloneBucket implements Closeable {
       throws BackstayException, IOException {
     List<ObjectStore.Entry> entries = newestFirst(store, EncryptedBucket.KITS);
     if (entries.isEmpty())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_FOUND, "there is no Backstay copy at " + access.address)
-              .found(
-                  "no recovery kit"
-                      + access
-                          .before
-                          .map(time -> " that the store received before " + time)
-                          .orElse(""))
-              .next("check the address, including its prefix"));
+      throw ErrorCode.NOT_FOUND
+          .exception("there is no Backstay copy at " + access.address)
+          .found(
+              "no recovery kit"
+                  + access.before.map(time -> " that the store received before " + time).orElse(""))
+          .next("check the address, including its prefix");
     // Deriving a key takes about a second, and all kits with one passphrase share theirs.
     List<KitKey> keys = new ArrayList<>();
     // All kits are compared: an archive that was down may upload an outdated one late, and the
@@ -138,13 +135,11 @@ public final class StandaloneBucket implements Closeable {
       throw new BackstayException(
           unsupported.get().attempted("open the bucket at " + access.address));
     return newest.orElseThrow(() ->
-        new BackstayException(
-            ErrorInfo.of(
-                    ErrorCode.NOT_AUTHORISED,
-                    "wrong passphrase, or the recovery kit in the bucket is damaged")
-                .attempted("open the recovery kit at " + access.address)
-                .next(
-                    "use the passphrase of the group's recovery kit; an earlier passphrase may still open an earlier kit")));
+        ErrorCode.NOT_AUTHORISED
+            .exception("wrong passphrase, or the recovery kit in the bucket is damaged")
+            .attempted("open the recovery kit at " + access.address)
+            .next(
+                "use the passphrase of the group's recovery kit; an earlier passphrase may still open an earlier kit"));
   }
 
   /** The kit has the keys of all the group's buckets, and this one may have been moved. */
@@ -159,9 +154,8 @@ public final class StandaloneBucket implements Closeable {
     return all.stream()
         .filter(settings -> settings.address().url().equals(access.address.url()))
         .findFirst()
-        .orElseThrow(() ->
-            new BackstayException(
-                ErrorCode.CORRUPT, "the recovery kit has no key for " + access.address));
+        .orElseThrow(
+            () -> ErrorCode.CORRUPT.exception("the recovery kit has no key for " + access.address));
   }
 
   /** Empty if the object is damaged, or was encrypted with another key. */
@@ -186,10 +180,9 @@ public final class StandaloneBucket implements Closeable {
     }
     CatalogCopy newest =
         best.orElseThrow(() ->
-            new BackstayException(
-                ErrorInfo.of(ErrorCode.CORRUPT, "the bucket has no usable copy of the catalog")
-                    .next(
-                        "the points can still be written to files: backstay bucket restore --help")));
+            ErrorCode.CORRUPT
+                .exception("the bucket has no usable copy of the catalog")
+                .next("the points can still be written to files: backstay bucket restore --help"));
     BucketSettings current =
         settings.toBuilder()
             .address(access.address)

@@ -258,7 +258,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
     try {
       return Cbor.decodeVolumeRecord(record);
     } catch (MalformedFrameException e) {
-      throw new BackstayException(ErrorCode.CORRUPT, "a record cannot be read: " + e.getMessage());
+      throw ErrorCode.CORRUPT.exception("a record cannot be read: " + e.getMessage());
     }
   }
 

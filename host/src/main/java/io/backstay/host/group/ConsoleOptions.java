@@ -3,7 +3,6 @@ package io.backstay.host.group;
 import io.backstay.authority.WebCertificate;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.WebAddress;
 import java.io.IOException;
@@ -104,11 +103,11 @@ public record ConsoleOptions(
   }
 
   private static BackstayException invalidOptionError(String found, String next) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.BAD_INPUT, "the console cannot be served with these options")
-            .attempted("set the console's address")
-            .found(found)
-            .next(next));
+    return ErrorCode.BAD_INPUT
+        .exception("the console cannot be served with these options")
+        .attempted("set the console's address")
+        .found(found)
+        .next(next);
   }
 
   public boolean isEmpty() {

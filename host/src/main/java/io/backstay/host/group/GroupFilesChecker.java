@@ -4,7 +4,6 @@ import io.backstay.host.kit.KitSourceFile;
 import io.backstay.host.kit.RecoveryKit;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import java.io.IOException;
@@ -139,12 +138,12 @@ public final class GroupFilesChecker {
   }
 
   private BackstayException noCopyError(String name) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.CORRUPT, "%s is missing or damaged".formatted(name))
-            .attempted("start the group in " + layout.directory())
-            .found("no readable copy on any of this host's archive disks")
-            .next(
-                "restore the file from a backup of this host, or from a recovery kit:"
-                    + " backstay kit restore FILE"));
+    return ErrorCode.CORRUPT
+        .exception("%s is missing or damaged".formatted(name))
+        .attempted("start the group in " + layout.directory())
+        .found("no readable copy on any of this host's archive disks")
+        .next(
+            "restore the file from a backup of this host, or from a recovery kit:"
+                + " backstay kit restore FILE");
   }
 }

@@ -7,7 +7,6 @@ import io.backstay.device.LinuxPoolMounts;
 import io.backstay.device.ProgramRunner;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.WebAddress;
@@ -133,13 +132,13 @@ public final class GroupSetup implements Closeable {
       return new ServerNameAllocator(group.servers(), group.reservedNames())
           .missingServers(options.servers());
     if (options.servers().isEmpty() && options.address().isEmpty()) return List.of();
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "this host joined another host's group")
-            .attempted("change the servers in " + layoutOf(group))
-            .found("the catalog is at " + group.firstCatalogNode().address())
-            .next(
-                "on the catalog's host, run: backstay host invite %s --archives N; then join again from this host"
-                    .formatted(group.host())));
+    throw ErrorCode.WRONG_STATE
+        .exception("this host joined another host's group")
+        .attempted("change the servers in " + layoutOf(group))
+        .found("the catalog is at " + group.firstCatalogNode().address())
+        .next(
+            "on the catalog's host, run: backstay host invite %s --archives N; then join again from this host"
+                .formatted(group.host()));
   }
 
   private static String layoutOf(GroupFile group) {
@@ -212,27 +211,25 @@ public final class GroupSetup implements Closeable {
         options.namespace().isEmpty() || options.namespace().get().equals(place.namespace());
     if (options.test() && !group.test()) throw notTestGroupError();
     if (sameServer && sameSpace) return withAddedServers(withNewAddress(group, options), options);
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.WRONG_STATE,
-                "the group's Temporal server was chosen when the group was created")
-            .attempted("use another Temporal server for the group in " + layout.directory())
-            .found(
-                "the group uses %s, namespace %s"
-                    .formatted(
-                        place.embedded()
-                            ? "its embedded server at " + place.address()
-                            : place.address(),
-                        place.namespace()))
-            .next("to create another group: backstay up --dir NEW_DIRECTORY"));
+    throw ErrorCode.WRONG_STATE
+        .exception("the group's Temporal server was chosen when the group was created")
+        .attempted("use another Temporal server for the group in " + layout.directory())
+        .found(
+            "the group uses %s, namespace %s"
+                .formatted(
+                    place.embedded()
+                        ? "its embedded server at " + place.address()
+                        : place.address(),
+                    place.namespace()))
+        .next("to create another group: backstay up --dir NEW_DIRECTORY");
   }
 
   private BackstayException notTestGroupError() {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "this is not a test group")
-            .attempted("allow simulated failures in the group in " + layout.directory())
-            .found("the group was created without --test")
-            .next("to create a test group: backstay up --test --dir NEW_DIRECTORY"));
+    return ErrorCode.WRONG_STATE
+        .exception("this is not a test group")
+        .attempted("allow simulated failures in the group in " + layout.directory())
+        .found("the group was created without --test")
+        .next("to create a test group: backstay up --test --dir NEW_DIRECTORY");
   }
 
   private GroupFile choose(GroupOptions options) throws IOException, BackstayException {

@@ -3,7 +3,6 @@ package io.backstay.host.group;
 import io.backstay.client.status.HostProfile;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
 import io.backstay.pki.CertificateFiles;
 import java.io.IOException;
@@ -46,11 +45,11 @@ public final class HostCertificates {
     for (ServerRecord server : group.servers()) {
       Instant end = expiry(server.name());
       if (now.isBefore(end)) continue;
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "this host's certificates have expired")
-              .attempted("start the servers on %s".formatted(group.host()))
-              .found("the certificate for %s expired at %s".formatted(server.name(), end))
-              .next(HostProfile.rejoinInstructions(group.firstCatalogNode(), group.host())));
+      throw ErrorCode.NOT_AUTHORISED
+          .exception("this host's certificates have expired")
+          .attempted("start the servers on %s".formatted(group.host()))
+          .found("the certificate for %s expired at %s".formatted(server.name(), end))
+          .next(HostProfile.rejoinInstructions(group.firstCatalogNode(), group.host()));
     }
   }
 

@@ -61,12 +61,11 @@ public record HostNetworkConfig(
    */
   public static void requireValidName(String address) throws BackstayException {
     if (!address.equalsIgnoreCase(TemporalClientConfig.SERVER_NAME)) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.BAD_INPUT, "'%s' cannot be used as a host address".formatted(address))
-            .attempted("create certificates for a host with that name")
-            .found("that name is reserved for the group's Temporal server")
-            .next("specify the host's IP address: --address IP"));
+    throw ErrorCode.BAD_INPUT
+        .exception("'%s' cannot be used as a host address".formatted(address))
+        .attempted("create certificates for a host with that name")
+        .found("that name is reserved for the group's Temporal server")
+        .next("specify the host's IP address: --address IP");
   }
 
   /** The announced address must work locally, because this host's servers also use it. */

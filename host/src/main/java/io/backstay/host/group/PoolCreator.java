@@ -4,7 +4,6 @@ import io.backstay.device.IsalErasureCode;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErasureScheme;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.platform.Env;
 import io.backstay.platform.PoolMounts;
@@ -71,15 +70,14 @@ public final class PoolCreator {
         if (existing(archive).filter(pool -> pool.paths().contains(disk.path())).isPresent())
           return archive; // The command is being repeated.
     if (candidates.size() == 1) return candidates.getFirst();
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.BAD_INPUT,
-                disk.archive()
-                    .map(name -> "this host gets no archive " + name)
-                    .orElse("it is not clear which archive gets the disks"))
-            .attempted("use %s for a pool".formatted(disk.path()))
-            .found("archives: " + (archives.isEmpty() ? "none" : String.join(", ", archives)))
-            .next("create an archive with --archives N, and name it: --disks ARCHIVE=PATH,PATH"));
+    throw ErrorCode.BAD_INPUT
+        .exception(
+            disk.archive()
+                .map(name -> "this host gets no archive " + name)
+                .orElse("it is not clear which archive gets the disks"))
+        .attempted("use %s for a pool".formatted(disk.path()))
+        .found("archives: " + (archives.isEmpty() ? "none" : String.join(", ", archives)))
+        .next("create an archive with --archives N, and name it: --disks ARCHIVE=PATH,PATH");
   }
 
   private boolean isNew(String archive) {
@@ -98,37 +96,35 @@ public final class PoolCreator {
     Optional<ServerConfig.PoolDisks> found = existing(archive);
     String attempted = "create a pool for " + archive;
     if (found.isEmpty())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_STATE, archive + " already exists without a pool")
-              .attempted(attempted)
-              .found("its volumes are in " + layout.serverDirectory(archive))
-              .next(
-                  "add an archive (--archives N with --disks), then move the volumes to it: backstay server drain %s --to ARCHIVE"
-                      .formatted(archive)));
+      throw ErrorCode.WRONG_STATE
+          .exception(archive + " already exists without a pool")
+          .attempted(attempted)
+          .found("its volumes are in " + layout.serverDirectory(archive))
+          .next(
+              "add an archive (--archives N with --disks), then move the volumes to it: backstay server drain %s --to ARCHIVE"
+                  .formatted(archive));
     ServerConfig.PoolDisks pool = found.get();
     if (Set.copyOf(pool.paths()).equals(Set.copyOf(paths))
         && scheme.stream().allMatch(pool.scheme()::equals)) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, archive + " already has a different pool")
-            .attempted(attempted)
-            .found(
-                "it was created as %s on %s"
-                    .formatted(pool.scheme(), String.join(", ", pool.paths())))
-            .next("leave out --disks; to change the disks, see: backstay disk --help"));
+    throw ErrorCode.WRONG_STATE
+        .exception(archive + " already has a different pool")
+        .attempted(attempted)
+        .found(
+            "it was created as %s on %s".formatted(pool.scheme(), String.join(", ", pool.paths())))
+        .next("leave out --disks; to change the disks, see: backstay disk --help");
   }
 
   private void requireUsable(String archive) throws IOException, BackstayException {
     ServerConfig.PoolDisks pool = pools.get(archive);
     String attempted = "create a pool for " + archive;
     if (pool.paths().size() < pool.scheme().shardCount())
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.BAD_INPUT,
-                  "the erasure code %s needs %d disks"
-                      .formatted(pool.scheme(), pool.scheme().shardCount()))
-              .attempted(attempted)
-              .found("only " + String.join(", ", pool.paths()))
-              .next("give more disks, or a smaller code, such as --erasure-code 2+1"));
+      throw ErrorCode.BAD_INPUT
+          .exception(
+              "the erasure code %s needs %d disks"
+                  .formatted(pool.scheme(), pool.scheme().shardCount()))
+          .attempted(attempted)
+          .found("only " + String.join(", ", pool.paths()))
+          .next("give more disks, or a smaller code, such as --erasure-code 2+1");
     IsalErasureCode.of(pool.scheme());
     List<String> all = pools.values().stream().flatMap(disks -> disks.paths().stream()).toList();
     try {
@@ -139,11 +135,11 @@ public final class PoolCreator {
         if (!layout.exists() || mounts.open(path).isEmpty()) mounts.requireBlank(path, all);
       }
     } catch (UnusablePathException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.UNUSABLE_PATH, "a disk cannot be used for a pool")
-              .attempted(attempted)
-              .found(e.getMessage())
-              .next("give the mount points of empty file systems, each on a device of its own"));
+      throw ErrorCode.UNUSABLE_PATH
+          .exception("a disk cannot be used for a pool")
+          .attempted(attempted)
+          .found(e.getMessage())
+          .next("give the mount points of empty file systems, each on a device of its own");
     }
   }
 

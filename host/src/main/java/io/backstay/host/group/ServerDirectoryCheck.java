@@ -252,11 +252,11 @@ public final class ServerDirectoryCheck {
             ? Optional.of(quarantine())
             : Optional.empty();
     if (read(inside).isPresent() || hasContent())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_EMPTY, "the files of %s still exist".formatted(server))
-              .attempted("start %s with an empty directory".formatted(server))
-              .found("files in " + directory)
-              .next("backstay up"));
+      throw ErrorCode.NOT_EMPTY
+          .exception("the files of %s still exist".formatted(server))
+          .attempted("start %s with an empty directory".formatted(server))
+          .found("files in " + directory)
+          .next("backstay up");
     Optional<Identity> lost = read(outside);
     if (lost.isPresent()) remember(lost.get());
     Files.deleteIfExists(outside);
@@ -269,11 +269,11 @@ public final class ServerDirectoryCheck {
     try {
       return Files.move(directory, quarantined, StandardCopyOption.ATOMIC_MOVE);
     } catch (FileSystemException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_EMPTY, "another server's disk is mounted there")
-              .attempted("rename %s to %s".formatted(directory, quarantined))
-              .found(String.valueOf(e.getReason()))
-              .next("unmount that disk, then run: backstay up --replace %s".formatted(server)));
+      throw ErrorCode.NOT_EMPTY
+          .exception("another server's disk is mounted there")
+          .attempted("rename %s to %s".formatted(directory, quarantined))
+          .found(String.valueOf(e.getReason()))
+          .next("unmount that disk, then run: backstay up --replace %s".formatted(server));
     }
   }
 

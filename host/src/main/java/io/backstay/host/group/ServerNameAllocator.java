@@ -2,7 +2,6 @@ package io.backstay.host.group;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import java.util.ArrayList;
@@ -92,14 +91,14 @@ public final class ServerNameAllocator {
   }
 
   private static BackstayException tooManyError(Role role, int requested, List<String> names) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "the group already has more servers than requested")
-            .attempted(
-                "set the number of servers with role %s to %d"
-                    .formatted(role.externalName(), requested))
-            .found(String.join(", ", names))
-            .next(
-                "specify %d or more; to remove a server: backstay server remove NAME"
-                    .formatted(names.size())));
+    return ErrorCode.WRONG_STATE
+        .exception("the group already has more servers than requested")
+        .attempted(
+            "set the number of servers with role %s to %d"
+                .formatted(role.externalName(), requested))
+        .found(String.join(", ", names))
+        .next(
+            "specify %d or more; to remove a server: backstay server remove NAME"
+                .formatted(names.size()));
   }
 }

@@ -3,7 +3,6 @@ package io.backstay.host.group;
 import io.backstay.device.AtomicFiles;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.server.ServerProcess;
 import io.backstay.wire.Cbor;
 import io.backstay.worker.TemporalClientConfig;
@@ -205,20 +204,18 @@ public final class TemporalServerSetup {
   }
 
   private BackstayException wrongBuildError(String binary, String version, String owner) {
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.WRONG_STATE,
-                "the Temporal server's state file belongs to a different build")
-            .attempted("open " + layout.temporalDatabaseFile() + " with " + binary)
-            .found(
-                "the file was created by server version "
-                    + owner
-                    + ", but this build is version "
-                    + version)
-            .next(
-                "set BACKSTAY_TEMPORAL to a build of server version "
-                    + owner
-                    + ", or use your own Temporal server: backstay up --temporal HOST:PORT"));
+    return ErrorCode.WRONG_STATE
+        .exception("the Temporal server's state file belongs to a different build")
+        .attempted("open " + layout.temporalDatabaseFile() + " with " + binary)
+        .found(
+            "the file was created by server version "
+                + owner
+                + ", but this build is version "
+                + version)
+        .next(
+            "set BACKSTAY_TEMPORAL to a build of server version "
+                + owner
+                + ", or use your own Temporal server: backstay up --temporal HOST:PORT");
   }
 
   /** Whether {@link #ensureBinary} would find a server without building one. */
@@ -273,14 +270,13 @@ public final class TemporalServerSetup {
   }
 
   private static BackstayException notInstalledError(String found) {
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.UNREACHABLE, "there is no Temporal server, and none could be installed")
-            .attempted("find or build the Temporal server that runs the workflows")
-            .found(found)
-            .next(
-                "set BACKSTAY_TEMPORAL to a binary that was built elsewhere, or use your own"
-                    + " server: backstay up --temporal HOST:PORT"));
+    return ErrorCode.UNREACHABLE
+        .exception("there is no Temporal server, and none could be installed")
+        .attempted("find or build the Temporal server that runs the workflows")
+        .found(found)
+        .next(
+            "set BACKSTAY_TEMPORAL to a binary that was built elsewhere, or use your own"
+                + " server: backstay up --temporal HOST:PORT");
   }
 
   private static String versionOf(String binary)

@@ -8,7 +8,6 @@ import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.NodeListEditor;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.NodeList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
@@ -62,13 +61,12 @@ public final class CatalogNodeAdmin {
     this.layout = local.layout();
     this.group = local.requireRunning();
     if (!group.isFirstHost())
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.WRONG_STATE, "only the first host can change the nodes of the catalog")
-              .attempted("change the nodes")
-              .next(
-                  "run the command on %s. If that host is lost, first run 'backstay kit restore' on a host with a node"
-                      .formatted(group.firstCatalogNode().addressHost())));
+      throw ErrorCode.WRONG_STATE
+          .exception("only the first host can change the nodes of the catalog")
+          .attempted("change the nodes")
+          .next(
+              "run the command on %s. If that host is lost, first run 'backstay kit restore' on a host with a node"
+                  .formatted(group.firstCatalogNode().addressHost()));
     this.servers = local.connection().servers(group);
     this.lists = new NodeListEditor(layout, group);
     this.env = env;
@@ -131,12 +129,11 @@ public final class CatalogNodeAdmin {
     for (String host : hosts)
       if (known.servers().stream()
           .noneMatch(server -> server.host().equals(host) && server.role() != Role.GATEWAY))
-        throw new BackstayException(
-            ErrorInfo.of(
-                    ErrorCode.UNKNOWN_SERVER,
-                    "the group has no host '%s' with a server other than a gateway".formatted(host))
-                .attempted(attempted)
-                .next("let the host join first: backstay host invite " + host));
+        throw ErrorCode.UNKNOWN_SERVER
+            .exception(
+                "the group has no host '%s' with a server other than a gateway".formatted(host))
+            .attempted(attempted)
+            .next("let the host join first: backstay host invite " + host);
   }
 
   private static void requireCount(Membership known, Set<String> hosts, String attempted)
@@ -144,20 +141,19 @@ public final class CatalogNodeAdmin {
     long count =
         known.nodes().size() + hosts.stream().filter(host -> nodeOn(known, host).isEmpty()).count();
     if (count >= NodeList.VOTERS && count <= NodeList.NODES_MAX) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.BAD_INPUT,
-                "a replicated catalog has %d to %d nodes"
-                    .formatted(NodeList.VOTERS, NodeList.NODES_MAX))
-            .attempted(attempted)
-            .found(
-                count == 2
-                    ? "only 2 nodes; losing either would stop the catalog"
-                    : count + (count == 1 ? " node" : " nodes"))
-            .next(
-                count < NodeList.VOTERS
-                    ? "name two other hosts: backstay catalog add HOST HOST"
-                    : "remove a node first"));
+    throw ErrorCode.BAD_INPUT
+        .exception(
+            "a replicated catalog has %d to %d nodes"
+                .formatted(NodeList.VOTERS, NodeList.NODES_MAX))
+        .attempted(attempted)
+        .found(
+            count == 2
+                ? "only 2 nodes; losing either would stop the catalog"
+                : count + (count == 1 ? " node" : " nodes"))
+        .next(
+            count < NodeList.VOTERS
+                ? "name two other hosts: backstay catalog add HOST HOST"
+                : "remove a node first");
   }
 
   /** An older server would not know the new commands. */
@@ -181,12 +177,11 @@ public final class CatalogNodeAdmin {
     if (report.protocol() < ProtocolVersion.VERSION_MAX)
       obstacles.add("the upgrade is not finished");
     if (obstacles.isEmpty()) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.WRONG_STATE, "the hosts must be running, and the group fully upgraded")
-            .attempted(attempted)
-            .found(String.join("; ", obstacles))
-            .next("see 'backstay doctor'; after an upgrade, run: backstay host upgrade --finish"));
+    throw ErrorCode.WRONG_STATE
+        .exception("the hosts must be running, and the group fully upgraded")
+        .attempted(attempted)
+        .found(String.join("; ", obstacles))
+        .next("see 'backstay doctor'; after an upgrade, run: backstay host upgrade --finish");
   }
 
   private static Optional<ServerRecord> nodeOn(Membership known, String host) {
@@ -268,17 +263,17 @@ public final class CatalogNodeAdmin {
   private void requireRemovable(Membership known, String host, String attempted)
       throws BackstayException {
     if (host.equals(group.host()))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_STATE, "the first host always has a node")
-              .attempted(attempted)
-              .next(
-                  "stop this host, run 'backstay kit restore' on another host with a node, and repeat the command there"));
+      throw ErrorCode.WRONG_STATE
+          .exception("the first host always has a node")
+          .attempted(attempted)
+          .next(
+              "stop this host, run 'backstay kit restore' on another host with a node, and repeat the command there");
     if (known.servers().stream()
         .noneMatch(server -> server.host().equals(host) && server.role() == Role.CATALOG))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.UNKNOWN_SERVER, "'%s' has no catalog node".formatted(host))
-              .attempted(attempted)
-              .next("backstay catalog status"));
+      throw ErrorCode.UNKNOWN_SERVER
+          .exception("'%s' has no catalog node".formatted(host))
+          .attempted(attempted)
+          .next("backstay catalog status");
   }
 
   /**
@@ -287,22 +282,20 @@ public final class CatalogNodeAdmin {
   private void requireMajority(List<ServerRecord> staying, String attempted)
       throws BackstayException, IOException, InterruptedException {
     if (staying.size() == 2)
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.WRONG_STATE,
-                  "only 2 nodes would remain; losing either would stop the catalog")
-              .attempted(attempted)
-              .next(
-                  "first add a node on another host: backstay catalog add HOST; or go back to one node by naming both other hosts"));
+      throw ErrorCode.WRONG_STATE
+          .exception("only 2 nodes would remain; losing either would stop the catalog")
+          .attempted(attempted)
+          .next(
+              "first add a node on another host: backstay catalog add HOST; or go back to one node by naming both other hosts");
     CatalogStatus status = status();
     List<String> unreachable =
         staying.stream().map(ServerRecord::name).filter(node -> !status.isReachable(node)).toList();
     if (staying.size() - unreachable.size() >= Math.min(staying.size(), NodeList.VOTERS)) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "too few of the remaining nodes answer")
-            .attempted(attempted)
-            .found("no answer from " + String.join(", ", unreachable))
-            .next("start them, or name their hosts too"));
+    throw ErrorCode.WRONG_STATE
+        .exception("too few of the remaining nodes answer")
+        .attempted(attempted)
+        .found("no answer from " + String.join(", ", unreachable))
+        .next("start them, or name their hosts too");
   }
 
   private CatalogStatus status() throws IOException, InterruptedException {
@@ -325,13 +318,11 @@ public final class CatalogNodeAdmin {
       }
       long waited = env.nanoTime() - startedAt;
       if (waited > limit.toNanos())
-        throw new BackstayException(
-            ErrorInfo.of(
-                    ErrorCode.UNREACHABLE,
-                    "the change is not complete after %d minutes".formatted(limit.toMinutes()))
-                .attempted(attempted)
-                .found(otherwise)
-                .next("check 'backstay catalog status', then repeat the command"));
+        throw ErrorCode.UNREACHABLE
+            .exception("the change is not complete after %d minutes".formatted(limit.toMinutes()))
+            .attempted(attempted)
+            .found(otherwise)
+            .next("check 'backstay catalog status', then repeat the command");
       if (waited > reminders * REMIND_INTERVAL.toNanos()) {
         onProgress.accept(otherwise);
         reminders++;

@@ -15,7 +15,6 @@ import io.backstay.host.supervisor.CatalogLossHandler;
 import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.platform.Env;
@@ -171,12 +170,10 @@ public final class CatalogRecovery {
         CatalogCopyFinder.filterVerified(
             CatalogCopy.read(content, file.toString()).stream().toList(), authority(group));
     if (!copy.isEmpty()) return copy.getFirst();
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.CORRUPT,
-                "%s is damaged, or is not an export of this group's catalog".formatted(file))
-            .attempted("recover the catalog")
-            .next("specify another file from 'backstay catalog export', or omit --from"));
+    throw ErrorCode.CORRUPT
+        .exception("%s is damaged, or is not an export of this group's catalog".formatted(file))
+        .attempted("recover the catalog")
+        .next("specify another file from 'backstay catalog export', or omit --from");
   }
 
   /**
@@ -235,14 +232,12 @@ public final class CatalogRecovery {
   private GroupFile requireFirstHost() throws BackstayException, IOException {
     GroupFile group = local.readGroupFile();
     if (group.isFirstHost()) return group;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.WRONG_STATE,
-                "a recovery needs the group's keys, which only the first host has")
-            .attempted("recover the catalog")
-            .next(
-                "run the command on %s. If that host is lost, first run this on a surviving host, preferably one with a node: backstay kit restore"
-                    .formatted(group.firstCatalogNode().addressHost())));
+    throw ErrorCode.WRONG_STATE
+        .exception("a recovery needs the group's keys, which only the first host has")
+        .attempted("recover the catalog")
+        .next(
+            "run the command on %s. If that host is lost, first run this on a surviving host, preferably one with a node: backstay kit restore"
+                .formatted(group.firstCatalogNode().addressHost()));
   }
 
   private static void requireHosts(Request request, Membership known, GroupFile group)
@@ -251,11 +246,10 @@ public final class CatalogRecovery {
       if (host.equals(group.host())
           || !known.servers().isEmpty()
               && known.servers().stream().noneMatch(server -> server.host().equals(host)))
-        throw new BackstayException(
-            ErrorInfo.of(
-                    ErrorCode.UNKNOWN_SERVER, "'%s' is not one of the other hosts".formatted(host))
-                .attempted("recover the catalog")
-                .next("backstay catalog status"));
+        throw ErrorCode.UNKNOWN_SERVER
+            .exception("'%s' is not one of the other hosts".formatted(host))
+            .attempted("recover the catalog")
+            .next("backstay catalog status");
   }
 
   /** A leader that refuses all changes, because a server knows a later state, does not count. */
@@ -263,12 +257,12 @@ public final class CatalogRecovery {
     for (NodeInfo node : nodes)
       if (node.state() == NodeInfo.State.LEADER
           && node.details().filter(NodeInfo.Details::isOld).isEmpty())
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.WRONG_STATE, "the catalog works, so there is nothing to recover")
-                .attempted("recover the catalog")
-                .found(node.name() + " is the leader")
-                .next(
-                    "to replace a lost node: backstay catalog add HOST, then backstay catalog remove HOST"));
+        throw ErrorCode.WRONG_STATE
+            .exception("the catalog works, so there is nothing to recover")
+            .attempted("recover the catalog")
+            .found(node.name() + " is the leader")
+            .next(
+                "to replace a lost node: backstay catalog add HOST, then backstay catalog remove HOST");
   }
 
   /** Two silent nodes may be a working majority on the other side of a network failure. */
@@ -282,13 +276,13 @@ public final class CatalogRecovery {
             .filter(host -> !request.without().contains(host))
             .toList();
     if (request.lost().containsAll(unreachable)) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "some nodes do not answer, and may still be running")
-            .attempted("recover the catalog")
-            .found("no answer from the nodes on " + String.join(", ", unreachable))
-            .next(
-                "start those hosts if you can. If they are lost, make sure that they stay off, and run: backstay catalog recover --lost "
-                    + String.join(",", unreachable)));
+    throw ErrorCode.WRONG_STATE
+        .exception("some nodes do not answer, and may still be running")
+        .attempted("recover the catalog")
+        .found("no answer from the nodes on " + String.join(", ", unreachable))
+        .next(
+            "start those hosts if you can. If they are lost, make sure that they stay off, and run: backstay catalog recover --lost "
+                + String.join(",", unreachable));
   }
 
   /**

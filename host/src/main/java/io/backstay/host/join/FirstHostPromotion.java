@@ -11,7 +11,6 @@ import io.backstay.host.kit.RecoveryKit;
 import io.backstay.host.supervisor.GroupController;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.NodeList;
 import io.backstay.model.ServerRecord;
 import io.backstay.platform.Env;
@@ -115,10 +114,10 @@ public final class FirstHostPromotion {
                       : list);
       ServerRecord first = NodeListEditor.readMembership(servers).firstHostNode().orElseThrow();
       if (first.name().equals(own)) return true;
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_STATE, "%s is the first host now".formatted(first.host()))
-              .attempted("make %s the first host".formatted(group.host()))
-              .next("continue there: ssh %s backstay doctor".formatted(first.addressHost())));
+      throw ErrorCode.WRONG_STATE
+          .exception("%s is the first host now".formatted(first.host()))
+          .attempted("make %s the first host".formatted(group.host()))
+          .next("continue there: ssh %s backstay doctor".formatted(first.addressHost()));
     } catch (UnreachableException e) {
       return false;
     }

@@ -16,7 +16,6 @@ import io.backstay.host.supervisor.CatalogLossHandler;
 import io.backstay.host.supervisor.GroupController;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
 import io.backstay.platform.Env;
 import io.backstay.server.OperatorKeyStore;
@@ -134,11 +133,11 @@ public final class FirstHostTakeover {
   static void requireLost(GroupFile joined) throws BackstayException {
     String catalog = joined.firstCatalogNode().address();
     if (!GroupConnection.isListening(catalog)) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "the first host of the group is still running")
-            .attempted("take over from " + joined.firstCatalogNode().addressHost())
-            .found("a process is listening at " + catalog)
-            .next("to replace that host, shut it down permanently first"));
+    throw ErrorCode.WRONG_STATE
+        .exception("the first host of the group is still running")
+        .attempted("take over from " + joined.firstCatalogNode().addressHost())
+        .found("a process is listening at " + catalog)
+        .next("to replace that host, shut it down permanently first");
   }
 
   /** A node has a newer state than any copy, and the others may still have a leader. */
@@ -148,11 +147,11 @@ public final class FirstHostTakeover {
       for (ServerRecord node : copy.copy().records().membership().nodes())
         if (!node.name().equals(joined.firstCatalogNode().name())
             && GroupConnection.isListening(node.address()))
-          throw new BackstayException(
-              ErrorInfo.of(ErrorCode.WRONG_STATE, "a host with a catalog node is still running")
-                  .attempted("take over from " + joined.firstCatalogNode().addressHost())
-                  .found("%s answers at %s".formatted(node.name(), node.address()))
-                  .next("ssh %s backstay kit restore".formatted(node.addressHost())));
+          throw ErrorCode.WRONG_STATE
+              .exception("a host with a catalog node is still running")
+              .attempted("take over from " + joined.firstCatalogNode().addressHost())
+              .found("%s answers at %s".formatted(node.name(), node.address()))
+              .next("ssh %s backstay kit restore".formatted(node.addressHost()));
   }
 
   private String formerDirectory(GroupFile lost) throws IOException {

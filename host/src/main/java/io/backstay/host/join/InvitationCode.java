@@ -3,7 +3,6 @@ package io.backstay.host.join;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.UnsupportedFormatException;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -67,11 +66,11 @@ public record InvitationCode(
     } catch (IOException | IllegalArgumentException | NullPointerException e) {
       // Part of the line is probably missing.
     }
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.BAD_INPUT, "this invitation is incomplete")
-            .attempted("join a group")
-            .found("%d characters".formatted(text.getBytes(StandardCharsets.UTF_8).length))
-            .next("copy the whole line that 'backstay host invite' printed on the first host"));
+    throw ErrorCode.BAD_INPUT
+        .exception("this invitation is incomplete")
+        .attempted("join a group")
+        .found("%d characters".formatted(text.getBytes(StandardCharsets.UTF_8).length))
+        .next("copy the whole line that 'backstay host invite' printed on the first host");
   }
 
   /** Omits the secret, so this may be logged. */

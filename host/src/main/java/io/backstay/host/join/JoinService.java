@@ -151,10 +151,10 @@ public final class JoinService {
   }
 
   private static BackstayException refusedError(String message) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_AUTHORISED, message)
-            .attempted("join the group")
-            .next("on the first host, create a new invitation: backstay host invite HOST"));
+    return ErrorCode.NOT_AUTHORISED
+        .exception(message)
+        .attempted("join the group")
+        .next("on the first host, create a new invitation: backstay host invite HOST");
   }
 
   private static Map<String, PublicKey> keys(Invitation invitation, JoinRequest request)

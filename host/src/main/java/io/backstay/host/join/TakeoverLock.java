@@ -3,7 +3,6 @@ package io.backstay.host.join;
 import io.backstay.host.connection.GroupConnection;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.net.HostPort;
 import io.backstay.platform.Env;
 import java.io.Closeable;
@@ -77,11 +76,11 @@ final class TakeoverLock implements Closeable {
   }
 
   private static BackstayException refusedError(String found, String next) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "only one host can take over")
-            .attempted("take over from the first host")
-            .found(found)
-            .next(next));
+    return ErrorCode.WRONG_STATE
+        .exception("only one host can take over")
+        .attempted("take over from the first host")
+        .found(found)
+        .next(next);
   }
 
   @Override

@@ -6,7 +6,6 @@ import io.backstay.device.FileDirectory;
 import io.backstay.files.GuestPaths;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.UnsupportedFormatException;
 import io.backstay.server.CatalogCopy;
 import io.backstay.wire.Cbor;
@@ -181,11 +180,11 @@ public record RecoveryKit(Instant createdAt, SortedMap<String, byte[]> files) {
   public static KitKey deriveKey(byte[] file, char[] passphrase) throws BackstayException {
     byte[] salt = Arrays.copyOfRange(header(file), MAGIC.length, MAGIC.length + KitKey.SALT_BYTES);
     if (!KitKey.hasNoPassphrase(salt)) return KitKey.of(passphrase, salt);
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "this recovery kit has no passphrase")
-            .attempted("read a recovery kit")
-            .found("the kit can be decrypted only with recovery-kit.key from the group's directory")
-            .next("restore the group's directory from a backup of the host"));
+    throw ErrorCode.NOT_AUTHORISED
+        .exception("this recovery kit has no passphrase")
+        .attempted("read a recovery kit")
+        .found("the kit can be decrypted only with recovery-kit.key from the group's directory")
+        .next("restore the group's directory from a backup of the host");
   }
 
   /** Whether the file is a kit that a passphrase protects. */
@@ -242,10 +241,10 @@ public record RecoveryKit(Instant createdAt, SortedMap<String, byte[]> files) {
       return new RecoveryKit(
           Instant.parse(new String(files.remove(CREATED_ENTRY), StandardCharsets.US_ASCII)), files);
     } catch (IOException | IllegalArgumentException | DateTimeParseException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.CORRUPT, "the content of the recovery kit is invalid")
-              .found(String.valueOf(e.getMessage()))
-              .next("try another copy of the kit"));
+      throw ErrorCode.CORRUPT
+          .exception("the content of the recovery kit is invalid")
+          .found(String.valueOf(e.getMessage()))
+          .next("try another copy of the kit");
     }
   }
 
@@ -254,10 +253,10 @@ public record RecoveryKit(Instant createdAt, SortedMap<String, byte[]> files) {
       return cipher(Cipher.DECRYPT_MODE, header(file), key)
           .doFinal(file, HEADER_BYTES, file.length - HEADER_BYTES);
     } catch (AEADBadTagException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "wrong passphrase, or the file is damaged")
-              .attempted("read a recovery kit")
-              .next("try another passphrase or another copy of the file"));
+      throw ErrorCode.NOT_AUTHORISED
+          .exception("wrong passphrase, or the file is damaged")
+          .attempted("read a recovery kit")
+          .next("try another passphrase or another copy of the file");
     } catch (GeneralSecurityException e) {
       throw new IOException("the kit could not be decrypted", e);
     }
@@ -274,10 +273,10 @@ public record RecoveryKit(Instant createdAt, SortedMap<String, byte[]> files) {
               .error()
               .attempted("read a recovery kit"));
     }
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.CORRUPT, "this is not a recovery kit")
-            .attempted("read a recovery kit")
-            .next("specify a file created by 'backstay kit write'"));
+    throw ErrorCode.CORRUPT
+        .exception("this is not a recovery kit")
+        .attempted("read a recovery kit")
+        .next("specify a file created by 'backstay kit write'");
   }
 
   private static Cipher cipher(int mode, byte[] header, KitKey key)

@@ -170,10 +170,10 @@ public final class CatalogLossHandler {
     String attempted = "start %s from a copy of its data".formatted(name);
     requireSupportedFormat();
     if (detectLoss().isEmpty())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_EMPTY, "the files of %s still exist".formatted(name))
-              .attempted(attempted)
-              .next("backstay up"));
+      throw ErrorCode.NOT_EMPTY
+          .exception("the files of %s still exist".formatted(name))
+          .attempted(attempted)
+          .next("backstay up");
     if (!isReplicated()) return beginHistoryFromNewest();
     if (Files.exists(directory())) quarantine(directory());
     createEmpty();
@@ -186,11 +186,11 @@ public final class CatalogLossHandler {
     List<Path> files = copies.files();
     Optional<CatalogCopyFinder.StoredCopy> newest = copies.newestVerified();
     if (newest.isEmpty() && !files.isEmpty())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_FOUND, "no copy of the catalog is intact and correctly signed")
-              .attempted(attempted)
-              .found(String.join(", ", files.stream().map(Path::toString).toList()))
-              .next("restore the catalog's directory from a backup of this host"));
+      throw ErrorCode.NOT_FOUND
+          .exception("no copy of the catalog is intact and correctly signed")
+          .attempted(attempted)
+          .found(String.join(", ", files.stream().map(Path::toString).toList()))
+          .next("restore the catalog's directory from a backup of this host");
     beginHistoryFrom(newest.map(CatalogCopyFinder.StoredCopy::copy));
     return newest.map(CatalogCopyFinder.StoredCopy::confirmedAt);
   }

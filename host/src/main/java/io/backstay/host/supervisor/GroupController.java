@@ -196,13 +196,13 @@ public final class GroupController {
 
   private void requireServers(GroupFile group) throws BackstayException {
     if (!group.isOperatorHost()) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "there is nothing to start")
-            .attempted("start the group in " + layout.directory())
-            .found("the directory contains only an operator's keys, and no servers")
-            .next(
-                "start the servers on their hosts, for example: ssh %s backstay up"
-                    .formatted(group.firstCatalogNode().addressHost())));
+    throw ErrorCode.WRONG_STATE
+        .exception("there is nothing to start")
+        .attempted("start the group in " + layout.directory())
+        .found("the directory contains only an operator's keys, and no servers")
+        .next(
+            "start the servers on their hosts, for example: ssh %s backstay up"
+                .formatted(group.firstCatalogNode().addressHost()));
   }
 
   /**
@@ -217,23 +217,21 @@ public final class GroupController {
     if (new CatalogLossHandler(layout, group).usesRaft()) return;
     Optional<String> other = connector.findOtherCatalog(group);
     if (other.isEmpty()) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "another host has taken over from this host")
-            .attempted("start the group in " + layout.directory())
-            .found("the catalog of the group is now at %s".formatted(other.get()))
-            .next(
-                "to use this host again, move %s elsewhere, but do not delete it; then run this on the host that took over: backstay host invite %s --storages 1. Until then, this host's disks are not backed up"
-                    .formatted(layout.directory(), group.host())));
+    throw ErrorCode.WRONG_STATE
+        .exception("another host has taken over from this host")
+        .attempted("start the group in " + layout.directory())
+        .found("the catalog of the group is now at %s".formatted(other.get()))
+        .next(
+            "to use this host again, move %s elsewhere, but do not delete it; then run this on the host that took over: backstay host invite %s --storages 1. Until then, this host's disks are not backed up"
+                .formatted(layout.directory(), group.host()));
   }
 
   private BackstayException stillRunningError() {
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.WRONG_STATE,
-                "the servers' address can be changed only while they are stopped")
-            .attempted("advertise a new address for the group in " + layout.directory())
-            .found("the group runs")
-            .next("stop the group first: backstay down; then run this command again"));
+    return ErrorCode.WRONG_STATE
+        .exception("the servers' address can be changed only while they are stopped")
+        .attempted("advertise a new address for the group in " + layout.directory())
+        .found("the group runs")
+        .next("stop the group first: backstay down; then run this command again");
   }
 
   /**
@@ -391,17 +389,15 @@ public final class GroupController {
   }
 
   private BackstayException busyError() {
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.ALREADY_RUNNING,
-                "another backstay process is starting or stopping this group")
-            .attempted("start or stop the group in " + layout.directory())
-            .found(
-                layout.changeLock()
-                    + " has been locked for "
-                    + CHANGE_LOCK_TIMEOUT.toMinutes()
-                    + " minutes")
-            .next("find out why that process is still waiting, or stop it"));
+    return ErrorCode.ALREADY_RUNNING
+        .exception("another backstay process is starting or stopping this group")
+        .attempted("start or stop the group in " + layout.directory())
+        .found(
+            layout.changeLock()
+                + " has been locked for "
+                + CHANGE_LOCK_TIMEOUT.toMinutes()
+                + " minutes")
+        .next("find out why that process is still waiting, or stop it");
   }
 
   private void startSupervisor(Optional<Long> ownerPid, Consumer<String> onProgress)
@@ -419,11 +415,11 @@ public final class GroupController {
             layout.outputFile(ProcessSpec.SUPERVISOR));
     while (!isSupervised()) {
       if (!process.isAlive() || env.nanoTime() - deadline > 0) {
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.OTHER, "the supervisor did not start")
-                .attempted("start the supervisor for " + layout.directory())
-                .found(process.isAlive() ? "the supervisor is not ready" : "it exited immediately")
-                .next("see " + layout.outputFile(ProcessSpec.SUPERVISOR)));
+        throw ErrorCode.OTHER
+            .exception("the supervisor did not start")
+            .attempted("start the supervisor for " + layout.directory())
+            .found(process.isAlive() ? "the supervisor is not ready" : "it exited immediately")
+            .next("see " + layout.outputFile(ProcessSpec.SUPERVISOR));
       }
       env.sleep(POLL_INTERVAL);
     }
@@ -434,13 +430,13 @@ public final class GroupController {
     List<String> left =
         new ProcessStopper(processes, env).stopInOrder(List.of(ProcessSpec.SUPERVISOR), onProgress);
     if (left.isEmpty()) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "the supervisor did not stop")
-            .attempted("change the group in " + layout.directory())
-            .found(String.join(", ", left))
-            .next(
-                "see %s, stop the supervisor, and run the command again"
-                    .formatted(layout.logFile(ProcessSpec.SUPERVISOR))));
+    throw ErrorCode.WRONG_STATE
+        .exception("the supervisor did not stop")
+        .attempted("change the group in " + layout.directory())
+        .found(String.join(", ", left))
+        .next(
+            "see %s, stop the supervisor, and run the command again"
+                .formatted(layout.logFile(ProcessSpec.SUPERVISOR)));
   }
 
   /** Whether the supervisor's build differs from ours. If so, a new one adopts all servers. */
@@ -566,11 +562,11 @@ public final class GroupController {
         List<String> left =
             new ProcessStopper(processes, env).stopInOrder(List.of(name), onProgress);
         if (!left.isEmpty())
-          throw new BackstayException(
-              ErrorInfo.of(ErrorCode.WRONG_STATE, name + " does not stop")
-                  .attempted("restart " + name)
-                  .found("still running: " + String.join(", ", left))
-                  .next("see %s, and run the command again".formatted(layout.logFile(name))));
+          throw ErrorCode.WRONG_STATE
+              .exception(name + " does not stop")
+              .attempted("restart " + name)
+              .found("still running: " + String.join(", ", left))
+              .next("see %s, and run the command again".formatted(layout.logFile(name)));
         awaitServing(group, name, connector, onProgress);
       }
     }

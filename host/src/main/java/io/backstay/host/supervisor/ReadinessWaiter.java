@@ -211,19 +211,17 @@ final class ReadinessWaiter {
       Check check, String how, Optional<String> words, IOException last) {
     ProcessRegistry processes = new ProcessRegistry(layout, ProcessTable.ofThisHost());
     if (processes.find(check.name()).filter(processes::isStuck).isPresent())
-      return new BackstayException(
-          ErrorInfo.of(ErrorCode.UNREACHABLE, check.name() + " " + how)
-              .found(HostInfo.LocalProcess.STUCK)
-              .next(HostInfo.LocalProcess.UNSTICK));
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.UNREACHABLE, check.name() + " " + how)
-            .attempted("start the group in " + layout.directory())
-            .found(
-                words
-                    .map(text -> "it ended with: " + text)
-                    .orElse(String.valueOf(last.getMessage())))
-            .next(
-                "see %s and %s; the supervisor keeps retrying; to check progress: backstay status"
-                    .formatted(layout.logFile(check.name()), layout.outputFile(check.name()))));
+      return ErrorCode.UNREACHABLE
+          .exception(check.name() + " " + how)
+          .found(HostInfo.LocalProcess.STUCK)
+          .next(HostInfo.LocalProcess.UNSTICK);
+    return ErrorCode.UNREACHABLE
+        .exception(check.name() + " " + how)
+        .attempted("start the group in " + layout.directory())
+        .found(
+            words.map(text -> "it ended with: " + text).orElse(String.valueOf(last.getMessage())))
+        .next(
+            "see %s and %s; the supervisor keeps retrying; to check progress: backstay status"
+                .formatted(layout.logFile(check.name()), layout.outputFile(check.name())));
   }
 }

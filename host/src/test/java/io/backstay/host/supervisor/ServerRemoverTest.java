@@ -79,7 +79,7 @@ class ServerRemoverTest {
 
   @Test
   void aServerThatIsStillNeededIsNotRemoved() throws Exception {
-    var refused = new BackstayException(ErrorCode.WRONG_STATE, "a0 is still needed").error();
+    var refused = ErrorCode.WRONG_STATE.exception("a0 is still needed").error();
     assertThatThrownBy(() -> remove(new Reply.Refused(refused)))
         .isInstanceOf(BackstayException.class);
     assertThat(up(2)).containsExactly("a0", "a1");

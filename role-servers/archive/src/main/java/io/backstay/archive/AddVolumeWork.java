@@ -6,7 +6,6 @@ import io.backstay.archive.repair.MetadataRebuilder;
 import io.backstay.archive.retention.VolumeTrash;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
@@ -57,10 +56,10 @@ final class AddVolumeWork implements OperationTask<ArchiveVolume, Work.AddVolume
     String server = context.config().name();
     if (record.volume().equals(start.volume()) && record.allArchives().contains(server))
       return before;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.BAD_INPUT, "the record is for a different volume or archive")
-            .attempted("add %s on %s".formatted(start.volume(), server))
-            .found("a record for %s on %s".formatted(record.volume(), record.allArchives())));
+    throw ErrorCode.BAD_INPUT
+        .exception("the record is for a different volume or archive")
+        .attempted("add %s on %s".formatted(start.volume(), server))
+        .found("a record for %s on %s".formatted(record.volume(), record.allArchives()));
   }
 
   @Override

@@ -24,7 +24,6 @@ import io.backstay.archive.scrub.Scrubber;
 import io.backstay.model.BackstayException;
 import io.backstay.model.BucketWork;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.HealRequest;
 import io.backstay.model.Hold;
 import io.backstay.model.Names;
@@ -213,13 +212,12 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
     switch (start.work().kind()) {
       case RESTORE, VERIFY, CLEAR_VOLUME -> {}
       default ->
-          throw new BackstayException(
-              ErrorInfo.of(ErrorCode.WRONG_STATE, "the volume was cleared")
-                  .attempted(
-                      "%s of %s".formatted(start.work().kind().externalName(), start.volume()))
-                  .next(
-                      "undelete the volume first: backstay volume undelete "
-                          + Names.originalVolume(start.volume())));
+          throw ErrorCode.WRONG_STATE
+              .exception("the volume was cleared")
+              .attempted("%s of %s".formatted(start.work().kind().externalName(), start.volume()))
+              .next(
+                  "undelete the volume first: backstay volume undelete "
+                      + Names.originalVolume(start.volume()));
     }
   }
 

@@ -19,7 +19,6 @@ import io.backstay.archive.retention.VolumeTrash;
 import io.backstay.archive.scrub.Scrubber;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Hold;
 import io.backstay.model.Point;
 import io.backstay.model.Role;
@@ -331,10 +330,10 @@ public final class ArchiveService implements RoleService {
   private static String holder(Peer peer, String operation) throws BackstayException {
     if (peer.role() == Role.ARCHIVE) return peer.name() + "/" + operation;
     if (peer.role() != Role.PROXY || Hold.isReplicaHoldId(operation)) return operation;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "a proxy may hold points only for replication")
-            .attempted("hold a point")
-            .found("%s for %s".formatted(peer.name(), operation)));
+    throw ErrorCode.NOT_AUTHORISED
+        .exception("a proxy may hold points only for replication")
+        .attempted("hold a point")
+        .found("%s for %s".formatted(peer.name(), operation));
   }
 
   @Override
@@ -403,8 +402,7 @@ public final class ArchiveService implements RoleService {
       }
       case Command.ListExports list -> new Reply.Exports(exports().list(list.volume()));
       default ->
-          throw new BackstayException(
-              ErrorCode.UNSUPPORTED,
+          throw ErrorCode.UNSUPPORTED.exception(
               "an archive does not support " + command.getClass().getSimpleName());
     };
   }
@@ -420,8 +418,8 @@ public final class ArchiveService implements RoleService {
         .record()
         .flatMap(record -> VmDisk.parse(record.device()))
         .isEmpty())
-      throw new BackstayException(
-          ErrorCode.UNKNOWN_VOLUME, "no VM disk %s is kept here".formatted(remoteRead.volume()));
+      throw ErrorCode.UNKNOWN_VOLUME.exception(
+          "no VM disk %s is kept here".formatted(remoteRead.volume()));
     return switch (remoteRead) {
       case RemoteReadCommand.ListRemotePoints list -> pointCommands.list(list.list());
       case RemoteReadCommand.ReadRemoteBytes read -> remoteReads.read(read);
@@ -431,7 +429,7 @@ public final class ArchiveService implements RoleService {
 
   private PointExportRegistry exports() throws BackstayException {
     return exports.orElseThrow(
-        () -> new BackstayException(ErrorCode.UNSUPPORTED, "this archive does not serve exports"));
+        () -> ErrorCode.UNSUPPORTED.exception("this archive does not serve exports"));
   }
 
   private Reply.VolumeInfo info(ArchiveVolume volume) {
@@ -490,8 +488,7 @@ public final class ArchiveService implements RoleService {
       case Message.OpenPoint open -> new PointSender(context, store, points).send(channel, open);
       case Message.OpenFiles open when files.isPresent() -> files.get().serve(channel, open);
       default ->
-          throw new BackstayException(
-              ErrorCode.UNSUPPORTED,
+          throw ErrorCode.UNSUPPORTED.exception(
               "an archive does not accept a " + opening.getClass().getSimpleName());
     }
   }

@@ -4,7 +4,6 @@ import io.backstay.metadata.DamagedMetadataException;
 import io.backstay.metadata.MetadataFile;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationReport;
 import io.backstay.model.PoolWork;
 import io.backstay.model.SignedContent;
@@ -97,10 +96,10 @@ final class DiskOperations {
   private static SignedContent grant(PoolWork.ChangeDisk work) throws BackstayException {
     return work.grant()
         .orElseThrow(() ->
-            new BackstayException(
-                ErrorInfo.of(ErrorCode.GRANT_REQUIRED, "an operator must approve changing a disk")
-                    .attempted("%s %s".formatted(work.change().externalName(), work.path()))
-                    .next("use the command: backstay disk " + work.change().externalName())));
+            ErrorCode.GRANT_REQUIRED
+                .exception("an operator must approve changing a disk")
+                .attempted("%s %s".formatted(work.change().externalName(), work.path()))
+                .next("use the command: backstay disk " + work.change().externalName()));
   }
 
   private void change(PoolWork.ChangeDisk work) throws BackstayException, IOException {
@@ -120,12 +119,12 @@ final class DiskOperations {
   private void requireUnhealthy(String path) throws BackstayException, IOException {
     pool.probeDisks();
     if (pool.info().isHealthy(path))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_STATE, "the disk at %s is healthy".formatted(path))
-              .attempted("give up %s of %s".formatted(path, archive))
-              .found("if another disk was mounted there before, that one has already been given up")
-              .next(
-                  "to remove a working disk, use 'backstay disk drain'; to give it up anyway, add --healthy"));
+      throw ErrorCode.WRONG_STATE
+          .exception("the disk at %s is healthy".formatted(path))
+          .attempted("give up %s of %s".formatted(path, archive))
+          .found("if another disk was mounted there before, that one has already been given up")
+          .next(
+              "to remove a working disk, use 'backstay disk drain'; to give it up anyway, add --healthy");
   }
 
   Optional<OperationReport> watch(String operation) {

@@ -102,8 +102,7 @@ final class ExportablePoints implements PointProvider {
 
   private void require(ArchiveVolume volume, long gid) throws BackstayException, IOException {
     if (volume.record().isEmpty())
-      throw new BackstayException(
-          ErrorCode.UNKNOWN_VOLUME, "no volume " + volume.volume() + " is kept here");
+      throw ErrorCode.UNKNOWN_VOLUME.exception("no volume " + volume.volume() + " is kept here");
     points.restorablePoints(volume).require(gid, "export point " + gid);
   }
 }

@@ -49,8 +49,7 @@ final class HealReadService {
   StoredBlocks read(ReadBlocks wanted) throws BackstayException, IOException {
     ArchiveVolume volume = store.get(wanted.volume());
     if (volume.record().isEmpty())
-      throw new BackstayException(
-          ErrorCode.UNKNOWN_VOLUME,
+      throw ErrorCode.UNKNOWN_VOLUME.exception(
           "volume %s is not stored on this archive".formatted(wanted.volume()));
     return wanted.diff().isPresent()
         ? readDiff(wanted, wanted.diff().get())

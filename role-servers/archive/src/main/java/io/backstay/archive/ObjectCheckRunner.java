@@ -3,7 +3,6 @@ package io.backstay.archive;
 import io.backstay.metadata.MetadataFile;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationReport;
 import io.backstay.model.PoolWork;
 import io.backstay.platform.CloseableLock;
@@ -71,9 +70,9 @@ final class ObjectCheckRunner {
   private void requireAvailable() throws BackstayException {
     PoolInfo info = pool.info();
     if (info.state() != PoolInfo.State.UNAVAILABLE) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.STARTING, "the pool is unavailable: " + info.reason())
-            .next("backstay disk status " + archive));
+    throw ErrorCode.STARTING
+        .exception("the pool is unavailable: " + info.reason())
+        .next("backstay disk status " + archive);
   }
 
   private void evictOne() throws BackstayException {
@@ -82,8 +81,7 @@ final class ObjectCheckRunner {
             .filter(operation -> !operation.isRunning())
             .findFirst()
             .orElseThrow(() ->
-                new BackstayException(
-                    ErrorCode.BUSY,
+                ErrorCode.BUSY.exception(
                     "%s is already running %d checks of objects".formatted(archive, CHECKS_MAX)));
     operations.values().remove(ended);
   }

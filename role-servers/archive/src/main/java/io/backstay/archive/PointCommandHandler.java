@@ -12,7 +12,6 @@ import io.backstay.archive.retention.RetentionLocker;
 import io.backstay.chain.Diff;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Hold;
 import io.backstay.model.LogSession;
 import io.backstay.model.Names;
@@ -114,7 +113,7 @@ final class PointCommandHandler {
   private ArchiveVolume requireVolume(String volume) throws BackstayException {
     ArchiveVolume found = store.get(volume);
     if (found.record().isPresent()) return found;
-    throw new BackstayException(ErrorCode.UNKNOWN_VOLUME, "no volume " + volume + " is kept here");
+    throw ErrorCode.UNKNOWN_VOLUME.exception("no volume " + volume + " is kept here");
   }
 
   /** The hold is durable when this returns (rule X10). */
@@ -149,13 +148,13 @@ final class PointCommandHandler {
             .map(Hold::gid)
             .collect(Collectors.toSet());
     if (held.size() < HELD_POINTS_MAX || held.contains(gid)) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.HELD, "too many of the volume's points are in use")
-            .attempted("hold point %d of %s".formatted(gid, volume.volume()))
-            .found("runs and exports already hold the maximum of %d points".formatted(held.size()))
-            .next(
-                "retry after one of the runs finishes (see 'backstay run list --open');"
-                    + " leftover holds expire after 2 days"));
+    throw ErrorCode.HELD
+        .exception("too many of the volume's points are in use")
+        .attempted("hold point %d of %s".formatted(gid, volume.volume()))
+        .found("runs and exports already hold the maximum of %d points".formatted(held.size()))
+        .next(
+            "retry after one of the runs finishes (see 'backstay run list --open');"
+                + " leftover holds expire after 2 days");
   }
 
   /**
@@ -170,10 +169,10 @@ final class PointCommandHandler {
             ? copies.stream().map(Hold::replicaHoldId).anyMatch(holder::equals)
             : !Hold.isLockId(holder);
     if (isValid) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "a point may not be held for this purpose")
-            .attempted("hold a point of %s for %s".formatted(volume.volume(), holder))
-            .found("the volume record lists the archives " + copies));
+    throw ErrorCode.NOT_AUTHORISED
+        .exception("a point may not be held for this purpose")
+        .attempted("hold a point of %s for %s".formatted(volume.volume(), holder))
+        .found("the volume record lists the archives " + copies);
   }
 
   /** Sets whether a point survives merges. The setting is durable when this returns. */
@@ -181,13 +180,13 @@ final class PointCommandHandler {
     RestorablePoints restorables = points.restorablePoints(requireVolume(keep.volume()));
     restorables.require(keep.gid(), "keep a snapshot");
     if (diffStores.diffStore(keep.volume()).setKept(keep.gid(), keep.kept())) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NEWEST_POINT, "there is no diff after this point yet")
-            .attempted(
-                "change whether point %d of %s is kept during merges"
-                    .formatted(keep.gid(), keep.volume()))
-            .found("it is the newest point, which a merge never removes")
-            .next("retry after the next diff arrives"));
+    throw ErrorCode.NEWEST_POINT
+        .exception("there is no diff after this point yet")
+        .attempted(
+            "change whether point %d of %s is kept during merges"
+                .formatted(keep.gid(), keep.volume()))
+        .found("it is the newest point, which a merge never removes")
+        .next("retry after the next diff arrives");
   }
 
   private static void logListFailure(ArchiveVolume volume, Exception reason) {

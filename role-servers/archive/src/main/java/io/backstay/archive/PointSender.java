@@ -5,7 +5,6 @@ import io.backstay.archive.images.PointImage;
 import io.backstay.archive.points.PointResolver;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Hold;
 import io.backstay.model.Point;
 import io.backstay.model.Role;
@@ -68,13 +67,13 @@ final class PointSender {
               open.from(),
               () -> new Message.ImageEnd(Point.ConsistencyProof.FROZEN, 0, 0));
     } catch (DamagedDataException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.CORRUPT, "the image of gid %d is damaged".formatted(open.gid()))
-              .attempted(attempted)
-              .found(e.getMessage())
-              .next(
-                  "if another archive has the volume: backstay repair start %1$s --archive %2$s, then retry the restore; otherwise choose another point: backstay point list %1$s"
-                      .formatted(open.volume(), context.config().name())));
+      throw ErrorCode.CORRUPT
+          .exception("the image of gid %d is damaged".formatted(open.gid()))
+          .attempted(attempted)
+          .found(e.getMessage())
+          .next(
+              "if another archive has the volume: backstay repair start %1$s --archive %2$s, then retry the restore; otherwise choose another point: backstay point list %1$s"
+                  .formatted(open.volume(), context.config().name()));
     }
     store.update(open.volume(), before -> before.withoutHold(holder));
   }
@@ -85,9 +84,9 @@ final class PointSender {
     String storage = channel.peer().name();
     if (before.record().map(VolumeRecord::storages).stream()
         .noneMatch(storages -> storages.contains(storage)))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "the requester is not the volume's storage server")
-              .attempted("send %s to %s".formatted(open.volume(), storage)));
+      throw ErrorCode.NOT_AUTHORISED
+          .exception("the requester is not the volume's storage server")
+          .attempted("send %s to %s".formatted(open.volume(), storage));
     points.restorablePoints(before).require(open.gid(), "in-place restore");
     return before.withHold(
         new Hold(

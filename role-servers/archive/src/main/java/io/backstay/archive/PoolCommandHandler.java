@@ -82,8 +82,7 @@ final class PoolCommandHandler {
   private static Reply reportReply(String operation, Optional<OperationReport> report)
       throws BackstayException {
     if (report.isPresent()) return new Reply.Operation(report.get());
-    throw new BackstayException(
-        ErrorCode.UNKNOWN_OPERATION, "the pool has no operation " + operation);
+    throw ErrorCode.UNKNOWN_OPERATION.exception("the pool has no operation " + operation);
   }
 
   void stop() {

@@ -160,8 +160,8 @@ final class PoolObjectCheck {
   }
 
   private static BackstayException notFound(String object) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_FOUND, "the pool has no object '%s'".formatted(object))
-            .next("to see a volume's files: backstay object list VOLUME"));
+    return ErrorCode.NOT_FOUND
+        .exception("the pool has no object '%s'".formatted(object))
+        .next("to see a volume's files: backstay object list VOLUME");
   }
 }

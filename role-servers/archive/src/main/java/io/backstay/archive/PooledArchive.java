@@ -2,7 +2,6 @@ package io.backstay.archive;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Directory;
 import io.backstay.platform.ErasureCode;
@@ -111,15 +110,14 @@ public final class PooledArchive implements RoleService {
     boolean hasPool = context.config().pool().isPresent();
     String evidence = hasPool ? "volumes" : CACHES;
     if (!context.directory().exists(evidence)) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.WRONG_STATE,
-                hasPool
-                    ? "the configuration has a pool, but the archive was created without one"
-                    : "the archive was created with a pool, but the configuration has none")
-            .attempted("start " + context.config().name())
-            .found(context.directory().description() + "/" + evidence)
-            .next("restore the section 'pool' of the archive's configuration to what it was"));
+    throw ErrorCode.WRONG_STATE
+        .exception(
+            hasPool
+                ? "the configuration has a pool, but the archive was created without one"
+                : "the archive was created with a pool, but the configuration has none")
+        .attempted("start " + context.config().name())
+        .found(context.directory().description() + "/" + evidence)
+        .next("restore the section 'pool' of the archive's configuration to what it was");
   }
 
   @Override
@@ -167,10 +165,10 @@ public final class PooledArchive implements RoleService {
       LOG.error("the archive cannot start on its pool", e);
       stopProcess.accept(
           Optional.of(
-              new BackstayException(
-                  ErrorInfo.of(ErrorCode.SERVER_FAILED, "the archive cannot start on its pool")
-                      .attempted("start " + context.config().name())
-                      .found(e.toString()))));
+              ErrorCode.SERVER_FAILED
+                  .exception("the archive cannot start on its pool")
+                  .attempted("start " + context.config().name())
+                  .found(e.toString())));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -220,7 +218,7 @@ public final class PooledArchive implements RoleService {
             .toList();
     String name = context.config().name();
     if (info.state() != PoolInfo.State.UNAVAILABLE)
-      return new BackstayException(ErrorCode.STARTING, name + " is starting or stopping");
+      return ErrorCode.STARTING.exception(name + " is starting or stopping");
     return disksMissingError(
         "the pool of %s is unavailable: %s"
             .formatted(
@@ -229,11 +227,11 @@ public final class PooledArchive implements RoleService {
   }
 
   private static BackstayException disksMissingError(String message) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.UNREACHABLE, message)
-            .next(
-                "mount the missing disks, and the archive continues by itself; for details:"
-                    + " backstay disk status"));
+    return ErrorCode.UNREACHABLE
+        .exception(message)
+        .next(
+            "mount the missing disks, and the archive continues by itself; for details:"
+                + " backstay disk status");
   }
 
   @Override

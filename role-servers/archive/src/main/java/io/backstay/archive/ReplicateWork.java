@@ -8,7 +8,6 @@ import io.backstay.archive.retention.MergeWork;
 import io.backstay.archive.retention.RetentionLocker;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Hold;
 import io.backstay.model.Point;
 import io.backstay.model.VolumeRecord;
@@ -87,11 +86,11 @@ final class ReplicateWork implements OperationTask<ArchiveVolume, Work.Replicate
     VolumeRecord record = before.record().orElseThrow();
     String me = context.config().name();
     if (replicate.archive().equals(me) || !record.allArchives().contains(replicate.archive()))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_STATE, "the destination archive does not store the volume")
-              .attempted("replicate %s to %s".formatted(start.volume(), replicate.archive()))
-              .found("the volume's archives: " + String.join(", ", record.allArchives()))
-              .next("run the command again to add the archive"));
+      throw ErrorCode.WRONG_STATE
+          .exception("the destination archive does not store the volume")
+          .attempted("replicate %s to %s".formatted(start.volume(), replicate.archive()))
+          .found("the volume's archives: " + String.join(", ", record.allArchives()))
+          .next("run the command again to add the archive");
     return withHold(before, start.operation());
   }
 
@@ -103,12 +102,11 @@ final class ReplicateWork implements OperationTask<ArchiveVolume, Work.Replicate
             .restorablePoints(before)
             .newest()
             .orElseThrow(() ->
-                new BackstayException(
-                    ErrorInfo.of(ErrorCode.POINT_NOT_FOUND, "there is nothing to replicate")
-                        .attempted(
-                            "replicate %s from %s"
-                                .formatted(before.volume(), context.config().name()))
-                        .next("backstay backup full " + before.volume())));
+                ErrorCode.POINT_NOT_FOUND
+                    .exception("there is nothing to replicate")
+                    .attempted(
+                        "replicate %s from %s".formatted(before.volume(), context.config().name()))
+                    .next("backstay backup full " + before.volume()));
     return before.withHold(
         new Hold(
             operation,

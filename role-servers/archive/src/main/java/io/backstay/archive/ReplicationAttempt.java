@@ -142,12 +142,11 @@ final class ReplicationAttempt {
   }
 
   private BackstayException divergedError(long newest) {
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.WRONG_STATE, "the destination archive has points that this archive lacks")
-            .attempted("replicate %s to %s".formatted(volume, work.archive()))
-            .found("the destination's newest point has gid %d".formatted(newest))
-            .next("replicate from the archive with the newest points"));
+    return ErrorCode.WRONG_STATE
+        .exception("the destination archive has points that this archive lacks")
+        .attempted("replicate %s to %s".formatted(volume, work.archive()))
+        .found("the destination's newest point has gid %d".formatted(newest))
+        .next("replicate from the archive with the newest points");
   }
 
   /** The newest point that both archives have. This is usually the other archive's newest point. */

@@ -4,7 +4,6 @@ import io.backstay.archive.images.CorruptImageException;
 import io.backstay.archive.images.PointImage;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point.ConsistencyProof;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
@@ -44,11 +43,11 @@ final class RestoreAttempt {
       if (work.receiver().isPresent()) sendTo(work.receiver().get(), operation, image);
       else write(operation, image);
     } catch (CorruptImageException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.CORRUPT, "the image of gid %d is damaged".formatted(work.gid()))
-              .attempted("restore %s to %s".formatted(operation.volume(), work.path()))
-              .found(e.getMessage())
-              .next("restore another point; 'backstay verify' lists all damage"));
+      throw ErrorCode.CORRUPT
+          .exception("the image of gid %d is damaged".formatted(work.gid()))
+          .attempted("restore %s to %s".formatted(operation.volume(), work.path()))
+          .found(e.getMessage())
+          .next("restore another point; 'backstay verify' lists all damage");
     }
     return new WorkResult.Restored(
         work.gid(),

@@ -4,7 +4,6 @@ import io.backstay.model.ActiveHost;
 import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.NodeList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
@@ -435,11 +434,9 @@ public final class CatalogNode implements RoleService {
 
   private Reply deliverRaftCall(String sender, Command.RaftCall call) throws BackstayException {
     RaftCatalogStore store =
-        raft()
-            .orElseThrow(
-                () -> new BackstayException(ErrorCode.STARTING, name + " has no Raft log"));
+        raft().orElseThrow(() -> ErrorCode.STARTING.exception(name + " has no Raft log"));
     if (isListed(sender) || store.hasMember(sender)) return store.deliverRaftCall(sender, call);
-    throw new BackstayException(ErrorCode.NOT_AUTHORISED, sender + " is not a node of the catalog");
+    throw ErrorCode.NOT_AUTHORISED.exception(sender + " is not a node of the catalog");
   }
 
   private Reply notLeaderReply() {
@@ -531,11 +528,10 @@ public final class CatalogNode implements RoleService {
   @Override
   public void beforeHistorySwitch(CatalogView view) throws BackstayException {
     if (mode instanceof Mode.Empty) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.UNSUPPORTED, "a catalog node cannot leave its history while it has a log")
-            .attempted("follow " + view.version())
-            .next("backstay catalog status"));
+    throw ErrorCode.UNSUPPORTED
+        .exception("a catalog node cannot leave its history while it has a log")
+        .attempted("follow " + view.version())
+        .next("backstay catalog status");
   }
 
   @Override

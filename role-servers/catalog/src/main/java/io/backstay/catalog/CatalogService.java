@@ -3,7 +3,6 @@ package io.backstay.catalog;
 import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.GroupHistory;
 import io.backstay.model.SignedContent;
 import io.backstay.platform.Directory;
@@ -221,8 +220,7 @@ public final class CatalogService implements RoleService {
         yield new Reply.Operations(List.of());
       }
       default ->
-          throw new BackstayException(
-              ErrorCode.UNSUPPORTED,
+          throw ErrorCode.UNSUPPORTED.exception(
               "a catalog does not support " + command.getClass().getSimpleName());
     };
   }
@@ -273,15 +271,14 @@ public final class CatalogService implements RoleService {
   private record SignedProof(CatalogVersion mark, SignedContent signed, String hashOfVolumes) {}
 
   private CatalogStore store() throws BackstayException {
-    return store.orElseThrow(
-        () -> new BackstayException(ErrorCode.STARTING, "the catalog has not started yet"));
+    return store.orElseThrow(() -> ErrorCode.STARTING.exception("the catalog has not started yet"));
   }
 
   private void requireGroup(Peer peer) throws BackstayException {
     if (peer.group().equals(group)) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_GROUP, "this catalog belongs to group " + group)
-            .found("a certificate from group " + peer.group()));
+    throw ErrorCode.WRONG_GROUP
+        .exception("this catalog belongs to group " + group)
+        .found("a certificate from group " + peer.group());
   }
 
   /** Nothing to do: a change is durable before its reply is sent. */

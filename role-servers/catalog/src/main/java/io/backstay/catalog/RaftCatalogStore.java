@@ -371,7 +371,7 @@ final class RaftCatalogStore implements CatalogStore {
       return RaftTransport.deliver(server, sender, call);
     } catch (IOException | CompletionException | IllegalStateException e) {
       // Ratis refuses calls in this way while it starts or stops. The caller tries again.
-      throw new BackstayException(ErrorCode.STARTING, String.valueOf(e.getMessage()));
+      throw ErrorCode.STARTING.exception(String.valueOf(e.getMessage()));
     }
   }
 

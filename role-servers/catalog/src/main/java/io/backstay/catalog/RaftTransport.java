@@ -108,10 +108,9 @@ public final class RaftTransport implements RpcType {
   private static void requireNames(RaftRpcRequestProto request, String sender, RaftServer server)
       throws BackstayException {
     if (!NodeInfo.nameOf(request.getRequestorId().toStringUtf8()).equals(sender))
-      throw new BackstayException(
-          ErrorCode.NOT_AUTHORISED, sender + " may call only under its own name");
+      throw ErrorCode.NOT_AUTHORISED.exception(sender + " may call only under its own name");
     if (!request.getReplyId().equals(server.getId().toByteString()))
-      throw new BackstayException(ErrorCode.UNKNOWN_SERVER, "this node is now " + server.getId());
+      throw ErrorCode.UNKNOWN_SERVER.exception("this node is now " + server.getId());
   }
 
   /** The leader chooses the file names, which must not lead out of the node's directory. */
@@ -121,7 +120,7 @@ public final class RaftTransport implements RpcType {
         request.getSnapshotChunk().getFileChunksList().stream()
             .allMatch(chunk -> chunk.getFilename().matches("(sm/)?snapshot\\.\\d+_\\d+"));
     if (!arePlain || !request.getSnapshotChunk().getRequestId().matches("[\\w-]+"))
-      throw new BackstayException(ErrorCode.BAD_INPUT, "a snapshot has an invalid file name");
+      throw ErrorCode.BAD_INPUT.exception("a snapshot has an invalid file name");
   }
 
   private final class Outgoing implements RaftServerRpc {

@@ -42,8 +42,8 @@ public interface RecordSigner {
         .proof()
         .filter(proof -> hasSigned(Cbor.write(CatalogDigest.of(records)), proof))
         .isEmpty())
-      throw new BackstayException(
-          ErrorCode.NOT_AUTHORISED, "the copy of the catalog does not match its signature");
+      throw ErrorCode.NOT_AUTHORISED.exception(
+          "the copy of the catalog does not match its signature");
   }
 
   /**
@@ -52,7 +52,7 @@ public interface RecordSigner {
    * @throws BackstayException {@code not-authorised}
    */
   default NodeList verifyNodes(SignedContent signed) throws BackstayException {
-    throw new BackstayException(ErrorCode.NOT_AUTHORISED, "this catalog has only one node");
+    throw ErrorCode.NOT_AUTHORISED.exception("this catalog has only one node");
   }
 
   /**
@@ -61,6 +61,6 @@ public interface RecordSigner {
    * @throws BackstayException {@code not-authorised}
    */
   default AccessToken verifyToken(SignedContent signed) throws BackstayException {
-    throw new BackstayException(ErrorCode.NOT_AUTHORISED, "this catalog does not accept passes");
+    throw ErrorCode.NOT_AUTHORISED.exception("this catalog does not accept passes");
   }
 }

@@ -2,7 +2,6 @@ package io.backstay.operation;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Grant;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
@@ -46,18 +45,15 @@ public final class GrantRedeemer {
             .work()
             .grant()
             .orElseThrow(() ->
-                new BackstayException(
-                    ErrorInfo.of(
-                            ErrorCode.GRANT_REQUIRED,
-                            "destroying data requires an operator's grant")
-                        .attempted("%s %s %s".formatted(command, before.volume(), target).strip())
-                        .next("use the backstay command, which signs the authorisation")));
+                ErrorCode.GRANT_REQUIRED
+                    .exception("destroying data requires an operator's grant")
+                    .attempted("%s %s %s".formatted(command, before.volume(), target).strip())
+                    .next("use the backstay command, which signs the authorisation"));
     Grant grant =
         context.grantVerifier().verify(signed, command, before.volume(), target, start.operation());
     requireSameVolume(before, grant);
     if (before.ledger().isGrantUsed(grant.nonce())) {
-      throw new BackstayException(
-          ErrorCode.NOT_AUTHORISED,
+      throw ErrorCode.NOT_AUTHORISED.exception(
           "this grant has already been used; rerun the command to sign a new one");
     }
     return before.withLedger(
@@ -71,13 +67,12 @@ public final class GrantRedeemer {
     if (createdVersion.isEmpty()
         || grant.createdVersion().isEmpty()
         || createdVersion.equals(grant.createdVersion())) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.NOT_AUTHORISED, "the grant is for an earlier volume with the same name")
-            .attempted("%s of %s".formatted(grant.command(), volume.volume()))
-            .found(
-                "this is volume %d, but the grant is for volume %d"
-                    .formatted(createdVersion.get(), grant.createdVersion().get()))
-            .next("to act on the current volume, rerun the command"));
+    throw ErrorCode.NOT_AUTHORISED
+        .exception("the grant is for an earlier volume with the same name")
+        .attempted("%s of %s".formatted(grant.command(), volume.volume()))
+        .found(
+            "this is volume %d, but the grant is for volume %d"
+                .formatted(createdVersion.get(), grant.createdVersion().get()))
+        .next("to act on the current volume, rerun the command");
   }
 }

@@ -3,7 +3,6 @@ package io.backstay.operation;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ConcurrencyRules;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
 import io.backstay.model.OperationReport;
@@ -116,8 +115,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
                   .get(find.volume())
                   .signed()
                   .orElseThrow(() ->
-                      new BackstayException(
-                          ErrorCode.UNKNOWN_VOLUME,
+                      ErrorCode.UNKNOWN_VOLUME.exception(
                           "this server has no volume '%s'".formatted(find.volume()))));
     };
   }
@@ -141,12 +139,10 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
   private OperationReport attach(Command.StartOperation start, LedgerEntry entry)
       throws BackstayException, IOException {
     if (!entry.hasSameWork(start.work())) {
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.INPUT_MISMATCH,
-                  "this operation was already started with different parameters")
-              .attempted("start " + start.operation() + " as " + start.work().kind().externalName())
-              .found(entry.work().withoutGrant().toString()));
+      throw ErrorCode.INPUT_MISMATCH
+          .exception("this operation was already started with different parameters")
+          .attempted("start " + start.operation() + " as " + start.work().kind().externalName())
+          .found(entry.work().withoutGrant().toString());
     }
     if (entry.state() == State.PARKED) {
       fence(start);
@@ -161,10 +157,10 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
       throws BackstayException, IOException, InterruptedException {
     fence(start);
     if (store.get(start.volume()).ledger().hasTombstone(start.operation())) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.CANCELLED, "the operation was cancelled before it was started")
-              .attempted("start %s of %s".formatted(start.operation(), start.volume()))
-              .next("start a new run"));
+      throw ErrorCode.CANCELLED
+          .exception("the operation was cancelled before it was started")
+          .attempted("start %s of %s".formatted(start.operation(), start.volume()))
+          .next("start a new run");
     }
     if (start.epoch() > 0) supersede(start);
     // If the server is stopping, the superseded operation may only have been suspended, and would
@@ -193,10 +189,10 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
     if (Names.isQuarantined(start.volume())) return;
     long seen = store.get(start.volume()).ledger().epoch();
     if (ConcurrencyRules.needsReservation(start.work().kind()) && start.epoch() < seen) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.FENCED, "a newer run has taken over the volume")
-              .attempted("start %s with epoch %d".formatted(start.operation(), start.epoch()))
-              .found("epoch %d on %s".formatted(seen, server)));
+      throw ErrorCode.FENCED
+          .exception("a newer run has taken over the volume")
+          .attempted("start %s with epoch %d".formatted(start.operation(), start.epoch()))
+          .found("epoch %d on %s".formatted(seen, server));
     }
   }
 
@@ -259,10 +255,10 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
 
   private void requireServing(String attempted) throws BackstayException {
     if (!stopped.get()) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.UNREACHABLE, server + " is being stopped")
-            .attempted(attempted)
-            .next("try again later; operations continue when the server is back"));
+    throw ErrorCode.UNREACHABLE
+        .exception(server + " is being stopped")
+        .attempted(attempted)
+        .next("try again later; operations continue when the server is back");
   }
 
   private void addTombstone(String volume, String operation) throws IOException {
@@ -282,8 +278,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
   }
 
   private static BackstayException unknownOperationError(String volume, String operation) {
-    return new BackstayException(
-        ErrorCode.UNKNOWN_OPERATION,
+    return ErrorCode.UNKNOWN_OPERATION.exception(
         "this server has no operation %s for %s".formatted(operation, volume));
   }
 

@@ -31,8 +31,7 @@ public interface OperationHandler<M extends VolumeMetadata<M>> {
   OperationTask.BoundTask<M, ?> taskFor(Work work) throws BackstayException;
 
   static BackstayException unsupportedError(String role, Work work) {
-    return new BackstayException(
-        ErrorCode.UNSUPPORTED,
+    return ErrorCode.UNSUPPORTED.exception(
         "%s does not support %s".formatted(role, work.kind().externalName()));
   }
 

@@ -59,20 +59,16 @@ public record StateTable<S extends Enum<S>>(String role, List<Transition<S>> tra
     // (rule G4).
     if (other.isPresent()
         && (operation == OperationKind.RETAIN || other.get() == OperationKind.RETAIN))
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.BUSY,
-                  "%s of %s must finish first".formatted(other.get().externalName(), volume))
-              .attempted(attempted)
-              .next("wait: the run continues automatically"));
+      throw ErrorCode.BUSY
+          .exception("%s of %s must finish first".formatted(other.get().externalName(), volume))
+          .attempted(attempted)
+          .next("wait: the run continues automatically");
     if (other.isPresent()) {
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.WRONG_STATE,
-                  "not possible while %s is running".formatted(other.get().externalName()))
-              .attempted(attempted)
-              .found("state %s, running: %s".formatted(from, running))
-              .next("wait for that operation, or cancel it (see backstay run list)"));
+      throw ErrorCode.WRONG_STATE
+          .exception("not possible while %s is running".formatted(other.get().externalName()))
+          .attempted(attempted)
+          .found("state %s, running: %s".formatted(from, running))
+          .next("wait for that operation, or cancel it (see backstay run list)");
     }
     Optional<Transition<S>> row = findTransition(from, operation);
     if (row.isPresent()) return row.get();

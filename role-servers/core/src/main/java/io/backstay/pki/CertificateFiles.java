@@ -5,7 +5,6 @@ import io.backstay.authority.Pem;
 import io.backstay.device.AtomicFiles;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -74,12 +73,10 @@ public record CertificateFiles(Path certificate, Path key) {
   }
 
   private static BackstayException invalidRenewalError(X509Certificate old, String found) {
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.BAD_INPUT,
-                "this certificate is not a valid replacement for the current one")
-            .attempted("renew the certificate of %s".formatted(old.getSubjectX500Principal()))
-            .found(found));
+    return ErrorCode.BAD_INPUT
+        .exception("this certificate is not a valid replacement for the current one")
+        .attempted("renew the certificate of %s".formatted(old.getSubjectX500Principal()))
+        .found(found);
   }
 
   /**

@@ -3,7 +3,6 @@ package io.backstay.server;
 import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.RevocationList;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
@@ -146,10 +145,10 @@ final class CatalogCache {
       Reply reply = call(new Command.ReadCatalog(), REPLY_TIMEOUT);
       if (!(reply instanceof Reply.CatalogRecords records)
           || !records.version().history().id().equals(history))
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.VERSION_CONFLICT, "the catalog is not following that history")
-                .attempted("follow history " + history)
-                .next("run 'backstay doctor' to check the current state, then retry if needed"));
+        throw ErrorCode.VERSION_CONFLICT
+            .exception("the catalog is not following that history")
+            .attempted("follow history " + history)
+            .next("run 'backstay doctor' to check the current state, then retry if needed");
       CatalogCopy copy = new CatalogCopy(env.now(), records);
       requireProven(records, () -> CatalogDigest.of(records));
       CatalogView view = verify(copy);
@@ -240,11 +239,9 @@ final class CatalogCache {
     Optional<CatalogVersion> lacking = knownMark().filter(version -> !offered.includes(version));
     divergedMark = lacking.map(_ -> offered);
     if (lacking.isEmpty()) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.HISTORY_DIVERGED,
-                "the catalog is missing changes that this server has already seen")
-            .found("%s instead of %s".formatted(offered, lacking.get())));
+    throw ErrorCode.HISTORY_DIVERGED
+        .exception("the catalog is missing changes that this server has already seen")
+        .found("%s instead of %s".formatted(offered, lacking.get()));
   }
 
   private void requireGroup(Reply.CatalogRecords given) throws IOException {

@@ -2,7 +2,6 @@ package io.backstay.server;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeRecord;
@@ -73,8 +72,7 @@ public final class CommandAuthoriser {
       throws BackstayException, IOException, InterruptedException {
     if (servers.catalog().volumes().values().stream()
         .noneMatch(record -> record.device().equals(path)))
-      throw new BackstayException(
-          ErrorCode.NOT_AUTHORISED, "a gateway may examine only the source of a volume");
+      throw ErrorCode.NOT_AUTHORISED.exception("a gateway may examine only the source of a volume");
   }
 
   /**
@@ -87,17 +85,13 @@ public final class CommandAuthoriser {
     if (peer.role() == Role.OPERATOR
         || peer.role() == Role.GATEWAY && open.token().isPresent()
         || peer.role() == Role.ARCHIVE && peer.name().equals(archive)) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.NOT_AUTHORISED,
-                "reading a restore point requires an operator key or a pass")
-            .attempted("read gid %d of %s".formatted(open.gid(), open.volume()))
-            .found(
-                "the request came from the %s %s"
-                    .formatted(peer.role().externalName(), peer.name()))
-            .next(
-                "run the command on the group's first host, on an operator's machine, or on the host of "
-                    + archive));
+    throw ErrorCode.NOT_AUTHORISED
+        .exception("reading a restore point requires an operator key or a pass")
+        .attempted("read gid %d of %s".formatted(open.gid(), open.volume()))
+        .found("the request came from the %s %s".formatted(peer.role().externalName(), peer.name()))
+        .next(
+            "run the command on the group's first host, on an operator's machine, or on the host of "
+                + archive);
   }
 
   /** The first check of {@link #authorise}, for commands that are not about a volume. */
@@ -232,18 +226,17 @@ public final class CommandAuthoriser {
     // The peer may have received a newer record before this server did.
     Optional<VolumeRecord> newest = Optional.ofNullable(servers.catalog().volumes().get(volume));
     if (newest.filter(record -> isAssigned(record, peer)).isPresent()) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.NOT_AUTHORISED, "the requesting server is not assigned to the volume")
-            .attempted("ask about " + volume)
-            .next("run the command as an operator on the group's first host")
-            .found(
-                "the volume record lists %s, %s and %s, but not %s"
-                    .formatted(
-                        here.get().storages(),
-                        here.get().shipping().map(ShippingSettings::allProxies).orElse(List.of()),
-                        here.get().allArchives(),
-                        peer.name())));
+    throw ErrorCode.NOT_AUTHORISED
+        .exception("the requesting server is not assigned to the volume")
+        .attempted("ask about " + volume)
+        .next("run the command as an operator on the group's first host")
+        .found(
+            "the volume record lists %s, %s and %s, but not %s"
+                .formatted(
+                    here.get().storages(),
+                    here.get().shipping().map(ShippingSettings::allProxies).orElse(List.of()),
+                    here.get().allArchives(),
+                    peer.name()));
   }
 
   private static boolean isAssigned(VolumeRecord record, Peer peer) {

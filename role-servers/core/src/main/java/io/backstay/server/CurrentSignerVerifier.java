@@ -3,7 +3,6 @@ package io.backstay.server;
 import io.backstay.authority.SignatureVerifier;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.NodeList;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
@@ -39,13 +38,10 @@ final class CurrentSignerVerifier implements RecordVerifier {
     VolumeRecord current = view.orElseThrow().volumes().get(record.volume());
     if (current == null || current.version() > record.version() || current.equals(record))
       return record;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.NOT_AUTHORISED,
-                "the record was signed by a catalog node that has been removed")
-            .attempted(
-                "accept version %d of the record of %s"
-                    .formatted(record.version(), record.volume()))
-            .found("the catalog has a different record, version %d".formatted(current.version())));
+    throw ErrorCode.NOT_AUTHORISED
+        .exception("the record was signed by a catalog node that has been removed")
+        .attempted(
+            "accept version %d of the record of %s".formatted(record.version(), record.volume()))
+        .found("the catalog has a different record, version %d".formatted(current.version()));
   }
 }

@@ -2,7 +2,6 @@ package io.backstay.server;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
 import io.backstay.wire.Command;
@@ -47,15 +46,15 @@ public final class EpochValidator {
               .filter(held -> held.volume().equals(reserved) && held.epoch() == epoch)
               .anyMatch(held -> held.originalRunId().equals(run));
       if (isKnown) return;
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.UNREACHABLE, "the catalog cannot be reached")
-              .attempted("start epoch %d of %s".formatted(epoch, volume))
-              .found(
-                  "the local copy of the catalog has no run with this epoch: "
-                      + unreachable.getMessage())
-              .next(
-                  "no action needed; Backstay retries automatically. To see which servers are"
-                      + " reachable: backstay status"));
+      throw ErrorCode.UNREACHABLE
+          .exception("the catalog cannot be reached")
+          .attempted("start epoch %d of %s".formatted(epoch, volume))
+          .found(
+              "the local copy of the catalog has no run with this epoch: "
+                  + unreachable.getMessage())
+          .next(
+              "no action needed; Backstay retries automatically. To see which servers are"
+                  + " reachable: backstay status");
     }
   }
 }

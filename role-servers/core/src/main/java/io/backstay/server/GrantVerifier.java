@@ -27,8 +27,7 @@ public interface GrantVerifier {
    */
   default void verifyPath(SignedContent signed, String volume, String path)
       throws BackstayException {
-    throw new BackstayException(
-        ErrorCode.NOT_AUTHORISED, "this server does not accept path permissions");
+    throw ErrorCode.NOT_AUTHORISED.exception("this server does not accept path permissions");
   }
 
   /**
@@ -38,8 +37,7 @@ public interface GrantVerifier {
    */
   default RetentionPolicy verifyRetentionPolicy(SignedContent signed, String volume)
       throws BackstayException {
-    throw new BackstayException(
-        ErrorCode.NOT_AUTHORISED, "this server does not accept shared policies");
+    throw ErrorCode.NOT_AUTHORISED.exception("this server does not accept shared policies");
   }
 
   /**
@@ -50,7 +48,7 @@ public interface GrantVerifier {
    * @throws BackstayException {@code not-authorised}
    */
   default AccessToken verifyToken(SignedContent signed) throws BackstayException {
-    throw new BackstayException(ErrorCode.NOT_AUTHORISED, "this server does not accept passes");
+    throw ErrorCode.NOT_AUTHORISED.exception("this server does not accept passes");
   }
 
   /**
@@ -59,6 +57,6 @@ public interface GrantVerifier {
    * @throws BackstayException {@code not-authorised}
    */
   default VmReadPermission verifyVmAccess(SignedContent signed) throws BackstayException {
-    throw new BackstayException(ErrorCode.NOT_AUTHORISED, "this server does not restore VMs");
+    throw ErrorCode.NOT_AUTHORISED.exception("this server does not restore VMs");
   }
 }

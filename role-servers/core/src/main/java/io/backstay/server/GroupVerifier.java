@@ -4,7 +4,6 @@ import io.backstay.authority.SignatureVerifier;
 import io.backstay.model.AccessToken;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Grant;
 import io.backstay.model.NodeList;
 import io.backstay.model.PathPermission;
@@ -67,18 +66,18 @@ public final class GroupVerifier implements RecordVerifier, GrantVerifier {
             && grant.run().equals(run)
             && grant.server().orElse(server).equals(server);
     if (allows) return grant;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "the grant is for a different operation")
-            .attempted(describe(command, volume, target, server, run))
-            .found(
-                "a grant for "
-                    + describe(
-                        grant.command(),
-                        grant.volume(),
-                        grant.target(),
-                        grant.server().orElse("any server"),
-                        grant.run()))
-            .next("run the command again to sign a grant for this exact operation"));
+    throw ErrorCode.NOT_AUTHORISED
+        .exception("the grant is for a different operation")
+        .attempted(describe(command, volume, target, server, run))
+        .found(
+            "a grant for "
+                + describe(
+                    grant.command(),
+                    grant.volume(),
+                    grant.target(),
+                    grant.server().orElse("any server"),
+                    grant.run()))
+        .next("run the command again to sign a grant for this exact operation");
   }
 
   private static String describe(
@@ -91,13 +90,13 @@ public final class GroupVerifier implements RecordVerifier, GrantVerifier {
       throws BackstayException {
     PathPermission permission = signatureVerifier.verifyPaths(signed);
     if (permission.covers(volume, host, path)) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "no operator has approved this path")
-            .attempted("use %s for %s".formatted(PathPermission.hostPath(host, path), volume))
-            .found(
-                "a permission for %s to use %s"
-                    .formatted(permission.volume(), String.join(", ", permission.paths())))
-            .next("use the backstay command, which signs the authorisation"));
+    throw ErrorCode.NOT_AUTHORISED
+        .exception("no operator has approved this path")
+        .attempted("use %s for %s".formatted(PathPermission.hostPath(host, path), volume))
+        .found(
+            "a permission for %s to use %s"
+                .formatted(permission.volume(), String.join(", ", permission.paths())))
+        .next("use the backstay command, which signs the authorisation");
   }
 
   @Override
@@ -105,10 +104,10 @@ public final class GroupVerifier implements RecordVerifier, GrantVerifier {
       throws BackstayException {
     SharedRetention shared = signatureVerifier.verifyRetention(signed);
     if (shared.covers(volume)) return shared.policy();
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "the policy applies to other volumes")
-            .attempted("remove old points of " + volume)
-            .found("a policy for " + shared.volumes()));
+    throw ErrorCode.NOT_AUTHORISED
+        .exception("the policy applies to other volumes")
+        .attempted("remove old points of " + volume)
+        .found("a policy for " + shared.volumes());
   }
 
   @Override

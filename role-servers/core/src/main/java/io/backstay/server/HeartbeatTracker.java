@@ -2,7 +2,6 @@ package io.backstay.server;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.Env;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -70,19 +69,17 @@ final class HeartbeatTracker {
     }
     Long suspected = suspects.putIfAbsent(server, now);
     if (suspected == null || known.nanos() <= suspected)
-      throw new BackstayException(ErrorCode.STARTING, "another host may also be running " + server);
+      throw ErrorCode.STARTING.exception("another host may also be running " + server);
     suspects.remove(server);
     detectedClones.put(server, new Reply.StaleClone(server, address, env.now()));
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.ALREADY_RUNNING,
-                "another host is also running %s, with newer data".formatted(server))
-            .attempted("run " + server)
-            .found(
-                "this copy is older, with %d s less running time"
-                    .formatted(
-                        (known.heartbeat().count() - count) * HeartbeatSender.INTERVAL.toSeconds()))
-            .next("run 'backstay doctor' on the group's first host"));
+    throw ErrorCode.ALREADY_RUNNING
+        .exception("another host is also running %s, with newer data".formatted(server))
+        .attempted("run " + server)
+        .found(
+            "this copy is older, with %d s less running time"
+                .formatted(
+                    (known.heartbeat().count() - count) * HeartbeatSender.INTERVAL.toSeconds()))
+        .next("run 'backstay doctor' on the group's first host");
   }
 
   synchronized List<Reply.StaleClone> detectedClones() {

@@ -2,7 +2,6 @@ package io.backstay.server;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.platform.Env;
 import io.backstay.wire.Channel;
@@ -215,15 +214,13 @@ public final class HelloHandshake {
 
   private void requireMember(Channel other) throws BackstayException {
     if (isMember(other)) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.NOT_AUTHORISED,
-                "%s does not belong to the group".formatted(other.peer().name()))
-            .attempted("say Hello")
-            .found("the catalog has no server with this name and this key")
-            .next(
-                "to add that server's host to the group, run this on the first host: backstay"
-                    + " host invite HOST"));
+    throw ErrorCode.NOT_AUTHORISED
+        .exception("%s does not belong to the group".formatted(other.peer().name()))
+        .attempted("say Hello")
+        .found("the catalog has no server with this name and this key")
+        .next(
+            "to add that server's host to the group, run this on the first host: backstay"
+                + " host invite HOST");
   }
 
   private boolean isOther(Hello theirs) {
@@ -236,8 +233,7 @@ public final class HelloHandshake {
         code == ErrorCode.UNSUPPORTED
             ? "the two releases have no common protocol version"
             : "the two servers belong to different groups, or one has the wrong certificate";
-    return new BackstayException(
-        ErrorInfo.of(code, message).attempted("say Hello").found(found).next(next));
+    return code.exception(message).attempted("say Hello").found(found).next(next);
   }
 
   private static IOException unexpectedMessageError(Channel channel, Message first) {

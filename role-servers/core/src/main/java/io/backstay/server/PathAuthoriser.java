@@ -3,7 +3,6 @@ package io.backstay.server;
 import io.backstay.authority.SignatureVerifier;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.PathPermission;
 import io.backstay.model.SignedContent;
 import io.backstay.wire.MalformedFrameException;
@@ -47,13 +46,11 @@ public final class PathAuthoriser {
     for (SignedContent permission : context.servers().catalog().paths())
       if (covers(permission, claim.volume(), claim.path())) return;
     if (context.devices().isPathApproved(claim.volume(), claim.path())) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.PATH_NOT_APPROVED,
-                "no operator has approved %s as %s".formatted(claim.path(), claim.description()))
-            .next(
-                "to approve the run: backstay run approve ID; 'backstay run list --open'"
-                    + " shows the ID"));
+    throw ErrorCode.PATH_NOT_APPROVED
+        .exception("no operator has approved %s as %s".formatted(claim.path(), claim.description()))
+        .next(
+            "to approve the run: backstay run approve ID; 'backstay run list --open'"
+                + " shows the ID");
   }
 
   /** Whether an operator has approved a matching path on this host, for any volume or cluster. */

@@ -6,7 +6,6 @@ import io.backstay.metadata.MetadataFile;
 import io.backstay.metadata.MirroredFile;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.UnsupportedFormatException;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.DeviceInfo;
@@ -113,10 +112,10 @@ public final class PathClaimRegistry {
     PathClaim wanted = new PathClaim(PathClaim.Kind.TARGET, "none", path);
     Optional<String> user = new PathClaimRegistry(hostDirectory, devices).findConflict(wanted);
     if (user.isPresent())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.IN_USE, "%s is %s".formatted(path, user.get()))
-              .found("it is " + user.get())
-              .next("write to another file, such as one that 'backstay restore' created"));
+      throw ErrorCode.IN_USE
+          .exception("%s is %s".formatted(path, user.get()))
+          .found("it is " + user.get())
+          .next("write to another file, such as one that 'backstay restore' created");
   }
 
   /** At startup, replaces the server's previous uses with those in its durable records. */
@@ -187,15 +186,15 @@ public final class PathClaimRegistry {
   }
 
   private static BackstayException inUseError(PathClaim wanted, String other) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.IN_USE, "%s is %s".formatted(wanted.path(), other))
-            .attempted("use %s as %s".formatted(wanted.path(), wanted.description()))
-            .found("it is " + other)
-            .next(
-                wanted.kind() == PathClaim.Kind.TARGET
-                    ? "restore to another path, or use 'backstay export open %s' to access a point without copying it"
-                        .formatted(wanted.volume())
-                    : "specify another file or device. To convert a volume to the other kind, first release its source with 'backstay volume retire'"));
+    return ErrorCode.IN_USE
+        .exception("%s is %s".formatted(wanted.path(), other))
+        .attempted("use %s as %s".formatted(wanted.path(), wanted.description()))
+        .found("it is " + other)
+        .next(
+            wanted.kind() == PathClaim.Kind.TARGET
+                ? "restore to another path, or use 'backstay export open %s' to access a point without copying it"
+                    .formatted(wanted.volume())
+                : "specify another file or device. To convert a volume to the other kind, first release its source with 'backstay volume retire'");
   }
 
   /** Describes any conflicting user of the data at the wanted path. */

@@ -2,7 +2,6 @@ package io.backstay.server;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
@@ -182,10 +181,10 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
               .formatted(catalog.address(), view.confirmed(), server),
           null);
     }
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.UNKNOWN_SERVER, "there is no server named " + server)
-            .found("the catalog lists " + view.servers().stream().map(ServerRecord::name).toList())
-            .next("to list the servers: backstay status"));
+    throw ErrorCode.UNKNOWN_SERVER
+        .exception("there is no server named " + server)
+        .found("the catalog lists " + view.servers().stream().map(ServerRecord::name).toList())
+        .next("to list the servers: backstay status");
   }
 
   private Optional<String> addressIn(CatalogView view, String server) {

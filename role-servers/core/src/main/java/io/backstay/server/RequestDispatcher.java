@@ -126,13 +126,11 @@ final class RequestDispatcher {
   private void requireSameHistory(String attempted) throws BackstayException {
     Optional<String> otherHistory = handshake.otherHistory();
     if (otherHistory.isEmpty()) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.HISTORY_DIVERGED,
-                "the two servers have diverged: they follow different histories of the group")
-            .attempted(attempted)
-            .found("%s follows history %s".formatted(channel.peer().name(), otherHistory.get()))
-            .next("run 'backstay doctor' to see which server has diverged and how to fix it"));
+    throw ErrorCode.HISTORY_DIVERGED
+        .exception("the two servers have diverged: they follow different histories of the group")
+        .attempted(attempted)
+        .found("%s follows history %s".formatted(channel.peer().name(), otherHistory.get()))
+        .next("run 'backstay doctor' to see which server has diverged and how to fix it");
   }
 
   /**
@@ -143,13 +141,13 @@ final class RequestDispatcher {
     if (handshake.generation().isEmpty()) return;
     long newest = generation.getAsLong();
     if (handshake.generation().get() >= newest) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.UNREACHABLE, "this worker's Temporal server has been replaced")
-            .attempted(attempted)
-            .found(
-                "%s works for generation %d, but the group is in generation %d"
-                    .formatted(channel.peer().name(), handshake.generation().get(), newest))
-            .next("the worker switches to the new server by itself"));
+    throw ErrorCode.UNREACHABLE
+        .exception("this worker's Temporal server has been replaced")
+        .attempted(attempted)
+        .found(
+            "%s works for generation %d, but the group is in generation %d"
+                .formatted(channel.peer().name(), handshake.generation().get(), newest))
+        .next("the worker switches to the new server by itself");
   }
 
   private Reply reply(Command command) throws InterruptedException {

@@ -2,7 +2,6 @@ package io.backstay.server;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.wire.Peer;
 import java.util.Set;
@@ -22,19 +21,17 @@ public final class RoleCheck {
 
   static void require(Peer peer, String what, Set<Role> allowed) throws BackstayException {
     if (allowed.contains(peer.role())) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.NOT_AUTHORISED,
-                "the %s role is not allowed to do this".formatted(peer.role().externalName()))
-            .attempted(what)
-            .found("certificate of %s, role %s".formatted(peer.name(), peer.role().externalName()))
-            .next(
-                allowed.contains(Role.OPERATOR)
-                    ? "run the command on the group's first host, or use an operator key"
-                    : "allowed roles: "
-                        + allowed.stream()
-                            .map(Role::externalName)
-                            .sorted()
-                            .collect(Collectors.joining(", "))));
+    throw ErrorCode.NOT_AUTHORISED
+        .exception("the %s role is not allowed to do this".formatted(peer.role().externalName()))
+        .attempted(what)
+        .found("certificate of %s, role %s".formatted(peer.name(), peer.role().externalName()))
+        .next(
+            allowed.contains(Role.OPERATOR)
+                ? "run the command on the group's first host, or use an operator key"
+                : "allowed roles: "
+                    + allowed.stream()
+                        .map(Role::externalName)
+                        .sorted()
+                        .collect(Collectors.joining(", ")));
   }
 }

@@ -3,7 +3,6 @@ package io.backstay.server;
 import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.Directory;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Channel;
@@ -50,8 +49,7 @@ public interface RoleService {
    */
   default void handleTransfer(Channel channel, Message opening)
       throws BackstayException, IOException, InterruptedException {
-    throw new BackstayException(
-        ErrorCode.UNSUPPORTED,
+    throw ErrorCode.UNSUPPORTED.exception(
         "this server does not accept a " + opening.getClass().getSimpleName());
   }
 
@@ -81,11 +79,10 @@ public interface RoleService {
    */
   default void beforeHistorySwitch(CatalogView view)
       throws BackstayException, IOException, InterruptedException {
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.UNSUPPORTED, "only an archive can quarantine its data")
-            .attempted("follow " + view.version())
-            .next(
-                "move this server's directory elsewhere, then run: backstay up --replace SERVER"));
+    throw ErrorCode.UNSUPPORTED
+        .exception("only an archive can quarantine its data")
+        .attempted("follow " + view.version())
+        .next("move this server's directory elsewhere, then run: backstay up --replace SERVER");
   }
 
   /** Work that is delayed because the server crashed repeatedly (rule G6). */

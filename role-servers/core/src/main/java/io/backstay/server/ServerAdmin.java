@@ -2,7 +2,6 @@ package io.backstay.server;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.SignedContent;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
@@ -19,17 +18,17 @@ public interface ServerAdmin {
    * @param certificate PEM
    */
   default void renewCertificate(byte[] certificate) throws BackstayException, IOException {
-    throw new BackstayException(ErrorCode.UNSUPPORTED, "this server has no certificate");
+    throw ErrorCode.UNSUPPORTED.exception("this server has no certificate");
   }
 
   /** Stores the newest recovery kit of the group (rule N5). */
   default void storeKit(byte[] kit) throws BackstayException, IOException {
-    throw new BackstayException(ErrorCode.UNSUPPORTED, "this server does not store a recovery kit");
+    throw ErrorCode.UNSUPPORTED.exception("this server does not store a recovery kit");
   }
 
   /** The server's copy of the catalog, in {@link CatalogCopy} format. */
   default byte[] copyOfCatalog() throws BackstayException, IOException {
-    throw new BackstayException(ErrorCode.UNSUPPORTED, "this server has no copy of the catalog");
+    throw ErrorCode.UNSUPPORTED.exception("this server has no copy of the catalog");
   }
 
   /**
@@ -39,12 +38,12 @@ public interface ServerAdmin {
    * @throws BackstayException if no current operator has signed the list
    */
   default void changeOperators(SignedContent list) throws BackstayException, IOException {
-    throw new BackstayException(ErrorCode.UNSUPPORTED, "this server has no list of operators");
+    throw ErrorCode.UNSUPPORTED.exception("this server has no list of operators");
   }
 
   /** Stores an invitation for this host's supervisor (rule C7). */
   default void offerInvitation(String line) throws BackstayException, IOException {
-    throw new BackstayException(ErrorCode.UNSUPPORTED, "this server has no supervisor");
+    throw ErrorCode.UNSUPPORTED.exception("this server has no supervisor");
   }
 
   /** The commands that users ran (rule N7). */
@@ -67,8 +66,8 @@ public interface ServerAdmin {
    * @param history the catalog's current history
    */
   default void rejoin(String history) throws BackstayException, IOException, InterruptedException {
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.UNSUPPORTED, "this server does not track a catalog")
-            .attempted("follow history " + history));
+    throw ErrorCode.UNSUPPORTED
+        .exception("this server does not track a catalog")
+        .attempted("follow history " + history);
   }
 }

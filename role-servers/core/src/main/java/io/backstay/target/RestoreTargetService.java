@@ -3,7 +3,6 @@ package io.backstay.target;
 import io.backstay.metadata.MetadataFile;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Grant;
 import io.backstay.model.PathPermission;
 import io.backstay.model.Work;
@@ -221,13 +220,13 @@ public final class RestoreTargetService {
         found.add(root + " does not exist");
       }
     }
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.TOO_SMALL, "no restore directory has room for the image")
-            .attempted(
-                "find room for %d bytes on %s, leaving %d%% of the disk free"
-                    .formatted(sizeBytes, context.config().host(), FREE_PERCENT))
-            .found(roots.isEmpty() ? "'restoreRoots' is empty" : String.join("; ", found))
-            .next("delete earlier restores, or choose another path with 'backstay restore'"));
+    throw ErrorCode.TOO_SMALL
+        .exception("no restore directory has room for the image")
+        .attempted(
+            "find room for %d bytes on %s, leaving %d%% of the disk free"
+                .formatted(sizeBytes, context.config().host(), FREE_PERCENT))
+        .found(roots.isEmpty() ? "'restoreRoots' is empty" : String.join("; ", found))
+        .next("delete earlier restores, or choose another path with 'backstay restore'");
   }
 
   private TargetRecord admit(TargetRequest request, MetadataFile<TargetRecord> file)
@@ -483,11 +482,11 @@ public final class RestoreTargetService {
     try {
       devices.rename(record.writtenPath(), record.path());
     } catch (FileAlreadyExistsException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_EMPTY, "a file with that name was created during the restore")
-              .attempted("restore %s to %s".formatted(record.volume(), record.path()))
-              .found("the fully restored volume is at " + record.writtenPath())
-              .next("rename it"));
+      throw ErrorCode.NOT_EMPTY
+          .exception("a file with that name was created during the restore")
+          .attempted("restore %s to %s".formatted(record.volume(), record.path()))
+          .found("the fully restored volume is at " + record.writtenPath())
+          .next("rename it");
     }
   }
 
@@ -503,7 +502,6 @@ public final class RestoreTargetService {
 
   private static BackstayException rejectionError(
       TargetRequest request, ErrorCode code, String message, String found, String next) {
-    return new BackstayException(
-        ErrorInfo.of(code, message).attempted(request.description()).found(found).next(next));
+    return code.exception(message).attempted(request.description()).found(found).next(next);
   }
 }

@@ -81,7 +81,7 @@ class ConnectionAcceptorTest {
     public Reply handle(Peer peer, Command command) throws BackstayException, IOException {
       if (!(command instanceof Command.ListPoints list)) return new Reply.Done();
       return switch (list.volume()) {
-        case "refused" -> throw new BackstayException(ErrorCode.HELD, "it is held");
+        case "refused" -> throw ErrorCode.HELD.exception("it is held");
         case "broken" -> throw new IOException("the disk is broken");
         case "defect" -> throw new IllegalStateException("a defect");
         case "away" -> throw new UnreachableException("a1 cannot be reached", null);
@@ -101,7 +101,7 @@ class ConnectionAcceptorTest {
       channel.send(Frame.of(new Message.ImageResume(0, Optional.empty())));
       channel.receive().payload().close();
       switch (open.operation()) {
-        case "refused" -> throw new BackstayException(ErrorCode.NO_SPACE, "no space");
+        case "refused" -> throw ErrorCode.NO_SPACE.exception("no space");
         case "broken" -> throw new IOException("the disk is broken");
         default -> channel.send(Frame.of(new Message.ImageDurable(1)));
       }

@@ -57,7 +57,7 @@ class ServerProcessTest {
     @Override
     public Reply handle(Peer peer, Command command) throws BackstayException {
       if (!(command instanceof Command.ReadCatalog)) {
-        throw new BackstayException(ErrorCode.UNSUPPORTED, "only that");
+        throw ErrorCode.UNSUPPORTED.exception("only that");
       }
       ServerRecord self = new ServerRecord("c0", Role.CATALOG, "n0", "127.0.0.1:1", "");
       Reply.CatalogRecords records =

@@ -3,7 +3,6 @@ package io.backstay.pool;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErasureScheme;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.Env;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -37,25 +36,23 @@ final class DiskAdmin {
 
   private static BackstayException error(
       ErrorCode code, String attempted, String path, String found, String next) {
-    return new BackstayException(
-        ErrorInfo.of(code, "cannot %s %s: %s".formatted(attempted, path, found))
-            .attempted("%s the disk %s".formatted(attempted, path))
-            .found(found)
-            .next(next));
+    return code.exception("cannot %s %s: %s".formatted(attempted, path, found))
+        .attempted("%s the disk %s".formatted(attempted, path))
+        .found(found)
+        .next(next);
   }
 
   /** See {@link Pool#create}. */
   void create(Pool.Settings settings) throws BackstayException, IOException {
     List<String> paths = settings.paths();
     if (Set.copyOf(paths).size() < Math.max(paths.size(), settings.scheme().shardCount()))
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.BAD_INPUT,
-                  "the erasure code %s needs at least %d different disks"
-                      .formatted(settings.scheme(), settings.scheme().shardCount()))
-              .attempted("create a pool for " + settings.owner())
-              .found(String.join(", ", paths))
-              .next("name each disk once, and add disks or choose a smaller code"));
+      throw ErrorCode.BAD_INPUT
+          .exception(
+              "the erasure code %s needs at least %d different disks"
+                  .formatted(settings.scheme(), settings.scheme().shardCount()))
+          .attempted("create a pool for " + settings.owner())
+          .found(String.join(", ", paths))
+          .next("name each disk once, and add disks or choose a smaller code");
     List<MountPointRegistry.MountProbe> sightings = mountPoints.probe(paths);
     Predicate<DiskLabel> isOurs = label -> label.owner().equals(settings.owner());
     if (sightings.stream()

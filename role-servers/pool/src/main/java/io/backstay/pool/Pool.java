@@ -3,7 +3,6 @@ package io.backstay.pool;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErasureScheme;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.ObjectCheckReport;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Directory;
@@ -230,10 +229,10 @@ public final class Pool implements Closeable {
 
   private OpenPool requireOpen() throws BackstayException {
     return open.orElseThrow(() ->
-        new BackstayException(
-            ErrorInfo.of(ErrorCode.WRONG_STATE, "the archive's pool is unavailable")
-                .found(whileClosed.reason())
-                .next("bring the missing disks back; see: backstay disk status")));
+        ErrorCode.WRONG_STATE
+            .exception("the archive's pool is unavailable")
+            .found(whileClosed.reason())
+            .next("bring the missing disks back; see: backstay disk status"));
   }
 
   private interface Change {
@@ -343,7 +342,7 @@ public final class Pool implements Closeable {
   }
 
   private static BackstayException fileNotFound(String path) {
-    return new BackstayException(ErrorCode.NOT_FOUND, "the pool has no file " + path);
+    return ErrorCode.NOT_FOUND.exception("the pool has no file " + path);
   }
 
   /** Receives the progress of a check, and may slow it down or interrupt it. */

@@ -114,8 +114,7 @@ public final class ProxyService implements RoleService {
             volume.isEmpty() ? Optional.empty() : volume.get().spool().newestCut(find.session()));
       }
       default ->
-          throw new BackstayException(
-              ErrorCode.UNSUPPORTED,
+          throw ErrorCode.UNSUPPORTED.exception(
               "a proxy does not support " + command.getClass().getSimpleName());
     };
   }
@@ -140,8 +139,8 @@ public final class ProxyService implements RoleService {
   public void handleTransfer(Channel channel, Message opening)
       throws BackstayException, IOException, InterruptedException {
     if (!(opening instanceof Message.OpenWlog open))
-      throw new BackstayException(
-          ErrorCode.UNSUPPORTED, "a proxy does not accept a " + opening.getClass().getSimpleName());
+      throw ErrorCode.UNSUPPORTED.exception(
+          "a proxy does not accept a " + opening.getClass().getSimpleName());
     ingests.accept(channel, open);
   }
 }

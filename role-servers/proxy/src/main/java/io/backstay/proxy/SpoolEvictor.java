@@ -151,8 +151,7 @@ final class SpoolEvictor {
   private void holdForCatchUp(String other, long begin, long first)
       throws BackstayException, IOException, InterruptedException {
     if (!tryHold(other, begin) && !tryHold(other, first))
-      throw new BackstayException(
-          ErrorCode.POINT_NOT_FOUND,
+      throw ErrorCode.POINT_NOT_FOUND.exception(
           "%s has no point from which to replicate to %s".formatted(archive, other));
     behind.add(other);
     LOG.warn(

@@ -98,8 +98,7 @@ final class VolumeForwarder {
     return store
         .get(name)
         .record()
-        .orElseThrow(() ->
-            new BackstayException(ErrorCode.UNKNOWN_VOLUME, "no volume %s here".formatted(name)));
+        .orElseThrow(() -> ErrorCode.UNKNOWN_VOLUME.exception("no volume %s here".formatted(name)));
   }
 
   ProxyVolumeMetadata metadata() {
@@ -181,12 +180,12 @@ final class VolumeForwarder {
         interval.begin().hasFingerprint(diff.beginMark())
             && interval.end().hasFingerprint(diff.end().fingerprint());
     if (same) return true;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.LOG_DIVERGED, "these gids belong to a different part of the log")
-            .attempted(
-                "receive the log from %s to %s for %s"
-                    .formatted(interval.begin(), interval.end(), name))
-            .found(diff.toString()));
+    throw ErrorCode.LOG_DIVERGED
+        .exception("these gids belong to a different part of the log")
+        .attempted(
+            "receive the log from %s to %s for %s"
+                .formatted(interval.begin(), interval.end(), name))
+        .found(diff.toString());
   }
 
   /** Saves an archive's refusal, to be reported on the next transfer of this session's log. */

@@ -2,7 +2,6 @@ package io.backstay.proxy;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ShippingSettings;
 import io.backstay.model.SignedContent;
@@ -55,8 +54,7 @@ final class WlogIngestRegistry {
     VolumeRecord theirs = context.recordVerifier().verify(open.record());
     authorise(channel.peer(), theirs);
     if (open.blockBytes() != LogLayout.LOG_BLOCK)
-      throw new BackstayException(
-          ErrorCode.UNSUPPORTED,
+      throw ErrorCode.UNSUPPORTED.exception(
           "unsupported log block size of %d bytes".formatted(open.blockBytes()));
     Optional<SignedContent> newer = volumes.exchangeRecord(theirs, open.record());
     String volume = theirs.volume();
@@ -99,12 +97,10 @@ final class WlogIngestRegistry {
   }
 
   private static BackstayException rejectionError(Peer peer, VolumeRecord record, String named) {
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.NOT_AUTHORISED,
-                "this storage server is not allowed to send this log to this proxy")
-            .attempted("send the log of %s from %s".formatted(record.volume(), peer.name()))
-            .found("the volume record lists " + named));
+    return ErrorCode.NOT_AUTHORISED
+        .exception("this storage server is not allowed to send this log to this proxy")
+        .attempted("send the log of %s from %s".formatted(record.volume(), peer.name()))
+        .found("the volume record lists " + named);
   }
 
   private void register(SenderKey sender, Channel channel) throws InterruptedException {

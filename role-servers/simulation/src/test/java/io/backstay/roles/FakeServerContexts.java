@@ -34,7 +34,7 @@ final class FakeServerContexts {
           Grant grant = content(signed, Grant.class);
           boolean isSame = target.equals(grant.target()) || target.endsWith(":" + grant.target());
           if (grant.command().equals(command) && isSame) return grant;
-          throw new BackstayException(ErrorCode.NOT_AUTHORISED, "a grant for " + grant);
+          throw ErrorCode.NOT_AUTHORISED.exception("a grant for " + grant);
         }
 
         @Override
@@ -42,7 +42,7 @@ final class FakeServerContexts {
             throws BackstayException {
           List<String> paths = content(signed, PathPermission.class).paths();
           if (paths.stream().noneMatch(permitted -> permitted.endsWith(":" + path)))
-            throw new BackstayException(ErrorCode.NOT_AUTHORISED, "a permission for " + paths);
+            throw ErrorCode.NOT_AUTHORISED.exception("a permission for " + paths);
         }
 
         @Override
@@ -50,7 +50,7 @@ final class FakeServerContexts {
             throws BackstayException {
           SharedRetention shared = content(signed, SharedRetention.class);
           if (shared.covers(volume)) return shared.policy();
-          throw new BackstayException(ErrorCode.NOT_AUTHORISED, "a policy for " + shared);
+          throw ErrorCode.NOT_AUTHORISED.exception("a policy for " + shared);
         }
       };
 
@@ -58,7 +58,7 @@ final class FakeServerContexts {
     try {
       return Cbor.read(signed.content().toArray(), type);
     } catch (IOException e) {
-      throw new BackstayException(ErrorCode.NOT_AUTHORISED, e.getMessage());
+      throw ErrorCode.NOT_AUTHORISED.exception(e.getMessage());
     }
   }
 

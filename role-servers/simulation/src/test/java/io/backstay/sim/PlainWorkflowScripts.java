@@ -65,7 +65,7 @@ final class PlainWorkflowScripts {
   private static VolumeRecord known(RunAttempt steps, String volume)
       throws IOException, BackstayException, InterruptedException {
     return record(steps, volume)
-        .orElseThrow(() -> new BackstayException(ErrorCode.UNKNOWN_VOLUME, "no " + volume));
+        .orElseThrow(() -> ErrorCode.UNKNOWN_VOLUME.exception("no " + volume));
   }
 
   private static Optional<VolumeRecord> record(RunAttempt steps, String volume)
@@ -131,8 +131,7 @@ final class PlainWorkflowScripts {
     for (String server : List.of("s0", "a0")) {
       if (existing.isEmpty() || !knows(steps, server, source.name())) servers.add(server);
     }
-    if (servers.isEmpty())
-      throw new BackstayException(ErrorCode.ALREADY_EXISTS, "there is " + source.name());
+    if (servers.isEmpty()) throw ErrorCode.ALREADY_EXISTS.exception("there is " + source.name());
     VolumeRecord record =
         VolumeRecord.builder()
             .version(1)

@@ -272,8 +272,7 @@ public final class RunAttempt {
           return report.result().orElseThrow();
         }
         case REFUSED -> throw new BackstayException(report.error().orElseThrow());
-        case CANCELLED ->
-            throw new BackstayException(ErrorCode.CANCELLED, "cancelled at its server");
+        case CANCELLED -> throw ErrorCode.CANCELLED.exception("cancelled at its server");
         case RUNNING, PARKED -> heartbeat();
       }
       env.sleep(POLL_INTERVAL);

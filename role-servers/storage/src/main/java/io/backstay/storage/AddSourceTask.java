@@ -57,11 +57,10 @@ final class AddSourceTask implements OperationTask<StorageVolumeMetadata, Work.A
     record.requireActive();
     String volume = start.volume();
     if (!record.volume().equals(volume)) {
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.BAD_INPUT, "the record is for a different volume or storage server")
-              .attempted("add %s on %s".formatted(volume, context.config().name()))
-              .found("a record of " + record.volume()));
+      throw ErrorCode.BAD_INPUT
+          .exception("the record is for a different volume or storage server")
+          .attempted("add %s on %s".formatted(volume, context.config().name()))
+          .found("a record of " + record.volume());
     }
     try {
       logged.paths().requireFree(record);
@@ -113,13 +112,13 @@ final class AddSourceTask implements OperationTask<StorageVolumeMetadata, Work.A
   /** Refuses a log device that is not empty, because its data would be lost (rule K6). */
   private static void checkLog(String volume, DeviceInfo info) throws BackstayException {
     if (info.empty()) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_EMPTY, "the log device is not empty")
-            .attempted("create the log of %s at %s".formatted(volume, info.path()))
-            .found(info.description())
-            .next(
-                "run 'backstay tool inspect %s' to check whether the device holds a volume's log, which may contain that volume's newest writes. If it does not, specify a path that does not exist yet, or an empty block device (blkdiscard -z)"
-                    .formatted(info.path())));
+    throw ErrorCode.NOT_EMPTY
+        .exception("the log device is not empty")
+        .attempted("create the log of %s at %s".formatted(volume, info.path()))
+        .found(info.description())
+        .next(
+            "run 'backstay tool inspect %s' to check whether the device holds a volume's log, which may contain that volume's newest writes. If it does not, specify a path that does not exist yet, or an empty block device (blkdiscard -z)"
+                .formatted(info.path()));
   }
 
   @Override
@@ -161,21 +160,20 @@ final class AddSourceTask implements OperationTask<StorageVolumeMetadata, Work.A
     try {
       user = context.devices().findConfiguredUse(record.device());
     } catch (IOException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.IN_USE, "cannot tell whether this host uses the disk directly")
-              .attempted(attempted)
-              .found(e.getMessage())
-              .next(
-                  "make sure that 'findmnt --fstab' and 'virsh list --all' work, then try again"));
+      throw ErrorCode.IN_USE
+          .exception("cannot tell whether this host uses the disk directly")
+          .attempted(attempted)
+          .found(e.getMessage())
+          .next("make sure that 'findmnt --fstab' and 'virsh list --all' work, then try again");
     }
     if (user.isEmpty()) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.IN_USE, "this host is configured to use the disk directly")
-            .attempted(attempted)
-            .found(user.get())
-            .next(
-                "remove that entry. After adding the volume with --attach, use /dev/backstay/%s in its place"
-                    .formatted(record.volume())));
+    throw ErrorCode.IN_USE
+        .exception("this host is configured to use the disk directly")
+        .attempted(attempted)
+        .found(user.get())
+        .next(
+            "remove that entry. After adding the volume with --attach, use /dev/backstay/%s in its place"
+                .formatted(record.volume()));
   }
 
   /**

@@ -2,7 +2,6 @@ package io.backstay.storage;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
@@ -41,18 +40,18 @@ final class BackupTask<W extends Work.Backup> implements OperationTask<StorageVo
       throws BackstayException {
     VolumeRecord record = before.record().orElseThrow();
     if (!record.sendsLog(context.config().name()))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_STATE, "this storage server is a standby for the volume")
-              .attempted("back up %s from %s".formatted(start.volume(), context.config().name()))
-              .found("the target is " + record.storage())
-              .next("to change the target: backstay volume standby promote " + start.volume()));
+      throw ErrorCode.WRONG_STATE
+          .exception("this storage server is a standby for the volume")
+          .attempted("back up %s from %s".formatted(start.volume(), context.config().name()))
+          .found("the target is " + record.storage())
+          .next("to change the target: backstay volume standby promote " + start.volume());
     Optional<ShippingSettings> shipping = before.record().flatMap(VolumeRecord::shipping);
     if (shipping.isEmpty() || !shipping.get().proxies().isEmpty()) return before;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "no proxy is set for the volume")
-            .attempted("back up " + start.volume())
-            .found("no server to forward the volume's log to the archive")
-            .next("set a proxy: backstay volume set %s --proxy p0".formatted(start.volume())));
+    throw ErrorCode.WRONG_STATE
+        .exception("no proxy is set for the volume")
+        .attempted("back up " + start.volume())
+        .found("no server to forward the volume's log to the archive")
+        .next("set a proxy: backstay volume set %s --proxy p0".formatted(start.volume()));
   }
 
   private Optional<HashBackupInfo> comparison(RunningOperation operation, W backup) {

@@ -2,7 +2,6 @@ package io.backstay.storage;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
@@ -137,13 +136,13 @@ final class ClearSourceTask implements OperationTask<StorageVolumeMetadata, Work
         return;
       }
       if (!(e instanceof LossNotAcceptedException)) throw e;
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_STATE, "the volume's newest writes cannot be recovered")
-              .attempted("clear " + volume)
-              .found(e.getMessage())
-              .next(
-                  "run 'backstay volume accept-loss %s' to keep the remaining data, then delete the volume again"
-                      .formatted(volume)));
+      throw ErrorCode.WRONG_STATE
+          .exception("the volume's newest writes cannot be recovered")
+          .attempted("clear " + volume)
+          .found(e.getMessage())
+          .next(
+              "run 'backstay volume accept-loss %s' to keep the remaining data, then delete the volume again"
+                  .formatted(volume));
     }
   }
 }

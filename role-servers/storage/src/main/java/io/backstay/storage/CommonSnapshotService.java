@@ -97,7 +97,7 @@ final class CommonSnapshotService {
 
   private void prepare(Key key) throws BackstayException {
     if (open.size() >= OPEN_MAX)
-      throw new BackstayException(ErrorCode.BUSY, "too many common snapshots are in progress");
+      throw ErrorCode.BUSY.exception("too many common snapshots are in progress");
     CompletableFuture<SnapshotParticipant> ready = new CompletableFuture<>();
     // A platform thread ends the hold on time even if all virtual threads are busy.
     if (open.putIfAbsent(key, ready) == null)
@@ -144,8 +144,7 @@ final class CommonSnapshotService {
   private SnapshotParticipant cut(Key key) throws BackstayException, IOException {
     CompletableFuture<SnapshotParticipant> ready = find(key);
     if (!ready.isDone())
-      throw new BackstayException(
-          ErrorCode.WRONG_STATE, key.volume() + " is not ready for the snapshot");
+      throw ErrorCode.WRONG_STATE.exception(key.volume() + " is not ready for the snapshot");
     if (!ready.isCompletedExceptionally()) return ready.resultNow();
     if (ready.exceptionNow() instanceof BackstayException refused) throw refused;
     throw (IOException) ready.exceptionNow();

@@ -41,7 +41,7 @@ public interface DeviceAttacher {
    * host. Idempotent.
    */
   default void attach(String volume) throws BackstayException, IOException, InterruptedException {
-    throw new BackstayException(ErrorCode.UNSUPPORTED, "this server does not attach devices");
+    throw ErrorCode.UNSUPPORTED.exception("this server does not attach devices");
   }
 
   /**

@@ -5,7 +5,6 @@ import io.backstay.dqlite.DqliteCommandHandler;
 import io.backstay.dqlite.NodeDirectory;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.server.GrantVerifier;
 import io.backstay.server.PathErrors;
 import io.backstay.wire.DqliteCommand;
@@ -37,13 +36,12 @@ final class DqliteRecoveryService {
   Reply handle(DqliteCommand command) throws BackstayException, IOException, InterruptedException {
     if (!isPermitted(command.path())) {
       if (isRecoveryOver(command)) return new Reply.Done();
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.PATH_NOT_APPROVED,
-                  "no operator has approved %s; to approve it: backstay run approve ID"
-                      .formatted(command.path()))
-              .attempted("recover a dqlite node")
-              .next("to find the ID: backstay run list --open"));
+      throw ErrorCode.PATH_NOT_APPROVED
+          .exception(
+              "no operator has approved %s; to approve it: backstay run approve ID"
+                  .formatted(command.path()))
+          .attempted("recover a dqlite node")
+          .next("to find the ID: backstay run list --open");
     }
     if (command instanceof DqliteCommand.QuarantineDqlite quarantine) requireApproved(quarantine);
     try {
@@ -86,14 +84,13 @@ final class DqliteRecoveryService {
     DqliteSwapPlan exchange = quarantine.exchange();
     String server = exchange.nodes().get(quarantine.node()).server();
     if (!server.equals(self))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.BAD_INPUT, "that directory is on another server's host")
-              .found("%s instead of %s".formatted(server, self)));
+      throw ErrorCode.BAD_INPUT
+          .exception("that directory is on another server's host")
+          .found("%s instead of %s".formatted(server, self));
     if (quarantine.grant().isEmpty())
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.GRANT_REQUIRED, "an operator must approve replacing the directories")
-              .next("backstay run approve recover/" + exchange.cluster()));
+      throw ErrorCode.GRANT_REQUIRED
+          .exception("an operator must approve replacing the directories")
+          .next("backstay run approve recover/" + exchange.cluster());
     grants.verify(
         quarantine.grant().get(),
         DqliteSwapPlan.GRANT,

@@ -2,7 +2,6 @@ package io.backstay.storage;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
 import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeRecord;
@@ -178,24 +177,22 @@ final class ExistingBackupCheck {
 
   private BackstayException hasPointsError(String archive, Point newest) {
     String volume = record.volume();
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.WRONG_STATE,
-                "the volume has restore points, but its data on %s is missing"
-                    .formatted(context.config().name()))
-            .attempted("create %s with an empty data device".formatted(volume))
-            .found("%s has gid %d, dated %s".formatted(archive, newest.gid(), newest.time()))
-            .next(
-                "to restore the newest point: backstay restore %1$s --in-place; to create an empty volume, choose another name"
-                    .formatted(volume)));
+    return ErrorCode.WRONG_STATE
+        .exception(
+            "the volume has restore points, but its data on %s is missing"
+                .formatted(context.config().name()))
+        .attempted("create %s with an empty data device".formatted(volume))
+        .found("%s has gid %d, dated %s".formatted(archive, newest.gid(), newest.time()))
+        .next(
+            "to restore the newest point: backstay restore %1$s --in-place; to create an empty volume, choose another name"
+                .formatted(volume));
   }
 
   private BackstayException unknownStateError(List<String> unreachable, String attempted) {
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.WRONG_STATE, "an unreachable archive may have newer data for the volume")
-            .attempted(attempted.formatted(record.volume()))
-            .found("no response from " + String.join(", ", unreachable))
-            .next("start the archive ('backstay doctor' shows how), then retry the command"));
+    return ErrorCode.WRONG_STATE
+        .exception("an unreachable archive may have newer data for the volume")
+        .attempted(attempted.formatted(record.volume()))
+        .found("no response from " + String.join(", ", unreachable))
+        .next("start the archive ('backstay doctor' shows how), then retry the command");
   }
 }

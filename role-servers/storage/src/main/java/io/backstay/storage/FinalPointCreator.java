@@ -3,7 +3,6 @@ package io.backstay.storage;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
 import io.backstay.model.VolumeRecord;
 import io.backstay.operation.RunningOperation;
@@ -89,14 +88,13 @@ final class FinalPointCreator {
     } catch (IOException e) {
       LOG.warn("volume {}: cannot read the most recent writes", record.volume(), e);
       if (isLost || e instanceof MalformedLogException) return Optional.empty();
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_STATE, "the volume's log cannot be read")
-              .attempted(
-                  "create a restore point from the current data of %s".formatted(record.volume()))
-              .found(String.valueOf(e.getMessage()))
-              .next(
-                  "to restore without the most recent writes, first move %s elsewhere"
-                      .formatted(log)));
+      throw ErrorCode.WRONG_STATE
+          .exception("the volume's log cannot be read")
+          .attempted(
+              "create a restore point from the current data of %s".formatted(record.volume()))
+          .found(String.valueOf(e.getMessage()))
+          .next(
+              "to restore without the most recent writes, first move %s elsewhere".formatted(log));
     }
   }
 
@@ -134,11 +132,11 @@ final class FinalPointCreator {
       }
     }
     if (lost == archives.size())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.POINT_NOT_FOUND, "the archive has lost the volume's points")
-              .attempted("restore %s in place".formatted(volume))
-              .found("no data for the volume on " + String.join(", ", archives))
-              .next("restore from another archive: backstay recover run " + volume));
+      throw ErrorCode.POINT_NOT_FOUND
+          .exception("the archive has lost the volume's points")
+          .attempted("restore %s in place".formatted(volume))
+          .found("no data for the volume on " + String.join(", ", archives))
+          .next("restore from another archive: backstay recover run " + volume);
     return false;
   }
 }

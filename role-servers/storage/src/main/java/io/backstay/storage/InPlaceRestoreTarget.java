@@ -2,7 +2,6 @@ package io.backstay.storage;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.operation.VolumeMetadataStore;
@@ -41,33 +40,29 @@ final class InPlaceRestoreTarget {
     boolean isOwnFile = logged.hasManagedDataFile(record);
     String attempted = "restore %s to %s".formatted(record.volume(), record.device());
     if (info.kind() == DeviceInfo.Kind.ABSENT && !isOwnFile && !record.source().isFile())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_FOUND, "the volume's device does not exist")
-              .attempted(attempted)
-              .found("nothing exists at that path")
-              .next(
-                  "attach a device of at least %d bytes at that path"
-                      .formatted(record.sizeBytes())));
+      throw ErrorCode.NOT_FOUND
+          .exception("the volume's device does not exist")
+          .attempted(attempted)
+          .found("nothing exists at that path")
+          .next("attach a device of at least %d bytes at that path".formatted(record.sizeBytes()));
     boolean isEmpty = info.kind() != DeviceInfo.Kind.BLOCK_DEVICE && info.sizeBytes() == 0;
     if (isEmpty || isOwnFile) return;
     boolean isOurs = restoring.filter(value -> value.device().equals(info.identity())).isPresent();
     if (!isOurs && !info.empty() && !logged.paths().isSource(record))
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.SOURCE_REPLACED, "a different file or device is at the volume's path")
-              .attempted(attempted)
-              .found("it contains data and is not the volume's original device")
-              .next(
-                  "attach the volume's original device. To overwrite the current one instead,"
-                      + " wipe it first (run wipefs -a, or delete the file)"));
+      throw ErrorCode.SOURCE_REPLACED
+          .exception("a different file or device is at the volume's path")
+          .attempted(attempted)
+          .found("it contains data and is not the volume's original device")
+          .next(
+              "attach the volume's original device. To overwrite the current one instead,"
+                  + " wipe it first (run wipefs -a, or delete the file)");
     if (info.sizeBytes() < record.sizeBytes())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.TOO_SMALL, "the device is smaller than the volume")
-              .attempted(attempted)
-              .found(
-                  "%d bytes, but the volume needs %d"
-                      .formatted(info.sizeBytes(), record.sizeBytes()))
-              .next("attach a larger device, or delete the file"));
+      throw ErrorCode.TOO_SMALL
+          .exception("the device is smaller than the volume")
+          .attempted(attempted)
+          .found(
+              "%d bytes, but the volume needs %d".formatted(info.sizeBytes(), record.sizeBytes()))
+          .next("attach a larger device, or delete the file");
   }
 
   /**

@@ -2,7 +2,6 @@ package io.backstay.storage;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
 import io.backstay.model.RestoreInPlaceRequest;
 import io.backstay.model.SignedContent;
@@ -90,16 +89,15 @@ final class InPlaceRestoreTask
     SignedContent signed =
         work.record()
             .orElseThrow(() ->
-                new BackstayException(
-                    ErrorInfo.of(ErrorCode.UNKNOWN_VOLUME, "this storage server has no such volume")
-                        .attempted(describeAttempt(volume))));
+                ErrorCode.UNKNOWN_VOLUME
+                    .exception("this storage server has no such volume")
+                    .attempted(describeAttempt(volume)));
     VolumeRecord record = context.recordVerifier().verify(signed);
     if (!record.volume().equals(volume) || !record.storage().equals(context.config().name()))
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.BAD_INPUT, "the record is for a different volume or storage server")
-              .attempted(describeAttempt(volume))
-              .found("a record for %s on %s".formatted(record.volume(), record.storage())));
+      throw ErrorCode.BAD_INPUT
+          .exception("the record is for a different volume or storage server")
+          .attempted(describeAttempt(volume))
+          .found("a record for %s on %s".formatted(record.volume(), record.storage()));
     logged.paths().requireFree(record);
     return found.withAdoptedRecord(signed, record);
   }
@@ -136,13 +134,11 @@ final class InPlaceRestoreTask
     } catch (NoSuchFileException e) {
       // The directory is not created, because it may be the mount point of a missing disk.
       String directory = Path.of(record.device()).getParent().toString();
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.NOT_FOUND,
-                  "the directory %s does not exist on %s"
-                      .formatted(directory, context.config().host()))
-              .attempted(describeAttempt(name))
-              .next("mount its disk or create the directory, then repeat the command"));
+      throw ErrorCode.NOT_FOUND
+          .exception(
+              "the directory %s does not exist on %s".formatted(directory, context.config().host()))
+          .attempted(describeAttempt(name))
+          .next("mount its disk or create the directory, then repeat the command");
     } catch (IOException e) {
       throw PathErrors.throwIfPermanent(e, describeAttempt(name));
     }
@@ -219,13 +215,13 @@ final class InPlaceRestoreTask
             .filter(point -> gid.isEmpty() || gid.get() == point.gid())
             .toList();
     if (!points.isEmpty()) return points.getLast();
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.POINT_NOT_FOUND, "the archive has no such point")
-            .attempted(describeAttempt(volume))
-            .found(
-                "no %s at %s"
-                    .formatted(gid.map(number -> "gid " + number).orElse("point"), work.archive()))
-            .next("choose another point: backstay point list " + volume));
+    throw ErrorCode.POINT_NOT_FOUND
+        .exception("the archive has no such point")
+        .attempted(describeAttempt(volume))
+        .found(
+            "no %s at %s"
+                .formatted(gid.map(number -> "gid " + number).orElse("point"), work.archive()))
+        .next("choose another point: backstay point list " + volume);
   }
 
   private void write(
@@ -233,10 +229,10 @@ final class InPlaceRestoreTask
       throws BackstayException, IOException, InterruptedException {
     long sizeBytes = record.sizeBytes();
     if (point.sizeBytes() > sizeBytes)
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.TOO_SMALL, "the point is larger than the volume")
-              .attempted("restore %s to gid %d".formatted(record.volume(), point.gid()))
-              .found("%d bytes, but the volume needs %d".formatted(point.sizeBytes(), sizeBytes)));
+      throw ErrorCode.TOO_SMALL
+          .exception("the point is larger than the volume")
+          .attempted("restore %s to gid %d".formatted(record.volume(), point.gid()))
+          .found("%d bytes, but the volume needs %d".formatted(point.sizeBytes(), sizeBytes));
     operation.step("connecting to " + work.archive(), sizeBytes);
     try (BlockDevice device = context.devices().openExclusive(record.device(), CacheMode.DIRECT);
         Channel channel = context.dialer().dial(work.archive(), work.archiveAddress())) {

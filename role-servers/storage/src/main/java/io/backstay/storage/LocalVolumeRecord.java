@@ -2,7 +2,6 @@ package io.backstay.storage;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.ShippingSettings;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
@@ -95,16 +94,13 @@ final class LocalVolumeRecord {
       throw new IOException(
           "received a record for %s instead of %s".formatted(record.volume(), volume));
     if (record().filter(volume -> volume.isSucceededBy(record)).isPresent())
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.WRONG_STATE,
-                  "this storage server has an earlier volume with the same name")
-              .attempted("send the log of " + volume)
-              .found(
-                  "the volume was cleared while this server was offline, or the server was"
-                      + " restored to an older state")
-              .next(
-                  "restore a newer copy of the storage server's directory, or delete the volume"));
+      throw ErrorCode.WRONG_STATE
+          .exception("this storage server has an earlier volume with the same name")
+          .attempted("send the log of " + volume)
+          .found(
+              "the volume was cleared while this server was offline, or the server was"
+                  + " restored to an older state")
+          .next("restore a newer copy of the storage server's directory, or delete the volume");
     store
         .update(volume, before -> before.withRecordIfNewer(newer, record, context.config().name()))
         .record()

@@ -447,8 +447,7 @@ final class LoggedVolumeService {
   LiveVolumeHasher hasher(String volume) throws BackstayException {
     served(volume, store.get(volume));
     ServedVolume servedVolume = served.get(volume);
-    if (servedVolume == null)
-      throw new BackstayException(ErrorCode.STARTING, "it was just stopped");
+    if (servedVolume == null) throw ErrorCode.STARTING.exception("it was just stopped");
     return servedVolume.hasher();
   }
 

@@ -2,7 +2,6 @@ package io.backstay.storage;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.VolumeRecord;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.Directory;
@@ -64,12 +63,11 @@ final class ManagedFiles {
    */
   void deleteUnused(String volume) throws BackstayException, IOException {
     if (isWritten())
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.NOT_EMPTY, "data from an earlier volume with this name still exists")
-              .attempted("create the data file of " + volume)
-              .found(path(DATA))
-              .next("move that file elsewhere, or delete it if you no longer need it"));
+      throw ErrorCode.NOT_EMPTY
+          .exception("data from an earlier volume with this name still exists")
+          .attempted("create the data file of " + volume)
+          .found(path(DATA))
+          .next("move that file elsewhere, or delete it if you no longer need it");
     directory.delete(DATA);
     deleteLog();
   }

@@ -2,7 +2,6 @@ package io.backstay.storage;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point.ConsistencyProof;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
@@ -80,14 +79,12 @@ final class PlainBackupSender {
       }
     } catch (SourceUnreadableException e) {
       if (e.getCause() instanceof CannotFreezeException lost) throw notFrozenError(lost);
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.SOURCE_UNREADABLE,
-                  "the source cannot be read at offset %d of %s"
-                      .formatted(e.offset(), record.device()))
-              .attempted("read %s for the backup of %s".formatted(record.device(), record.volume()))
-              .found(e.getMessage())
-              .next("repair the source; the backup then continues automatically"));
+      throw ErrorCode.SOURCE_UNREADABLE
+          .exception(
+              "the source cannot be read at offset %d of %s".formatted(e.offset(), record.device()))
+          .attempted("read %s for the backup of %s".formatted(record.device(), record.volume()))
+          .found(e.getMessage())
+          .next("repair the source; the backup then continues automatically");
     }
   }
 
@@ -103,10 +100,10 @@ final class PlainBackupSender {
   }
 
   private BackstayException notFrozenError(CannotFreezeException e) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, e.getMessage())
-            .attempted("read %s at a single point in time".formatted(record.device()))
-            .next(e.nextStep()));
+    return ErrorCode.WRONG_STATE
+        .exception(e.getMessage())
+        .attempted("read %s at a single point in time".formatted(record.device()))
+        .next(e.nextStep());
   }
 
   private WorkResult.BackedUp transfer(RunningOperation operation, Source source, Channel channel)
@@ -269,14 +266,12 @@ final class PlainBackupSender {
         };
       ChangeStamp now = context.devices().changeStamp(record.device());
       if (stamp.isKnown() && now.isKnown() && !now.equals(stamp)) {
-        throw new BackstayException(
-            ErrorInfo.of(
-                    ErrorCode.SOURCE_CHANGED,
-                    "the source changed while it was being read; no restore point was created")
-                .attempted("back up %s from %s".formatted(record.volume(), record.device()))
-                .found("before: %s, after: %s".formatted(stamp.evidence(), now.evidence()))
-                .next(
-                    "stop all writes during the backup, or use a logged volume. For a logical volume, provide free space in its volume group or thin pool, so that Backstay can take a snapshot"));
+        throw ErrorCode.SOURCE_CHANGED
+            .exception("the source changed while it was being read; no restore point was created")
+            .attempted("back up %s from %s".formatted(record.volume(), record.device()))
+            .found("before: %s, after: %s".formatted(stamp.evidence(), now.evidence()))
+            .next(
+                "stop all writes during the backup, or use a logged volume. For a logical volume, provide free space in its volume group or thin pool, so that Backstay can take a snapshot");
       }
       return stamp.isKnown() && now.isKnown()
           ? ConsistencyProof.UNCHANGED

@@ -2,7 +2,6 @@ package io.backstay.storage;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.LogSession;
 import io.backstay.model.VolumeRecord;
 import io.backstay.operation.LedgerEntry;
@@ -137,11 +136,11 @@ final class SessionStarter {
       case Reply.SessionNegotiated agreed -> agreed;
       case Reply.Refused refused -> throw new BackstayException(refused.error());
       case Reply other ->
-          throw new BackstayException(
-              ErrorInfo.of(ErrorCode.UNSUPPORTED, "the archive does not support sessions")
-                  .attempted("start a session for %s on %s".formatted(record.volume(), archive))
-                  .found(other.toString())
-                  .next("upgrade " + archive));
+          throw ErrorCode.UNSUPPORTED
+              .exception("the archive does not support sessions")
+              .attempted("start a session for %s on %s".formatted(record.volume(), archive))
+              .found(other.toString())
+              .next("upgrade " + archive);
     };
   }
 }

@@ -2,7 +2,6 @@ package io.backstay.storage;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.operation.OperationHandler.Completion;
@@ -54,9 +53,9 @@ final class SnapshotTask implements OperationTask<StorageVolumeMetadata, Work.Sn
   }
 
   static BackstayException hookError(String volume, CannotFreezeException e) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, e.getMessage())
-            .attempted("take a snapshot of " + volume)
-            .next(e.nextStep()));
+    return ErrorCode.WRONG_STATE
+        .exception(e.getMessage())
+        .attempted("take a snapshot of " + volume)
+        .next(e.nextStep());
   }
 }

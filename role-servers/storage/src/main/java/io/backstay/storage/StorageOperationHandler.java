@@ -2,7 +2,6 @@ package io.backstay.storage;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
 import io.backstay.model.RestoreInPlaceRequest;
 import io.backstay.model.VolumeKind;
@@ -96,9 +95,9 @@ final class StorageOperationHandler implements OperationHandler<StorageVolumeMet
   }
 
   private static BackstayException needsLogError(Command.StartOperation start) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.NEEDS_LOG, "a plain volume has no log")
-            .attempted("take a snapshot of " + start.volume())
-            .next("run a full backup, or add the volume as a logged volume"));
+    return ErrorCode.NEEDS_LOG
+        .exception("a plain volume has no log")
+        .attempted("take a snapshot of " + start.volume())
+        .next("run a full backup, or add the volume as a logged volume");
   }
 }

@@ -3,7 +3,6 @@ package io.backstay.storage;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.LogSession;
 import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeRecord;
@@ -75,16 +74,15 @@ final class StorageRollbackDetector {
 
   BackstayException rollbackError() {
     String name = record.volume();
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.SOURCE_OUTDATED,
-                "the storage server's data is older than the backups; its host may have been"
-                    + " rolled back to a snapshot")
-            .attempted("back up %s from %s".formatted(name, context.config().name()))
-            .found(volume.history().rolledBack().orElse("the volume's log was discarded"))
-            .next(
-                "restore the newest point: backstay restore %1$s --in-place. Or keep the volume's current data: backstay volume accept-loss %1$s, then backstay backup hash %1$s"
-                    .formatted(name)));
+    return ErrorCode.SOURCE_OUTDATED
+        .exception(
+            "the storage server's data is older than the backups; its host may have been"
+                + " rolled back to a snapshot")
+        .attempted("back up %s from %s".formatted(name, context.config().name()))
+        .found(volume.history().rolledBack().orElse("the volume's log was discarded"))
+        .next(
+            "restore the newest point: backstay restore %1$s --in-place. Or keep the volume's current data: backstay volume accept-loss %1$s, then backstay backup hash %1$s"
+                .formatted(name));
   }
 
   /** Records the result durably. From then on, no cuts are made. */

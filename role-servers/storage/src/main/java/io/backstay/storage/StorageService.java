@@ -2,7 +2,6 @@ package io.backstay.storage;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
 import io.backstay.model.Role;
@@ -142,12 +141,10 @@ public final class StorageService implements RoleService {
     // Accept the record anyway: a plain volume's source has moved to another storage server.
     if (record.kind() == VolumeKind.PLAIN && store.get(record.volume()).record().isPresent())
       return record;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.VERSION_CONFLICT,
-                "the record is for a different volume or storage server")
-            .attempted("use a record for %s on %s".formatted(record.volume(), self))
-            .found("a record for %s on %s".formatted(record.volume(), record.storages())));
+    throw ErrorCode.VERSION_CONFLICT
+        .exception("the record is for a different volume or storage server")
+        .attempted("use a record for %s on %s".formatted(record.volume(), self))
+        .found("a record for %s on %s".formatted(record.volume(), record.storages()));
   }
 
   @Override
@@ -230,8 +227,7 @@ public final class StorageService implements RoleService {
         yield new Reply.Done();
       }
       default ->
-          throw new BackstayException(
-              ErrorCode.UNSUPPORTED,
+          throw ErrorCode.UNSUPPORTED.exception(
               "a storage server does not support " + command.getClass().getSimpleName());
     };
   }
@@ -343,8 +339,7 @@ public final class StorageService implements RoleService {
   public void handleTransfer(Channel channel, Message opening)
       throws BackstayException, IOException, InterruptedException {
     if (!(opening instanceof Message.OpenTarget open)) {
-      throw new BackstayException(
-          ErrorCode.UNSUPPORTED,
+      throw ErrorCode.UNSUPPORTED.exception(
           "a storage server does not accept a " + opening.getClass().getSimpleName());
     }
     RoleCheck.require(channel.peer(), "write a restore target", Role.ARCHIVE);

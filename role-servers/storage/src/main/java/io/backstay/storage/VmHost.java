@@ -31,7 +31,7 @@ public interface VmHost {
       throws BackstayException, IOException, InterruptedException {
     if (command instanceof VmCommand.ListVms)
       return Reply.Vms.unknown("this server does not manage VMs", false, List.of());
-    throw new BackstayException(ErrorCode.UNSUPPORTED, "this server does not manage VMs");
+    throw ErrorCode.UNSUPPORTED.exception("this server does not manage VMs");
   }
 
   /** Registers the metrics, and returns the task that refreshes them. */

@@ -59,12 +59,12 @@ final class VolumePathRegistry {
     List<PathClaim> claims = claims(record);
     for (PathClaim claim : claims) context.pathClaims().requireFree(claim);
     if (claims.size() == 2 && claims.get(0).path().equals(claims.get(1).path()))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.BAD_INPUT, "a volume's data and log must be on different devices")
-              .attempted(
-                  "store both the data and the log of %s at %s"
-                      .formatted(record.volume(), record.device()))
-              .next("specify a different path for the log, or omit the log path"));
+      throw ErrorCode.BAD_INPUT
+          .exception("a volume's data and log must be on different devices")
+          .attempted(
+              "store both the data and the log of %s at %s"
+                  .formatted(record.volume(), record.device()))
+          .next("specify a different path for the log, or omit the log path");
   }
 
   /**

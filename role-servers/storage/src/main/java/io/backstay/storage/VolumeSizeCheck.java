@@ -2,7 +2,6 @@ package io.backstay.storage;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 
 /**
  * Checks whether the disk is large enough for a new volume's file. The file is sparse, so a volume
@@ -24,14 +23,12 @@ final class VolumeSizeCheck {
       throws BackstayException {
     long counted = Math.max(usableBytes, USABLE_BYTES_MIN);
     if (sizeBytes / OVERCOMMIT_MAX <= counted) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.TOO_SMALL,
-                "the storage server's disk is much too small for a volume of this size")
-            .attempted("make %s with %d bytes".formatted(what, sizeBytes))
-            .found(
-                "%d bytes are free; a volume can be at most %d times the free space"
-                    .formatted(usableBytes, OVERCOMMIT_MAX))
-            .next("specify a smaller size, or the path of another device"));
+    throw ErrorCode.TOO_SMALL
+        .exception("the storage server's disk is much too small for a volume of this size")
+        .attempted("make %s with %d bytes".formatted(what, sizeBytes))
+        .found(
+            "%d bytes are free; a volume can be at most %d times the free space"
+                .formatted(usableBytes, OVERCOMMIT_MAX))
+        .next("specify a smaller size, or the path of another device");
   }
 }

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.SignedContent;
 import io.backstay.server.GrantVerifier;
 import io.backstay.wire.DqliteCommand;
@@ -43,7 +42,7 @@ class DqliteRecoveryServiceTest {
   private void assertRefused(DqliteCommand command, ErrorCode code) {
     GrantVerifier grants =
         (_, _, _, _, _) -> {
-          throw new BackstayException(ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "another exchange"));
+          throw ErrorCode.NOT_AUTHORISED.exception("another exchange");
         };
     assertThatThrownBy(() ->
             new DqliteRecoveryService("s0", grants, fits -> fits.test(approved.toString()))

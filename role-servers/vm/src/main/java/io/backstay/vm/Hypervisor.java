@@ -6,7 +6,6 @@ import io.backstay.hook.HookRegistry;
 import io.backstay.lvm.LvmSnapshotter;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.VmDisk;
 import io.backstay.model.VmInfo;
 import io.backstay.model.VmVolumes;
@@ -263,9 +262,8 @@ public final class Hypervisor implements VmHost {
       VmInventory.VmEntry vmEntry =
           coverage
               .find(key)
-              .orElseThrow(() ->
-                  new BackstayException(
-                      ErrorCode.NOT_FOUND, "libvirt no longer has the VM " + key));
+              .orElseThrow(
+                  () -> ErrorCode.NOT_FOUND.exception("libvirt no longer has the VM " + key));
       VirtualMachine vm = vmEntry.vm();
       before =
           coverage
@@ -316,12 +314,10 @@ public final class Hypervisor implements VmHost {
                 wanted.excluded().stream().filter(part -> !parts.contains(part)))
             .findFirst();
     if (unknown.isEmpty()) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.BAD_INPUT,
-                "%s has no disk or part '%s'".formatted(vmEntry.vm().name(), unknown.get()))
-            .found("its writable disks are " + String.join(", ", disks))
-            .next("see: backstay vm list"));
+    throw ErrorCode.BAD_INPUT
+        .exception("%s has no disk or part '%s'".formatted(vmEntry.vm().name(), unknown.get()))
+        .found("its writable disks are " + String.join(", ", disks))
+        .next("see: backstay vm list");
   }
 
   private List<String> examine(VmInventory.VmEntry vmEntry, VirtualMachine.Disk disk)
@@ -346,11 +342,11 @@ public final class Hypervisor implements VmHost {
   }
 
   private static BackstayException unreadableError(VirtualMachine vm, String found, String next) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.UNSUPPORTED, "a disk cannot be backed up")
-            .attempted("add the virtual machine " + vm.name())
-            .found(found)
-            .next(next));
+    return ErrorCode.UNSUPPORTED
+        .exception("a disk cannot be backed up")
+        .attempted("add the virtual machine " + vm.name())
+        .found(found)
+        .next(next);
   }
 
   private void requireScratch(Path directory) throws BackstayException, IOException {
@@ -359,11 +355,10 @@ public final class Hypervisor implements VmHost {
     try {
       BackupScratchFiles.allocate(libvirt, trial, 1);
     } catch (IOException e) {
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.UNUSABLE_PATH, "space cannot be allocated in advance in " + directory)
-              .found(String.valueOf(e.getMessage()))
-              .next("use --scratch with a directory on ext4, XFS or btrfs"));
+      throw ErrorCode.UNUSABLE_PATH
+          .exception("space cannot be allocated in advance in " + directory)
+          .found(String.valueOf(e.getMessage()))
+          .next("use --scratch with a directory on ext4, XFS or btrfs");
     } finally {
       Files.delete(trial);
     }

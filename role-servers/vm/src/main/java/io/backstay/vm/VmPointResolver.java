@@ -2,7 +2,6 @@ package io.backstay.vm;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
@@ -160,13 +159,12 @@ final class VmPointResolver {
     } catch (UnreachableException e) {
       throw e;
     } catch (IOException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.CORRUPT, "the VM's definition cannot be read from its backup")
-              .attempted(
-                  "read gid %d of %s"
-                      .formatted(diskCopies.copies().getFirst().gid(), request.volume()))
-              .found(String.valueOf(e.getMessage()))
-              .next("choose an earlier moment with --at"));
+      throw ErrorCode.CORRUPT
+          .exception("the VM's definition cannot be read from its backup")
+          .attempted(
+              "read gid %d of %s".formatted(diskCopies.copies().getFirst().gid(), request.volume()))
+          .found(String.valueOf(e.getMessage()))
+          .next("choose an earlier moment with --at");
     }
   }
 
@@ -221,16 +219,15 @@ final class VmPointResolver {
     if (!lacking.isEmpty()) found.add("its moments lack " + String.join(", ", lacking));
     unreachable.forEach(
         (archive, reason) -> found.add("%s was not used: %s".formatted(archive, reason)));
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.POINT_NOT_FOUND,
-                "no moment%s has a restore point for every disk of %s"
-                    .formatted(request.at().map(at -> " until " + at).orElse(""), volumes.prefix()))
-            .found(found.isEmpty() ? "no points" : String.join("; ", found))
-            .next(
-                lacking.isEmpty()
-                    ? "to list the points: backstay point list " + request.volume()
-                    : "to restore the VM without those disks, add --without "
-                        + String.join(",", lacking)));
+    return ErrorCode.POINT_NOT_FOUND
+        .exception(
+            "no moment%s has a restore point for every disk of %s"
+                .formatted(request.at().map(at -> " until " + at).orElse(""), volumes.prefix()))
+        .found(found.isEmpty() ? "no points" : String.join("; ", found))
+        .next(
+            lacking.isEmpty()
+                ? "to list the points: backstay point list " + request.volume()
+                : "to restore the VM without those disks, add --without "
+                    + String.join(",", lacking));
   }
 }

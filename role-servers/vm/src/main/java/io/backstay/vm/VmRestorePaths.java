@@ -2,7 +2,6 @@ package io.backstay.vm;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -85,13 +84,12 @@ record VmRestorePaths(String directory, String stem, String id) {
               Optional.of(
                   "QEMU runs as user %d, who cannot enter %s".formatted(qemu.get().uid(), above));
     if (found.isEmpty()) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.UNUSABLE_PATH, "%s cannot hold the files of a VM".formatted(directory))
-            .found(found.get())
-            .next(
-                "use %s with a directory that QEMU can enter and only the storage server's account can write to"
-                    .formatted(option)));
+    throw ErrorCode.UNUSABLE_PATH
+        .exception("%s cannot hold the files of a VM".formatted(directory))
+        .found(found.get())
+        .next(
+            "use %s with a directory that QEMU can enter and only the storage server's account can write to"
+                .formatted(option));
   }
 
   private static boolean canEnter(Libvirt.QemuUser user, Path directory) throws IOException {

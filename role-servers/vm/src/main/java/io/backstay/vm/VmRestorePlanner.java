@@ -131,26 +131,23 @@ final class VmRestorePlanner {
     VmVolumes volumes =
         VmVolumes.groupByPrefix(view.volumes().values()).get(request.volumePrefix());
     if (volumes != null && volumes.definition().volume().equals(request.volume())) return volumes;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.UNKNOWN_VOLUME, request.volume() + " is not the definition of a VM")
-            .next("see: backstay vm list"));
+    throw ErrorCode.UNKNOWN_VOLUME
+        .exception(request.volume() + " is not the definition of a VM")
+        .next("see: backstay vm list");
   }
 
   private void requireLibvirt() throws BackstayException, IOException {
     if (context.libvirt().answers()) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.WRONG_STATE,
-                "libvirt does not respond on the host of " + request.storage())
-            .next(
-                "start it there ('systemctl start libvirtd'), or choose another host with --host"));
+    throw ErrorCode.WRONG_STATE
+        .exception("libvirt does not respond on the host of " + request.storage())
+        .next("start it there ('systemctl start libvirtd'), or choose another host with --host");
   }
 
   private void requireKnownDisks(VmVolumes volumes) throws BackstayException {
     if (volumes.disks().keySet().containsAll(request.without())) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.BAD_INPUT, "--without names a disk that is not backed up")
-            .found("the disks are " + String.join(", ", volumes.disks().keySet())));
+    throw ErrorCode.BAD_INPUT
+        .exception("--without names a disk that is not backed up")
+        .found("the disks are " + String.join(", ", volumes.disks().keySet()));
   }
 
   void requireStoppedOnOtherHosts() throws BackstayException, IOException, InterruptedException {
@@ -196,10 +193,10 @@ final class VmRestorePlanner {
       if (sameUuidVm.isEmpty()) continue;
       String there = view.hostOf(entry.getKey());
       if (sameUuidVm.get().running())
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.IN_USE, "the virtual machine is still running on " + there)
-                .attempted(attempted)
-                .next("shut it down there, or make a copy with --as NAME"));
+        throw ErrorCode.IN_USE
+            .exception("the virtual machine is still running on " + there)
+            .attempted(attempted)
+            .next("shut it down there, or make a copy with --as NAME");
       warnings.add(
           "the VM is still defined on %s, and must not start there. Run on that host: virsh undefine %s --keep-nvram"
               .formatted(there, sameUuidVm.get().name()));
@@ -207,13 +204,13 @@ final class VmRestorePlanner {
     Optional<Reply.Vms> own = Optional.ofNullable(replies.get(volumes.storage()));
     if (!needsConfirmation || own.filter(all -> all.error().isEmpty()).isPresent())
       return List.copyOf(warnings);
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.IN_USE, "the virtual machine may still be running on " + home)
-            .attempted(attempted)
-            .found(own.flatMap(Reply.Vms::error).orElse(volumes.storage() + " does not respond"))
-            .next(
-                "if that host is switched off or destroyed, add --lost %s; or make a copy with --as NAME"
-                    .formatted(home)));
+    throw ErrorCode.IN_USE
+        .exception("the virtual machine may still be running on " + home)
+        .attempted(attempted)
+        .found(own.flatMap(Reply.Vms::error).orElse(volumes.storage() + " does not respond"))
+        .next(
+            "if that host is switched off or destroyed, add --lost %s; or make a copy with --as NAME"
+                .formatted(home));
   }
 
   /** The job's preview contains the two lists, which the caller fills. */
@@ -310,13 +307,11 @@ final class VmRestorePlanner {
       else if (!identities.add(info.identity())) problem = Optional.of("it is named twice");
       else problem = context.devices().findConfiguredUse(device.getValue());
       if (problem.isPresent())
-        throw new BackstayException(
-            ErrorInfo.of(
-                    ErrorCode.UNUSABLE_PATH,
-                    "%s cannot be restored to %s".formatted(device.getKey(), device.getValue()))
-                .found(problem.get())
-                .next(
-                    "use --device with an unused block device whose first and last MiB are zero, such as a new thin volume"));
+        throw ErrorCode.UNUSABLE_PATH
+            .exception("%s cannot be restored to %s".formatted(device.getKey(), device.getValue()))
+            .found(problem.get())
+            .next(
+                "use --device with an unused block device whose first and last MiB are zero, such as a new thin volume");
     }
   }
 
@@ -342,10 +337,10 @@ final class VmRestorePlanner {
   private static void requireShortPath(Path socket) throws BackstayException {
     int excess = socket.toString().getBytes(StandardCharsets.UTF_8).length - SOCKET_BYTES_MAX;
     if (excess <= 0) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.UNUSABLE_PATH, "the directory's path is too long for a socket")
-            .found(socket.toString())
-            .next("use --to with a path that is %d characters shorter".formatted(excess)));
+    throw ErrorCode.UNUSABLE_PATH
+        .exception("the directory's path is too long for a socket")
+        .found(socket.toString())
+        .next("use --to with a path that is %d characters shorter".formatted(excess));
   }
 
   /** Checked again before the VM is defined, because copying its data may take hours. */
@@ -356,20 +351,19 @@ final class VmRestorePlanner {
       VirtualMachine vm = other.toVm();
       if (vm.uuid().equals(job.uuid())) requireStopped(libvirt, vm, job);
       else if (vm.name().equals(name))
-        throw new BackstayException(
-            ErrorInfo.of(
-                    ErrorCode.ALREADY_EXISTS, "a virtual machine with that name already exists")
-                .attempted("restore a VM as " + name)
-                .found("its UUID is " + vm.uuid())
-                .next("choose another name with --as"));
+        throw ErrorCode.ALREADY_EXISTS
+            .exception("a virtual machine with that name already exists")
+            .attempted("restore a VM as " + name)
+            .found("its UUID is " + vm.uuid())
+            .next("choose another name with --as");
     }
     for (Path file : job.visibleFiles(bundle))
       if (Files.exists(file, LinkOption.NOFOLLOW_LINKS))
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.NOT_EMPTY, "a file with the name of a new disk already exists")
-                .attempted("restore a VM as " + name)
-                .found(file.toString())
-                .next("delete that file, or choose another name with --as or directory with --to"));
+        throw ErrorCode.NOT_EMPTY
+            .exception("a file with the name of a new disk already exists")
+            .attempted("restore a VM as " + name)
+            .found(file.toString())
+            .next("delete that file, or choose another name with --as or directory with --to");
   }
 
   /**
@@ -393,10 +387,9 @@ final class VmRestorePlanner {
                   "start the VM and shut it down, or discard the saved state: virsh managedsave-remove "
                       + vm.name()));
     if (job.preview().former().isEmpty())
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.ALREADY_EXISTS, "the virtual machine was defined during the restore")
-              .next("to replace its disks, repeat the command with --in-place"));
+      throw ErrorCode.ALREADY_EXISTS
+          .exception("the virtual machine was defined during the restore")
+          .next("to replace its disks, repeat the command with --in-place");
   }
 
   /**
@@ -408,11 +401,9 @@ final class VmRestorePlanner {
       throws BackstayException, IOException {
     if (!new VmHostRequirements(bundle.definition())
         .anyPathMatches(path -> isOurs(job, bundle, path))) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.BAD_INPUT,
-                "the backed-up definition already uses the names of the new files")
-            .next("choose another name with --as, or another directory with --to"));
+    throw ErrorCode.BAD_INPUT
+        .exception("the backed-up definition already uses the names of the new files")
+        .next("choose another name with --as, or another directory with --to");
   }
 
   /**
@@ -436,13 +427,13 @@ final class VmRestorePlanner {
               .countAllocatedBytes(deadline));
     long data = peakBytes(job, bytes);
     if (data > freeBytes)
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.TOO_SMALL, "%s has too little free space".formatted(directory))
-              .found(
-                  "%d MiB are free, and the restore needs at least %d MiB"
-                      .formatted(free >> 20, data >> 20))
-              .next(
-                  "free some space, choose another directory with --to, leave out a disk with --without, or avoid a conversion with --format raw"));
+      throw ErrorCode.TOO_SMALL
+          .exception("%s has too little free space".formatted(directory))
+          .found(
+              "%d MiB are free, and the restore needs at least %d MiB"
+                  .formatted(free >> 20, data >> 20))
+          .next(
+              "free some space, choose another directory with --to, leave out a disk with --without, or avoid a conversion with --format raw");
     if (context.env().nanoTime() - deadline > 0)
       warnings.add(
           "the disks are larger than the %d MiB that are free in %s, and it is unknown whether their data fits"
@@ -465,14 +456,12 @@ final class VmRestorePlanner {
         && needs.memoryBytes() > availableMemoryBytes())
       missing.add("%d MiB of free memory".formatted(needs.memoryBytes() >> 20));
     if (missing.isEmpty()) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.UNSUPPORTED, "the host lacks something that the virtual machine needs")
-            .attempted(
-                "restore %s on the host of %s".formatted(request.volumePrefix(), request.storage()))
-            .found("missing: " + String.join("; ", missing))
-            .next(
-                "provide it on that host, or choose another host with --host. Nothing was copied"));
+    throw ErrorCode.UNSUPPORTED
+        .exception("the host lacks something that the virtual machine needs")
+        .attempted(
+            "restore %s on the host of %s".formatted(request.volumePrefix(), request.storage()))
+        .found("missing: " + String.join("; ", missing))
+        .next("provide it on that host, or choose another host with --host. Nothing was copied");
   }
 
   /** A rehearsal must not push the host's real guests out of memory. */

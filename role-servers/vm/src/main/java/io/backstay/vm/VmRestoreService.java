@@ -126,8 +126,7 @@ final class VmRestoreService {
   private static VmRestoreJob requireSameRequest(VmRestoreJob job, VmRestoreRequest request)
       throws BackstayException {
     if (job.request().equals(request)) return job;
-    throw new BackstayException(
-        ErrorCode.INPUT_MISMATCH, "this run has prepared a different restore");
+    throw ErrorCode.INPUT_MISMATCH.exception("this run has prepared a different restore");
   }
 
   /** A rehearsal changes nothing that lasts, so the permission to read the points is enough. */
@@ -139,10 +138,9 @@ final class VmRestoreService {
         prepare
             .grant()
             .orElseThrow(() ->
-                new BackstayException(
-                    ErrorInfo.of(
-                            ErrorCode.GRANT_REQUIRED, "restoring a VM requires an operator's grant")
-                        .next("use 'backstay vm restore', which signs a grant")));
+                ErrorCode.GRANT_REQUIRED
+                    .exception("restoring a VM requires an operator's grant")
+                    .next("use 'backstay vm restore', which signs a grant"));
     context
         .self()
         .grants()
@@ -153,12 +151,10 @@ final class VmRestoreService {
     List<String> open = new ArrayList<>(job.preview().hostResources());
     open.removeAll(job.request().approved());
     if (open.isEmpty()) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.GRANT_REQUIRED,
-                "the definition uses resources of the host that nobody has approved")
-            .found(String.join("; ", open))
-            .next("use 'backstay vm restore', which shows them and asks"));
+    throw ErrorCode.GRANT_REQUIRED
+        .exception("the definition uses resources of the host that nobody has approved")
+        .found(String.join("; ", open))
+        .next("use 'backstay vm restore', which shows them and asks");
   }
 
   /**
@@ -172,11 +168,9 @@ final class VmRestoreService {
           && job.phase() == VmRestoreJob.Phase.PREPARED
           && job.request().volume().equals(next.request().volume())) cancel(job);
       else if (isRival)
-        throw new BackstayException(
-            ErrorInfo.of(
-                    ErrorCode.IN_USE,
-                    "another restore of %s is in progress".formatted(job.preview().vm()))
-                .next("wait for it; see: backstay run list --open"));
+        throw ErrorCode.IN_USE
+            .exception("another restore of %s is in progress".formatted(job.preview().vm()))
+            .next("wait for it; see: backstay run list --open");
       else if (job.phase().isTerminal()
           && job.since().plus(JOB_RETENTION).isBefore(context.env().now())) {
         Files.deleteIfExists(context.directory().resolve(job.files().id() + JOB));
@@ -197,10 +191,9 @@ final class VmRestoreService {
       throws BackstayException, IOException, InterruptedException {
     String id = id(run);
     if (!jobs.containsKey(id))
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.UNKNOWN_OPERATION, "the storage server has no record of this restore")
-              .next("start the restore again"));
+      throw ErrorCode.UNKNOWN_OPERATION
+          .exception("the storage server has no record of this restore")
+          .next("start the restore again");
     if (jobs.get(id).phase() == VmRestoreJob.Phase.PREPARED) claim(id);
     VmRestoreJob job = jobs.get(id);
     if (job.failure().isPresent()) throw new BackstayException(job.failure().get());

@@ -3,7 +3,6 @@ package io.backstay.workflow.backup;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
@@ -49,11 +48,11 @@ public record FullBackupPlan(
       throws BackstayException {
     ServerRecord to = ArchiveSelector.select(view, record, archive);
     if (record.replicas().contains(to.name()))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.BAD_INPUT, "%s is a replica".formatted(to.name()))
-              .attempted("back up %s to that archive".formatted(record.volume()))
-              .found("a replica gets its data from another archive")
-              .next("backstay replicate %s --to %s".formatted(record.volume(), to.name())));
+      throw ErrorCode.BAD_INPUT
+          .exception("%s is a replica".formatted(to.name()))
+          .attempted("back up %s to that archive".formatted(record.volume()))
+          .found("a replica gets its data from another archive")
+          .next("backstay replicate %s --to %s".formatted(record.volume(), to.name()));
     return new FullBackupPlan(
         head,
         record.volume(),

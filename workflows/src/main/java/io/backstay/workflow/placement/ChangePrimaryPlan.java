@@ -2,7 +2,6 @@ package io.backstay.workflow.placement;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
@@ -120,14 +119,13 @@ public record ChangePrimaryPlan(
 
   private static ErrorFactory errorFactory(VolumeRecord record, String to, String reason) {
     return next ->
-        new BackstayException(
-            ErrorInfo.of(
-                    ErrorCode.WRONG_STATE,
-                    "%s cannot become the primary archive of %s right now"
-                        .formatted(to, record.volume()))
-                .attempted("make %s the primary archive of %s".formatted(to, record.volume()))
-                .found(reason)
-                .next(next));
+        ErrorCode.WRONG_STATE
+            .exception(
+                "%s cannot become the primary archive of %s right now"
+                    .formatted(to, record.volume()))
+            .attempted("make %s the primary archive of %s".formatted(to, record.volume()))
+            .found(reason)
+            .next(next);
   }
 
   @Override

@@ -254,12 +254,11 @@ public record DrainPlan(
       Optional<Reply.SpoolInfo> spool = info(proxy).flatMap(Reply.VolumeInfo::spool);
       if (spool.filter(info -> info.diffs() > 0 || info.receivingSession().isPresent()).isEmpty())
         return;
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.STARTING,
-                  "%s still has unsent diffs for %s (count: %d)"
-                      .formatted(proxy, record.volume(), spool.get().diffs()))
-              .next("Backstay will wait until the diffs reach the archives"));
+      throw ErrorCode.STARTING
+          .exception(
+              "%s still has unsent diffs for %s (count: %d)"
+                  .formatted(proxy, record.volume(), spool.get().diffs()))
+          .next("Backstay will wait until the diffs reach the archives");
     }
 
     private BackstayException error(String found, String next) {

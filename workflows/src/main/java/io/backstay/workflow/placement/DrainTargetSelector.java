@@ -43,10 +43,10 @@ public final class DrainTargetSelector {
     if (to.isPresent()) {
       new ServerResolver(view).byName(to.get(), role);
       if (to.get().equals(server))
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.BAD_INPUT, "a server cannot take over from itself")
-                .attempted("drain " + server)
-                .next("specify a different server with --to, or omit --to"));
+        throw ErrorCode.BAD_INPUT
+            .exception("a server cannot take over from itself")
+            .attempted("drain " + server)
+            .next("specify a different server with --to, or omit --to");
     }
     List<String> others =
         view.servers(role).stream()
@@ -101,10 +101,10 @@ public final class DrainTargetSelector {
                             .attempted("drain " + server)
                             .next("to see the group's servers: backstay status"))));
     if (record.role().storesVolumes()) return record.role();
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.BAD_INPUT, "no volume depends on a " + record.role().externalName())
-            .attempted("drain " + server)
-            .next("specify a storage server, a proxy or an archive"));
+    throw ErrorCode.BAD_INPUT
+        .exception("no volume depends on a " + record.role().externalName())
+        .attempted("drain " + server)
+        .next("specify a storage server, a proxy or an archive");
   }
 
   private static List<String> serversOf(VolumeRecord record, Role role) {

@@ -2,7 +2,6 @@ package io.backstay.workflow.recovery;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
@@ -28,12 +27,12 @@ public record HealPlan(Head head, String volume, String archive, String from) im
         record.allArchivesExcept(archive).stream()
             .findFirst()
             .orElseThrow(() ->
-                new BackstayException(
-                    ErrorInfo.of(ErrorCode.WRONG_STATE, "no other archive has the volume")
-                        .attempted("heal %s at %s".formatted(record.volume(), archive))
-                        .next(
-                            "run 'backstay backup hash %s' to create new, intact points; points that depend on the damaged data will remain damaged"
-                                .formatted(record.volume()))));
+                ErrorCode.WRONG_STATE
+                    .exception("no other archive has the volume")
+                    .attempted("heal %s at %s".formatted(record.volume(), archive))
+                    .next(
+                        "run 'backstay backup hash %s' to create new, intact points; points that depend on the damaged data will remain damaged"
+                            .formatted(record.volume())));
     return new HealPlan(head, record.volume(), archive, other);
   }
 

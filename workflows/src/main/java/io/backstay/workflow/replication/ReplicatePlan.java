@@ -127,12 +127,10 @@ public record ReplicatePlan(
     String source = ArchiveSelector.select(view, record, from).name();
     // A schedule might ask to replicate to the archive that has the only copy. Refuse that.
     if (source.equals(to) && record.allArchives().size() == 1)
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.WRONG_STATE,
-                  "%s has the only copy of %s".formatted(to, record.volume()))
-              .attempted("replicate %s from %s to %s".formatted(record.volume(), source, to))
-              .next("specify a different archive with --to; 'backstay status' lists the archives"));
+      throw ErrorCode.WRONG_STATE
+          .exception("%s has the only copy of %s".formatted(to, record.volume()))
+          .attempted("replicate %s from %s to %s".formatted(record.volume(), source, to))
+          .next("specify a different archive with --to; 'backstay status' lists the archives");
     if (source.equals(to))
       throw new BackstayException(
           ErrorInfo.of(
@@ -173,13 +171,10 @@ public record ReplicatePlan(
       CatalogView view, String name, Optional<String> seedHost) throws BackstayException {
     ServerRecord archive = new ServerResolver(view).byName(name, Role.ARCHIVE);
     if (seedHost.isEmpty() || seedHost.get().equals(archive.host())) return archive;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.BAD_INPUT,
-                "the seed file must be on the same host as the receiving archive")
-            .found("%s is on host %s".formatted(name, archive.host()))
-            .next(
-                "copy the file to that host, then use --seed %s:/path".formatted(archive.host())));
+    throw ErrorCode.BAD_INPUT
+        .exception("the seed file must be on the same host as the receiving archive")
+        .found("%s is on host %s".formatted(name, archive.host()))
+        .next("copy the file to that host, then use --seed %s:/path".formatted(archive.host()));
   }
 
   private static boolean hasCurrentRecord(VolumeRecord record, Reply.VolumeInfo info) {

@@ -2,7 +2,6 @@ package io.backstay.workflow.replication;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.ArchiveSelector;
@@ -30,20 +29,18 @@ public record SynchronizePlan(Head head, VolumeRecord record, String archive, bo
     ArchiveSelector.requireLog(record, "change which archives receive the log of");
     new ServerResolver(view).byName(archive, Role.ARCHIVE);
     if (archive.equals(record.primary()))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.BAD_INPUT, "%s is the primary archive".formatted(archive))
-              .attempted(attempted)
-              .found("the log is always sent to the primary archive")
-              .next(
-                  "specify a different archive; see: backstay volume show %s"
-                      .formatted(record.volume())));
+      throw ErrorCode.BAD_INPUT
+          .exception("%s is the primary archive".formatted(archive))
+          .attempted(attempted)
+          .found("the log is always sent to the primary archive")
+          .next(
+              "specify a different archive; see: backstay volume show %s"
+                  .formatted(record.volume()));
     if (stop && !record.allArchives().contains(archive))
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.BAD_INPUT,
-                  "%s is not an archive for %s".formatted(archive, record.volume()))
-              .attempted(attempted)
-              .found("the volume's archives: " + String.join(", ", record.allArchives())));
+      throw ErrorCode.BAD_INPUT
+          .exception("%s is not an archive for %s".formatted(archive, record.volume()))
+          .attempted(attempted)
+          .found("the volume's archives: " + String.join(", ", record.allArchives()));
     boolean isSo = (stop ? record.replicas() : record.archives()).contains(archive);
     VolumeRecord next =
         isSo ? record : stop ? record.withReplica(archive) : record.withArchive(archive);

@@ -2,7 +2,6 @@ package io.backstay.workflow.restore;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeRecord;
@@ -112,15 +111,13 @@ public record RestorePlan(
             .map(server -> new Work.RestoreReceiver(server.name(), server.address()))
             .findFirst();
     if (storage.isPresent()) return storage;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.UNKNOWN_SERVER,
-                "no server on host '%s' can write data from archive %s"
-                    .formatted(host, archive.name()))
-            .found("no storage server on that host")
-            .next(
-                "restore to the archive's host, %s, or use --archive to choose an archive on %s"
-                    .formatted(archive.host(), host)));
+    throw ErrorCode.UNKNOWN_SERVER
+        .exception(
+            "no server on host '%s' can write data from archive %s".formatted(host, archive.name()))
+        .found("no storage server on that host")
+        .next(
+            "restore to the archive's host, %s, or use --archive to choose an archive on %s"
+                .formatted(archive.host(), host));
   }
 
   @Override

@@ -133,13 +133,11 @@ public record StandbyPlan(
 
   private static ErrorFactory errorFactory(VolumeRecord record, String storage, String found) {
     return next ->
-        new BackstayException(
-            ErrorInfo.of(
-                    ErrorCode.BAD_INPUT,
-                    "%s cannot be a standby for %s".formatted(storage, record.volume()))
-                .attempted("change the standbys of " + record.volume())
-                .found(found)
-                .next(next));
+        ErrorCode.BAD_INPUT
+            .exception("%s cannot be a standby for %s".formatted(storage, record.volume()))
+            .attempted("change the standbys of " + record.volume())
+            .found(found)
+            .next(next);
   }
 
   @Override

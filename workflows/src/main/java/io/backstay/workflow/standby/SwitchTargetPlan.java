@@ -132,13 +132,11 @@ public record SwitchTargetPlan(
 
   private static BackstayException error(
       VolumeRecord record, String to, String found, String next) {
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.WRONG_STATE,
-                "%s cannot become the target of %s right now".formatted(to, record.volume()))
-            .attempted("make %s the target of %s".formatted(to, record.volume()))
-            .found(found)
-            .next(next));
+    return ErrorCode.WRONG_STATE
+        .exception("%s cannot become the target of %s right now".formatted(to, record.volume()))
+        .attempted("make %s the target of %s".formatted(to, record.volume()))
+        .found(found)
+        .next(next);
   }
 
   /** The servers to notify: the future target, and the archive that it sends to. */

@@ -2,7 +2,6 @@ package io.backstay.workflow.vm;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VmDisk;
@@ -33,9 +32,9 @@ public record VmRestorePlan(
       throws BackstayException {
     VmVolumes vm = VmVolumes.groupByPrefix(view.volumes().values()).get(VmVolumes.prefixOf(volume));
     if (vm == null || !vm.definition().volume().equals(volume))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.UNKNOWN_VOLUME, volume + " is not the definition of a VM")
-              .next("see: backstay vm list"));
+      throw ErrorCode.UNKNOWN_VOLUME
+          .exception(volume + " is not the definition of a VM")
+          .next("see: backstay vm list");
     ServerRecord server =
         new ServerResolver(view).byName(storage == null ? vm.storage() : storage, Role.STORAGE);
     List<String> elsewhere =

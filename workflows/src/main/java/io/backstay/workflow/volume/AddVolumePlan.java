@@ -2,7 +2,6 @@ package io.backstay.workflow.volume;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.LogFullPolicy;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
@@ -112,12 +111,11 @@ public record AddVolumePlan(Head head, VolumeRecord record, List<String> servers
             server -> request.host().isEmpty() || server.host().equals(request.host().get()),
             request.host().map(host -> " on node " + host).orElse(""));
     if (request.host().isPresent() && !storage.host().equals(request.host().get())) {
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.BAD_INPUT,
-                  "storage server %s is not on %s, the host that has the device"
-                      .formatted(storage.name(), request.host().get()))
-              .found("%s is on %s".formatted(storage.name(), storage.host())));
+      throw ErrorCode.BAD_INPUT
+          .exception(
+              "storage server %s is not on %s, the host that has the device"
+                  .formatted(storage.name(), request.host().get()))
+          .found("%s is on %s".formatted(storage.name(), storage.host()));
     }
     return new ServerAssignment(
         storage,
@@ -139,14 +137,12 @@ public record AddVolumePlan(Head head, VolumeRecord record, List<String> servers
             .filter(archive -> !reachable.contains(archive))
             .toList();
     if (unreachable.isEmpty()) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.WRONG_STATE,
-                "%s does not answer".formatted(String.join(", ", unreachable)))
-            .attempted("add a volume on " + String.join(", ", assignment.initialServers()))
-            .next(
-                "start the server ('backstay doctor' shows how), or choose other archives"
-                    + " with --archive and add this copy later with 'backstay replicate'"));
+    throw ErrorCode.WRONG_STATE
+        .exception("%s does not answer".formatted(String.join(", ", unreachable)))
+        .attempted("add a volume on " + String.join(", ", assignment.initialServers()))
+        .next(
+            "start the server ('backstay doctor' shows how), or choose other archives"
+                + " with --archive and add this copy later with 'backstay replicate'");
   }
 
   /** Whether archives must be chosen automatically, so that their reachability matters. */
@@ -212,20 +208,20 @@ public record AddVolumePlan(Head head, VolumeRecord record, List<String> servers
     String where = assignment.storage().host() + ":" + info.path();
     if (request.device().isEmpty()) return request.sizeBytes().orElseThrow();
     if (info.kind() == DeviceInfo.Kind.ABSENT) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_FOUND, "nothing exists at " + where)
-              .attempted("protect %s as %s".formatted(where, request.volume()))
-              .next("specify the path of a file or block device on the storage server's host"));
+      throw ErrorCode.NOT_FOUND
+          .exception("nothing exists at " + where)
+          .attempted("protect %s as %s".formatted(where, request.volume()))
+          .next("specify the path of a file or block device on the storage server's host");
     }
     if (info.sizeBytes() <= 0 || info.sizeBytes() % SizeChange.SECTOR_BYTES != 0) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.BAD_INPUT, "the size of a volume must be a multiple of 512 bytes")
-              .attempted("protect %s as %s".formatted(where, request.volume()))
-              .found("%d bytes".formatted(info.sizeBytes()))
-              .next(
-                  info.sizeBytes() <= 0
-                      ? "specify a file or block device that is not empty"
-                      : "pad the file with zeroes: truncate -s %512 " + info.path()));
+      throw ErrorCode.BAD_INPUT
+          .exception("the size of a volume must be a multiple of 512 bytes")
+          .attempted("protect %s as %s".formatted(where, request.volume()))
+          .found("%d bytes".formatted(info.sizeBytes()))
+          .next(
+              info.sizeBytes() <= 0
+                  ? "specify a file or block device that is not empty"
+                  : "pad the file with zeroes: truncate -s %512 " + info.path());
     }
     return info.sizeBytes();
   }
@@ -294,20 +290,18 @@ public record AddVolumePlan(Head head, VolumeRecord record, List<String> servers
   }
 
   private static BackstayException alreadyExists(VolumeRecord existing) {
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.ALREADY_EXISTS,
-                "a volume '%s' already exists".formatted(existing.volume()))
-            .found(
-                "%s, %s on %s, archives %s"
-                    .formatted(
-                        existing.kind().externalName(),
-                        existing.device(),
-                        existing.storage(),
-                        String.join(", ", existing.allArchives())))
-            .next(
-                "choose another name; backstay volume show %s shows the existing volume"
-                    .formatted(existing.volume())));
+    return ErrorCode.ALREADY_EXISTS
+        .exception("a volume '%s' already exists".formatted(existing.volume()))
+        .found(
+            "%s, %s on %s, archives %s"
+                .formatted(
+                    existing.kind().externalName(),
+                    existing.device(),
+                    existing.storage(),
+                    String.join(", ", existing.allArchives())))
+        .next(
+            "choose another name; backstay volume show %s shows the existing volume"
+                .formatted(existing.volume()));
   }
 
   @Override

@@ -3,7 +3,6 @@ package io.backstay.workflow.volume;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
@@ -96,12 +95,12 @@ public record ClearVolumePlan(
   public static void requireRetirable(VolumeRecord record) throws BackstayException {
     requireNoStandby(record);
     if (Names.isQuarantined(record.volume()))
-      throw new BackstayException(
-          ErrorCode.UNSUPPORTED, "%s is only a copy, and has no source".formatted(record.volume()));
+      throw ErrorCode.UNSUPPORTED.exception(
+          "%s is only a copy, and has no source".formatted(record.volume()));
     if (record.source().vmId().isPresent())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.UNSUPPORTED, "a disk of a virtual machine cannot be retired")
-              .next("to stop its backups and keep its points, see: backstay vm remove --help"));
+      throw ErrorCode.UNSUPPORTED
+          .exception("a disk of a virtual machine cannot be retired")
+          .next("to stop its backups and keep its points, see: backstay vm remove --help");
   }
 
   /**
@@ -113,13 +112,13 @@ public record ClearVolumePlan(
   public static void requireNoStandby(VolumeRecord record) throws BackstayException {
     if (record.standbys().isEmpty()) return;
     String standby = record.standbys().getFirst().storage();
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "the volume has a standby")
-            .attempted("clear " + record.volume())
-            .found("%s serves it, too".formatted(standby))
-            .next(
-                "first run: backstay volume standby remove %s --server %s"
-                    .formatted(record.volume(), standby)));
+    throw ErrorCode.WRONG_STATE
+        .exception("the volume has a standby")
+        .attempted("clear " + record.volume())
+        .found("%s serves it, too".formatted(standby))
+        .next(
+            "first run: backstay volume standby remove %s --server %s"
+                .formatted(record.volume(), standby));
   }
 
   @Override

@@ -2,7 +2,6 @@ package io.backstay.workflow.volume;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.LogFullPolicy;
 import io.backstay.model.WriteLogConfig;
 import io.backstay.platform.DeviceInfo;
@@ -73,7 +72,6 @@ final class LogSizes {
   }
 
   private static BackstayException error(String message, String found, String next) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.BAD_INPUT, message).found(found).next(next));
+    return ErrorCode.BAD_INPUT.exception(message).found(found).next(next);
   }
 }

@@ -116,15 +116,11 @@ public record ResizePlan(Head head, VolumeRecord record, long formerBytes, List<
 
   private static void requireAligned(VolumeRecord record, long sizeBytes) throws BackstayException {
     if (record.kind() != VolumeKind.LOGGED || sizeBytes % LogLayout.LOG_BLOCK == 0) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.BAD_INPUT,
-                "the size of a logged volume must be a multiple of " + LogLayout.LOG_BLOCK)
-            .attempted(new SizeChange(record.volume(), record.sizeBytes(), sizeBytes).attempted())
-            .found("%d bytes".formatted(sizeBytes))
-            .next(
-                "give it %d"
-                    .formatted((sizeBytes / LogLayout.LOG_BLOCK + 1) * LogLayout.LOG_BLOCK)));
+    throw ErrorCode.BAD_INPUT
+        .exception("the size of a logged volume must be a multiple of " + LogLayout.LOG_BLOCK)
+        .attempted(new SizeChange(record.volume(), record.sizeBytes(), sizeBytes).attempted())
+        .found("%d bytes".formatted(sizeBytes))
+        .next("give it %d".formatted((sizeBytes / LogLayout.LOG_BLOCK + 1) * LogLayout.LOG_BLOCK));
   }
 
   private static void requirePresent(

@@ -2,7 +2,6 @@ package io.backstay.workflow.volume;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
@@ -65,23 +64,20 @@ public record SetVolumePlan(
     if (host.isEmpty() || view.server(record.storage()).map(ServerRecord::host).equals(host))
       return record.storage();
     if (record.kind() == VolumeKind.LOGGED)
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.UNSUPPORTED,
-                  "a logged volume can move to another host only through a standby")
-              .attempted("move %s to %s".formatted(record.volume(), host.get()))
-              .next("see: backstay volume standby add --help"));
+      throw ErrorCode.UNSUPPORTED
+          .exception("a logged volume can move to another host only through a standby")
+          .attempted("move %s to %s".formatted(record.volume(), host.get()))
+          .next("see: backstay volume standby add --help");
     return view.servers(Role.STORAGE).stream()
         .filter(server -> server.host().equals(host.get()))
         .map(ServerRecord::name)
         .sorted()
         .findFirst()
         .orElseThrow(() ->
-            new BackstayException(
-                ErrorInfo.of(
-                        ErrorCode.UNKNOWN_SERVER, "there is no storage server on " + host.get())
-                    .attempted("move %s to %s".formatted(record.volume(), host.get()))
-                    .next("add one: backstay host invite %s --storages 1".formatted(host.get()))));
+            ErrorCode.UNKNOWN_SERVER
+                .exception("there is no storage server on " + host.get())
+                .attempted("move %s to %s".formatted(record.volume(), host.get()))
+                .next("add one: backstay host invite %s --storages 1".formatted(host.get())));
   }
 
   /**
@@ -137,33 +133,33 @@ public record SetVolumePlan(
     if (source.isEmpty() && record.kind() == VolumeKind.LOGGED)
       throw Plan.notAddedError(storage, attempted);
     if (found.info().kind() == DeviceInfo.Kind.ABSENT)
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_FOUND, "there is no such file or device")
-              .attempted(attempted)
-              .found("nothing exists at %s on server %s".formatted(path, storage))
-              .next("specify the path of the volume's file or block device"));
+      throw ErrorCode.NOT_FOUND
+          .exception("there is no such file or device")
+          .attempted(attempted)
+          .found("nothing exists at %s on server %s".formatted(path, storage))
+          .next("specify the path of the volume's file or block device");
     if (found.info().sizeBytes() < record.sizeBytes())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.SOURCE_TOO_SMALL, "the device is smaller than the volume")
-              .attempted(attempted)
-              .found(
-                  "%d bytes, but the volume needs %d"
-                      .formatted(found.info().sizeBytes(), record.sizeBytes()))
-              .next("if this is a different volume, add it under a different name"));
+      throw ErrorCode.SOURCE_TOO_SMALL
+          .exception("the device is smaller than the volume")
+          .attempted(attempted)
+          .found(
+              "%d bytes, but the volume needs %d"
+                  .formatted(found.info().sizeBytes(), record.sizeBytes()))
+          .next("if this is a different volume, add it under a different name");
     // Refuse early: the storage server would refuse only after the catalog has stored the record.
     if (record.kind() == VolumeKind.PLAIN && found.user().isPresent())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.IN_USE, "%s is %s".formatted(path, found.user().get()))
-              .attempted(attempted)
-              .found("it is " + found.user().get())
-              .next("specify the path of the volume's own file or device"));
+      throw ErrorCode.IN_USE
+          .exception("%s is %s".formatted(path, found.user().get()))
+          .attempted(attempted)
+          .found("it is " + found.user().get())
+          .next("specify the path of the volume's own file or device");
     // A logged volume cannot change devices: only its device and log have the clients' writes.
     if (record.kind() == VolumeKind.LOGGED && !isSameDevice(record, found))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.SOURCE_REPLACED, "this is not the volume's device")
-              .attempted(attempted)
-              .found("%s, expected %s".formatted(found.source(), record.source()))
-              .next("attach the volume's original device at this path"));
+      throw ErrorCode.SOURCE_REPLACED
+          .exception("this is not the volume's device")
+          .attempted(attempted)
+          .found("%s, expected %s".formatted(found.source(), record.source()))
+          .next("attach the volume's original device at this path");
     boolean same =
         storage.equals(record.storage())
             && path.equals(record.device())

@@ -11,7 +11,6 @@ import io.backstay.bucket.StoredPoint;
 import io.backstay.model.BackstayException;
 import io.backstay.model.BucketSettings;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.VolumeRecord;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Env;
@@ -140,10 +139,10 @@ final class AttachedBucket {
 
   void requireWritable() throws BackstayException {
     if (isWritable()) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "the group only reads the bucket " + settings().name())
-            .found("the group was restarted from a copy, which may be a rehearsal")
-            .next("if the original group is gone: backstay bucket resume " + settings().name()));
+    throw ErrorCode.WRONG_STATE
+        .exception("the group only reads the bucket " + settings().name())
+        .found("the group was restarted from a copy, which may be a rehearsal")
+        .next("if the original group is gone: backstay bucket resume " + settings().name());
   }
 
   /** Uploads the kit and the catalog if they have changed. Data may go out only after this. */

@@ -286,7 +286,7 @@ final class BucketMonitor {
 
       @Override
       public void throwIfStopped() throws BackstayException {
-        if (isStopped) throw new BackstayException(ErrorCode.CANCELLED, "the archive is stopping");
+        if (isStopped) throw ErrorCode.CANCELLED.exception("the archive is stopping");
       }
     };
   }

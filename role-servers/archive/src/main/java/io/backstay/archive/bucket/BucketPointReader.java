@@ -14,7 +14,6 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.BucketWork;
 import io.backstay.model.Bytes;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.WorkResult;
@@ -128,14 +127,13 @@ final class BucketPointReader {
               ? compare(scratch, point)
               : 0;
     } catch (NoSpaceException e) {
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.TOO_SMALL, "there is not enough space for a second copy of the volume")
-              .attempted("restore %s from %s to a scratch file".formatted(record.volume(), name()))
-              .found(e.getMessage())
-              .next(
-                  "free some space, or check the point without storing it: backstay verify %s --archive %s"
-                      .formatted(record.volume(), name())));
+      throw ErrorCode.TOO_SMALL
+          .exception("there is not enough space for a second copy of the volume")
+          .attempted("restore %s from %s to a scratch file".formatted(record.volume(), name()))
+          .found(e.getMessage())
+          .next(
+              "free some space, or check the point without storing it: backstay verify %s --archive %s"
+                  .formatted(record.volume(), name()));
     } finally {
       directory.delete(file);
     }
@@ -164,15 +162,13 @@ final class BucketPointReader {
         operation.throwIfStopped();
         long next = Math.min(own.nextData(offset), restored.nextData(offset));
         if (next == offset && !hash(own, offset).equals(hash(restored, offset)))
-          throw new BackstayException(
-              ErrorInfo.of(
-                      ErrorCode.VERIFICATION_FAILED,
-                      "point %d in %s differs from the archive's copy"
-                          .formatted(point.gid(), name()))
-                  .found("the range of 1 MiB at byte %d differs".formatted(offset))
-                  .next(
-                      "check the archive's copy with 'backstay verify %s --source'; if it is right, add the bucket again under a new prefix"
-                          .formatted(record.volume())));
+          throw ErrorCode.VERIFICATION_FAILED
+              .exception(
+                  "point %d in %s differs from the archive's copy".formatted(point.gid(), name()))
+              .found("the range of 1 MiB at byte %d differs".formatted(offset))
+              .next(
+                  "check the archive's copy with 'backstay verify %s --source'; if it is right, add the bucket again under a new prefix"
+                      .formatted(record.volume()));
         offset = Math.max(next, offset + Message.ImageChunk.RANGE_BYTES);
       }
     }
@@ -194,12 +190,10 @@ final class BucketPointReader {
         .filter(uploads -> uploads.first().point().gid() == gid)
         .findFirst()
         .orElseThrow(() ->
-            new BackstayException(
-                ErrorInfo.of(
-                        ErrorCode.POINT_NOT_FOUND,
-                        "%s has no point of %s with gid %d".formatted(name(), record.volume(), gid))
-                    .next(
-                        "backstay point list %s --archive %s".formatted(record.volume(), name()))));
+            ErrorCode.POINT_NOT_FOUND
+                .exception(
+                    "%s has no point of %s with gid %d".formatted(name(), record.volume(), gid))
+                .next("backstay point list %s --archive %s".formatted(record.volume(), name())));
   }
 
   private void begin(StoredPoint stored, long from) {

@@ -111,11 +111,9 @@ public final class BucketRegistry {
   BucketMonitor monitorOf(String name) throws BackstayException {
     BucketMonitor monitor = byName.get(name);
     if (monitor != null) return monitor;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.UNKNOWN_SERVER,
-                "%s does not use a bucket named '%s'".formatted(context.config().name(), name))
-            .next("to see which archives use which buckets: backstay bucket status"));
+    throw ErrorCode.UNKNOWN_SERVER
+        .exception("%s does not use a bucket named '%s'".formatted(context.config().name(), name))
+        .next("to see which archives use which buckets: backstay bucket status");
   }
 
   AttachedBucket require(String name) throws BackstayException {
@@ -128,9 +126,8 @@ public final class BucketRegistry {
     Optional<VolumeRecord> here = archive.store().get(volume).record();
     if (here.isPresent()) return here.get();
     return Optional.ofNullable(context.servers().catalog().volumes().get(volume))
-        .orElseThrow(() ->
-            new BackstayException(
-                ErrorCode.UNKNOWN_VOLUME, "there is no volume '%s'".formatted(volume)));
+        .orElseThrow(
+            () -> ErrorCode.UNKNOWN_VOLUME.exception("there is no volume '%s'".formatted(volume)));
   }
 
   public Reply handle(BucketCommand command)

@@ -52,10 +52,10 @@ public final class BucketTaskRunner implements OperationTask<ArchiveVolume, Buck
       case BucketWork.UploadPoints _ -> {
         bucket.requireWritable();
         if (archive.points().restorablePoints(before).newest().isEmpty())
-          throw new BackstayException(
-              ErrorInfo.of(ErrorCode.POINT_NOT_FOUND, "there is nothing to replicate")
-                  .attempted("upload %s to %s".formatted(before.volume(), work.bucket()))
-                  .next("backstay backup full " + before.volume()));
+          throw ErrorCode.POINT_NOT_FOUND
+              .exception("there is nothing to replicate")
+              .attempted("upload %s to %s".formatted(before.volume(), work.bucket()))
+              .next("backstay backup full " + before.volume());
       }
       case BucketWork.RetainInBucket _ -> bucket.requireWritable();
       case BucketWork.SetBucketRetention set -> {
@@ -216,13 +216,13 @@ public final class BucketTaskRunner implements OperationTask<ArchiveVolume, Buck
     String volume = operation.volume();
     if (series.state().policy().isEmpty()) {
       if (work.shared().isEmpty())
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.WRONG_STATE, "the bucket has no retention policy for the volume")
-                .attempted("remove old points of %s from %s".formatted(volume, work.bucket()))
-                .found("all points stay")
-                .next(
-                    "backstay retention set %s --archive %s --keep-daily 14"
-                        .formatted(volume, work.bucket())));
+        throw ErrorCode.WRONG_STATE
+            .exception("the bucket has no retention policy for the volume")
+            .attempted("remove old points of %s from %s".formatted(volume, work.bucket()))
+            .found("all points stay")
+            .next(
+                "backstay retention set %s --archive %s --keep-daily 14"
+                    .formatted(volume, work.bucket()));
       RetentionPolicy shared =
           context().grantVerifier().verifyRetentionPolicy(work.shared().get(), volume);
       series.updateState(state -> state.withSharedPolicy(shared, context().env().now()));

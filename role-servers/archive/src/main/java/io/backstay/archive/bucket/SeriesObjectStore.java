@@ -13,7 +13,6 @@ import io.backstay.bucket.PointRecord;
 import io.backstay.bucket.SeriesName;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.transfer.TransferListener;
 import io.backstay.wire.Cbor;
@@ -265,13 +264,11 @@ final class SeriesObjectStore {
   void applyRetention(Instant now) throws BackstayException, IOException, InterruptedException {
     InspectionResult found = inspect(0);
     if (!found.unlisted().isEmpty())
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.NOT_CONFIRMED,
-                  "nothing was deleted, because the bucket's listing is incomplete")
-              .found("it lacks " + Names.summarize(found.unlisted()))
-              .next(
-                  "try again; a lost record has been uploaded again. For details: backstay bucket status"));
+      throw ErrorCode.NOT_CONFIRMED
+          .exception("nothing was deleted, because the bucket's listing is incomplete")
+          .found("it lacks " + Names.summarize(found.unlisted()))
+          .next(
+              "try again; a lost record has been uploaded again. For details: backstay bucket status");
     Set<String> needed =
         new HashSet<>(
             new SeriesRetention(writer.uploads(), writer.series().state(), now).retainedIds());

@@ -51,8 +51,7 @@ final class SlowCommandRunner {
     if (running.outcome.get() == null) running.ended.await(TIMEOUT);
     Outcome outcome = running.outcome.get();
     if (outcome == null)
-      throw new BackstayException(
-          ErrorCode.PENDING, "the archive is waiting for the bucket " + bucket);
+      throw ErrorCode.PENDING.exception("the archive is waiting for the bucket " + bucket);
     pending.remove(command, running);
     return outcome.reply;
   }

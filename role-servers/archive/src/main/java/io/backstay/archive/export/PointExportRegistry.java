@@ -5,7 +5,6 @@ import io.backstay.metadata.DamagedMetadataException;
 import io.backstay.metadata.MetadataFile;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.nbd.ExportEndpoint;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.DeviceProvider;
@@ -256,22 +255,22 @@ public final class PointExportRegistry {
   private static ExportEntry requireSame(ExportEntry known, Command.OpenExport wanted)
       throws BackstayException {
     if (known.phase() == Phase.OPEN && known.matches(wanted)) return known;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.ALREADY_EXISTS, "an export with this name already exists")
-            .attempted(
-                "export %s at gid %d as %s".formatted(wanted.volume(), wanted.gid(), wanted.name()))
-            .found(known.description())
-            .next("close the existing export, or choose another name"));
+    throw ErrorCode.ALREADY_EXISTS
+        .exception("an export with this name already exists")
+        .attempted(
+            "export %s at gid %d as %s".formatted(wanted.volume(), wanted.gid(), wanted.name()))
+        .found(known.description())
+        .next("close the existing export, or choose another name");
   }
 
   private ExportEntry openNew(Command.OpenExport wanted) throws BackstayException, IOException {
     if (!isTemporary(wanted.name())
         && list.exports().stream().filter(open -> !isTemporary(open.name())).count() >= EXPORTS_MAX)
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.WRONG_STATE, "too many exports are open")
-              .attempted("export %s at gid %d".formatted(wanted.volume(), wanted.gid()))
-              .found("%d, the limit".formatted(EXPORTS_MAX))
-              .next("close one"));
+      throw ErrorCode.WRONG_STATE
+          .exception("too many exports are open")
+          .attempted("export %s at gid %d".formatted(wanted.volume(), wanted.gid()))
+          .found("%d, the limit".formatted(EXPORTS_MAX))
+          .next("close one");
     ExportEntry entry = ExportEntry.of(wanted, env.now());
     publish(list.with(entry));
     try {
@@ -346,8 +345,7 @@ public final class PointExportRegistry {
       Optional<ExportEntry> entry = list.find(command.name());
       if (entry.isEmpty()) return;
       if (!entry.get().volume().equals(command.volume()))
-        throw new BackstayException(
-            ErrorCode.NOT_FOUND,
+        throw ErrorCode.NOT_FOUND.exception(
             "the export %s belongs to volume %s".formatted(command.name(), entry.get().volume()));
       withdraw(command.name()).ifPresent(point -> close(command.name(), point));
       remove(entry.get());

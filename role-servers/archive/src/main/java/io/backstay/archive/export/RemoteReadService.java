@@ -3,7 +3,6 @@ package io.backstay.archive.export;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.BufferPool;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.DamagedDataException;
@@ -91,11 +90,10 @@ public final class RemoteReadService {
       }
       return new Reply.RemoteBytes(Bytes.of(bytes.array()));
     } catch (DamagedDataException e) {
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.CORRUPT, "gid %d of %s is damaged".formatted(read.gid(), read.volume()))
-              .found(e.getMessage())
-              .next("backstay doctor " + read.volume()));
+      throw ErrorCode.CORRUPT
+          .exception("gid %d of %s is damaged".formatted(read.gid(), read.volume()))
+          .found(e.getMessage())
+          .next("backstay doctor " + read.volume());
     } finally {
       pages.add(page);
     }
@@ -122,8 +120,8 @@ public final class RemoteReadService {
   private static void requireInside(PointReader reader, long offset, int lengthBytes)
       throws BackstayException {
     if (offset > reader.sizeBytes() - lengthBytes)
-      throw new BackstayException(
-          ErrorCode.BAD_INPUT, "offset %d is beyond the end of the point".formatted(offset));
+      throw ErrorCode.BAD_INPUT.exception(
+          "offset %d is beyond the end of the point".formatted(offset));
   }
 
   /** The caller must close the result once. */

@@ -8,7 +8,6 @@ import io.backstay.model.AccessToken;
 import io.backstay.model.AuditEntry;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.BufferPool;
 import io.backstay.platform.DamagedDataException;
 import io.backstay.platform.Env;
@@ -167,10 +166,10 @@ public final class FileService {
   }
 
   static BackstayException busyError(String what, int limit) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.BUSY, "too many %s are in progress".formatted(what))
-            .found("%d, the limit".formatted(limit))
-            .next("try again when a download has finished"));
+    return ErrorCode.BUSY
+        .exception("too many %s are in progress".formatted(what))
+        .found("%d, the limit".formatted(limit))
+        .next("try again when a download has finished");
   }
 
   /**
@@ -187,11 +186,10 @@ public final class FileService {
       if (e.getCause() instanceof BackstayException refused) throw refused;
       if (e.getCause() instanceof ChannelClosedException closed) throw closed;
       if (e.getCause() instanceof IOException failed)
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.OTHER, "the files cannot be read")
-                .found(String.valueOf(failed.getMessage()))
-                .next(
-                    "try another point, or use the file system's own tools: backstay export open"));
+        throw ErrorCode.OTHER
+            .exception("the files cannot be read")
+            .found(String.valueOf(failed.getMessage()))
+            .next("try another point, or use the file system's own tools: backstay export open");
       throw new IllegalStateException("reading files: " + e.getCause(), e.getCause());
     }
   }
@@ -300,12 +298,12 @@ public final class FileService {
         downloadSession.sendImage(image.sizeBytes(), ranges);
       }
     } catch (DamagedDataException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.CORRUPT, "the image of gid %d is damaged".formatted(open.gid()))
-              .found(e.getMessage())
-              .next(
-                  "choose another point or archive; to repair this one: backstay doctor "
-                      + open.volume()));
+      throw ErrorCode.CORRUPT
+          .exception("the image of gid %d is damaged".formatted(open.gid()))
+          .found(e.getMessage())
+          .next(
+              "choose another point or archive; to repair this one: backstay doctor "
+                  + open.volume());
     }
     return downloadSession.finish(Optional.empty());
   }

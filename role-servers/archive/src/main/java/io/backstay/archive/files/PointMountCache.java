@@ -2,7 +2,6 @@ package io.backstay.archive.files;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Env;
 import java.io.Closeable;
@@ -68,7 +67,7 @@ final class PointMountCache {
     Optional<SharedMount> evicted = Optional.empty();
     SharedMount point;
     try (var _ = lock.acquire()) {
-      if (isClosed) throw new BackstayException(ErrorCode.UNREACHABLE, "the archive is stopping");
+      if (isClosed) throw ErrorCode.UNREACHABLE.exception("the archive is stopping");
       if (!points.containsKey(key) && points.size() == POINTS_MAX)
         evicted = Optional.of(points.remove(oldestIdle().key));
       point = points.computeIfAbsent(key, SharedMount::new);
@@ -89,10 +88,10 @@ final class PointMountCache {
         .filter(point -> point.readers == 0)
         .findFirst()
         .orElseThrow(() ->
-            new BackstayException(
-                ErrorInfo.of(ErrorCode.BUSY, "too many restore points are being read")
-                    .found("%d, the limit".formatted(POINTS_MAX))
-                    .next("try again when a download has finished")));
+            ErrorCode.BUSY
+                .exception("too many restore points are being read")
+                .found("%d, the limit".formatted(POINTS_MAX))
+                .next("try again when a download has finished"));
   }
 
   void closeIdle() {

@@ -3,7 +3,6 @@ package io.backstay.archive.guestfs;
 import io.backstay.device.ProgramRunner;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Env;
 import java.io.Closeable;
@@ -76,12 +75,12 @@ final class AppliancePool {
 
     void requireInstalled() throws BackstayException {
       if (!isInstalled())
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.OTHER, "this file system can only be read with libguestfs")
-                .found(
-                    "the archive's host does not have "
-                        + programRunner.missingPrograms(PROGRAMS).orElse(""))
-                .next("install it there; on Debian and Ubuntu: apt install " + PACKAGES));
+        throw ErrorCode.OTHER
+            .exception("this file system can only be read with libguestfs")
+            .found(
+                "the archive's host does not have "
+                    + programRunner.missingPrograms(PROGRAMS).orElse(""))
+            .next("install it there; on Debian and Ubuntu: apt install " + PACKAGES);
     }
 
     /** Keeps other points from taking its place, until the result is closed. */
@@ -141,11 +140,10 @@ final class AppliancePool {
         .filter(slot -> slot.holds == 0)
         .findFirst()
         .orElseThrow(() ->
-            new BackstayException(
-                ErrorInfo.of(
-                        ErrorCode.BUSY, "too many restore points are being read with libguestfs")
-                    .found("%d, the limit".formatted(runningMax))
-                    .next("try again when a download has finished")));
+            ErrorCode.BUSY
+                .exception("too many restore points are being read with libguestfs")
+                .found("%d, the limit".formatted(runningMax))
+                .next("try again when a download has finished"));
   }
 
   /**
@@ -169,13 +167,13 @@ final class AppliancePool {
           programRunner.path("guestfish"));
       return image;
     } catch (IOException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.OTHER, "the libguestfs appliance cannot be built")
-              .attempted("build it in " + image)
-              .found(String.valueOf(e.getMessage()).replace(BUILD, "..."))
-              .next(
-                  "it needs 400 MiB there, and a kernel in /boot that the archive's user can read;"
-                      + " in a container: apt install linux-image-cloud-amd64"));
+      throw ErrorCode.OTHER
+          .exception("the libguestfs appliance cannot be built")
+          .attempted("build it in " + image)
+          .found(String.valueOf(e.getMessage()).replace(BUILD, "..."))
+          .next(
+              "it needs 400 MiB there, and a kernel in /boot that the archive's user can read;"
+                  + " in a container: apt install linux-image-cloud-amd64");
     }
   }
 }

@@ -3,7 +3,6 @@ package io.backstay.archive.guestfs;
 import io.backstay.device.ProgramRunner;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.Env;
 import java.io.Closeable;
 import java.io.IOException;
@@ -88,11 +87,11 @@ final class MountedExport implements Closeable {
     serving.add(process);
     for (int i = 0; !Files.exists(file); i++) {
       if (i == POLLS_MAX || !process.isAlive())
-        throw new BackstayException(
-            ErrorInfo.of(ErrorCode.OTHER, "the point cannot be mounted as a file")
-                .attempted("show %s with nbdfuse".formatted(nbdUri))
-                .found(Files.readString(errors).strip())
-                .next("give the archive's user access to /dev/fuse and fusermount3"));
+        throw ErrorCode.OTHER
+            .exception("the point cannot be mounted as a file")
+            .attempted("show %s with nbdfuse".formatted(nbdUri))
+            .found(Files.readString(errors).strip())
+            .next("give the archive's user access to /dev/fuse and fusermount3");
       env.sleep(POLL_INTERVAL);
     }
     return file;

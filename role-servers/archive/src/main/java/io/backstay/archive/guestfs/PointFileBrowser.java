@@ -8,7 +8,6 @@ import io.backstay.files.FileSink;
 import io.backstay.files.Partition;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.platform.CloseableLock;
 import java.io.Closeable;
@@ -154,44 +153,44 @@ final class PointFileBrowser implements FileSystemProvider.Disk {
     if (found.isEmpty() && refused.isPresent()) throw refused.get();
     String attempted = "find /%s in the restore point".formatted(path);
     if (found.size() > 1)
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.BAD_INPUT, "several partitions contain this path")
-              .attempted(attempted)
-              .found(
-                  found.stream()
-                      .map(result -> "partition " + result.partition().name())
-                      .collect(Collectors.joining(", ")))
-              .next("choose one with --partition"));
+      throw ErrorCode.BAD_INPUT
+          .exception("several partitions contain this path")
+          .attempted(attempted)
+          .found(
+              found.stream()
+                  .map(result -> "partition " + result.partition().name())
+                  .collect(Collectors.joining(", ")))
+          .next("choose one with --partition");
     if (found.size() == 1)
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.BAD_INPUT, "an unreadable partition may also contain this path")
-              .attempted(attempted)
-              .found(String.join(System.lineSeparator(), problems))
-              .next(
-                  "to use the partition where the path was found, add --partition "
-                      + GuestfsAppliance.shellQuote(found.getFirst().partition().name())));
+      throw ErrorCode.BAD_INPUT
+          .exception("an unreadable partition may also contain this path")
+          .attempted(attempted)
+          .found(String.join(System.lineSeparator(), problems))
+          .next(
+              "to use the partition where the path was found, add --partition "
+                  + GuestfsAppliance.shellQuote(found.getFirst().partition().name()));
     if (searched.isEmpty())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.UNSUPPORTED, "no readable file system was found")
-              .attempted(attempted)
-              .found(describe(partitions()))
-              .next(
-                  "choose another partition, or export the point and use the file system's own tools: backstay export open"));
+      throw ErrorCode.UNSUPPORTED
+          .exception("no readable file system was found")
+          .attempted(attempted)
+          .found(describe(partitions()))
+          .next(
+              "choose another partition, or export the point and use the file system's own tools: backstay export open");
     if (!problems.isEmpty())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.CORRUPT, "a file system cannot be read")
-              .attempted(attempted)
-              .found(String.join(System.lineSeparator(), problems))
-              .next("try another point, or use the file system's own tools: backstay export open"));
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_FOUND, "the path was not found")
-            .attempted(attempted)
-            .found("not in " + describe(searched.size() == 1 ? searched : partitions()))
-            .next(
-                (searched.size() == 1
-                        ? ""
-                        : "if it is in a separate file system such as /home, omit the mount point; ")
-                    + "to list the contents: backstay file list NAME"));
+      throw ErrorCode.CORRUPT
+          .exception("a file system cannot be read")
+          .attempted(attempted)
+          .found(String.join(System.lineSeparator(), problems))
+          .next("try another point, or use the file system's own tools: backstay export open");
+    throw ErrorCode.NOT_FOUND
+        .exception("the path was not found")
+        .attempted(attempted)
+        .found("not in " + describe(searched.size() == 1 ? searched : partitions()))
+        .next(
+            (searched.size() == 1
+                    ? ""
+                    : "if it is in a separate file system such as /home, omit the mount point; ")
+                + "to list the contents: backstay file list NAME");
   }
 
   private Optional<LookupResult> lookUp(Partition partition, String path, int entriesMax)

@@ -10,7 +10,6 @@ import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.RestorablePoints;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Hold;
 import io.backstay.model.Point;
 import io.backstay.model.PointBuilder;
@@ -134,14 +133,14 @@ public final class BucketFetchIngest implements TransferListener {
                 own.newestUpTo(point.gid())
                     .filter(earlier -> earlier.earliestTime().isAfter(point.latestTime())));
     if (conflict.isEmpty()) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "the point does not fit among the archive's points")
-            .attempted("fetch gid %d of %s, dated %s".formatted(point.gid(), volume, point.time()))
-            .found(
-                "the archive has gid %d, dated %s"
-                    .formatted(conflict.get().gid(), conflict.get().time()))
-            .next(
-                "if that point was deleted, use 'backstay point undelete'; otherwise write the bucket's point to a file: backstay bucket restore --help"));
+    throw ErrorCode.WRONG_STATE
+        .exception("the point does not fit among the archive's points")
+        .attempted("fetch gid %d of %s, dated %s".formatted(point.gid(), volume, point.time()))
+        .found(
+            "the archive has gid %d, dated %s"
+                .formatted(conflict.get().gid(), conflict.get().time()))
+        .next(
+            "if that point was deleted, use 'backstay point undelete'; otherwise write the bucket's point to a file: backstay bucket restore --help");
   }
 
   private void requireHoldQuota() throws BackstayException {
@@ -152,13 +151,11 @@ public final class BucketFetchIngest implements TransferListener {
                     && !archive.context().holdClock().isExpired(hold.expiry()))
             .toList();
     if (held.size() < HELD_MAX) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.HELD,
-                "the archive already keeps %d fetched points of %s".formatted(held.size(), volume))
-            .found(
-                "each is a whole image, and is kept for %d days".formatted(HOLD_DURATION.toDays()))
-            .next("write the point to a file instead: backstay bucket restore --help"));
+    throw ErrorCode.HELD
+        .exception(
+            "the archive already keeps %d fetched points of %s".formatted(held.size(), volume))
+        .found("each is a whole image, and is kept for %d days".formatted(HOLD_DURATION.toDays()))
+        .next("write the point to a file instead: backstay bucket restore --help");
   }
 
   private PartialImage continueOrBegin() throws IOException {
@@ -239,12 +236,11 @@ public final class BucketFetchIngest implements TransferListener {
   @Override
   public void throwIfStopped() throws BackstayException {
     operation.throwIfStopped();
-    if (isPreempted)
-      throw new BackstayException(ErrorCode.BUSY, "a backup of the volume goes first");
+    if (isPreempted) throw ErrorCode.BUSY.exception("a backup of the volume goes first");
     if (failure.isPresent())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.SERVER_FAILED, "cannot store the image")
-              .found(failure.get().toString()));
+      throw ErrorCode.SERVER_FAILED
+          .exception("cannot store the image")
+          .found(failure.get().toString());
   }
 
   /** Makes the fetch give way to a backup. It resumes afterwards. */

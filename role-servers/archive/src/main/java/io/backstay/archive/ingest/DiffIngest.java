@@ -6,7 +6,6 @@ import io.backstay.archive.points.StaleVolumeDetector;
 import io.backstay.diff.DiffChecksums;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.LogSession;
 import io.backstay.model.Role;
 import io.backstay.model.ShippingSettings;
@@ -99,8 +98,7 @@ public final class DiffIngest {
   private void authorise(Peer peer, VolumeRecord record) throws BackstayException {
     RoleCheck.require(peer, "send diffs of " + record.volume(), Role.PROXY, Role.ARCHIVE);
     if (store.get(record.volume()).record().isEmpty())
-      throw new BackstayException(
-          ErrorCode.UNKNOWN_VOLUME,
+      throw ErrorCode.UNKNOWN_VOLUME.exception(
           "volume %s is not stored on this archive".formatted(record.volume()));
     boolean known =
         peer.role() == Role.ARCHIVE
@@ -109,17 +107,16 @@ public final class DiffIngest {
                 && record.shipping().get().allProxies().contains(peer.name())
                 && record.archives().contains(context.config().name());
     if (known) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.NOT_AUTHORISED, "the sender is not allowed to send diffs for this volume")
-            .attempted(
-                "send diffs of %s from %s to %s"
-                    .formatted(record.volume(), peer.name(), context.config().name()))
-            .found(
-                "the volume record lists proxies %s and archives %s"
-                    .formatted(
-                        record.shipping().map(ShippingSettings::allProxies).orElse(List.of()),
-                        record.allArchives())));
+    throw ErrorCode.NOT_AUTHORISED
+        .exception("the sender is not allowed to send diffs for this volume")
+        .attempted(
+            "send diffs of %s from %s to %s"
+                .formatted(record.volume(), peer.name(), context.config().name()))
+        .found(
+            "the volume record lists proxies %s and archives %s"
+                .formatted(
+                    record.shipping().map(ShippingSettings::allProxies).orElse(List.of()),
+                    record.allArchives()));
   }
 
   /** Exchanges records; both sides keep the newer one (rule M3). */

@@ -20,7 +20,6 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.Compression;
 import io.backstay.model.Cut;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Hold;
 import io.backstay.model.LogSession;
 import io.backstay.model.Point;
@@ -176,10 +175,10 @@ final class HashBackupIngest {
   }
 
   static BackstayException needsFullBackupError(Message.OpenImage open) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.NEEDS_FULL_BACKUP, "the archive has no point to compare with")
-            .attempted("hash backup of " + open.volume())
-            .next("backstay backup full " + open.volume()));
+    return ErrorCode.NEEDS_FULL_BACKUP
+        .exception("the archive has no point to compare with")
+        .attempted("hash backup of " + open.volume())
+        .next("backstay backup full " + open.volume());
   }
 
   private Message receive(
@@ -255,14 +254,14 @@ final class HashBackupIngest {
     if (lost || !sameLog || !diffStores.isContinuousFrom(open.volume(), session, recipe.gid()))
       return;
     if (isSuspect(open.volume()))
-      throw new BackstayException(
-          ErrorCode.LOG_DIVERGED, "the archive's copy differs from the source: starting a new log");
+      throw ErrorCode.LOG_DIVERGED.exception(
+          "the archive's copy differs from the source: starting a new log");
     HashBackupDraft.discard(store.directory(open.volume()));
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.LOG_INTACT, "the archive is not missing any part of the log")
-            .attempted("hash backup of " + open.volume())
-            .found("the log has no gap since the newest point, dated " + end.time())
-            .next("to check the archive's data: backstay verify %s".formatted(open.volume())));
+    throw ErrorCode.LOG_INTACT
+        .exception("the archive is not missing any part of the log")
+        .attempted("hash backup of " + open.volume())
+        .found("the log has no gap since the newest point, dated " + end.time())
+        .next("to check the archive's data: backstay verify %s".formatted(open.volume()));
   }
 
   private boolean isSuspect(String volume) throws IOException {

@@ -9,7 +9,6 @@ import io.backstay.archive.points.RestorablePoints;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ConcurrencyRules;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
 import io.backstay.model.Role;
@@ -71,14 +70,14 @@ public final class ImageIngestService {
     try {
       end = receive(channel, open);
     } catch (NoSpaceException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NO_SPACE, "the archive has no space left")
-              .attempted(
-                  "receive the image of %s on %s".formatted(open.volume(), context.config().name()))
-              .found(e.getMessage())
-              .next(
-                  "delete points ('backstay point delete') or enlarge the archive's disk; the"
-                      + " backup then continues automatically"));
+      throw ErrorCode.NO_SPACE
+          .exception("the archive has no space left")
+          .attempted(
+              "receive the image of %s on %s".formatted(open.volume(), context.config().name()))
+          .found(e.getMessage())
+          .next(
+              "delete points ('backstay point delete') or enlarge the archive's disk; the"
+                  + " backup then continues automatically");
     } finally {
       active.end(open.volume());
     }
@@ -116,8 +115,7 @@ public final class ImageIngestService {
               .allMatch(
                   kind -> ConcurrencyRules.canRunConcurrently(OperationKind.FULL_BACKUP, kind)))
             return now;
-          throw new BackstayException(
-              ErrorCode.BUSY, "another operation is changing the volume's points");
+          throw ErrorCode.BUSY.exception("another operation is changing the volume's points");
         });
   }
 
@@ -127,22 +125,21 @@ public final class ImageIngestService {
     VolumeRecord record =
         volume
             .record()
-            .orElseThrow(() ->
-                new BackstayException(
-                    ErrorCode.UNKNOWN_VOLUME, "no volume " + open.volume() + " here"));
+            .orElseThrow(
+                () -> ErrorCode.UNKNOWN_VOLUME.exception("no volume " + open.volume() + " here"));
     boolean isSource =
         peer.role() == Role.ARCHIVE
             ? open.isReplica() && record.allArchives().contains(peer.name())
             : record.sendsLog(peer.name());
     if (!isSource || !volume.isValidSize(open.sizeBytes())) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "the sender is not allowed to send this image")
-              .attempted(
-                  "send an image of %s (%d bytes) from %s"
-                      .formatted(open.volume(), open.sizeBytes(), peer.name()))
-              .found(
-                  "the volume record specifies storage server %s and a size of %d bytes; the newest point has %d bytes"
-                      .formatted(record.storage(), record.sizeBytes(), volume.newestBytes())));
+      throw ErrorCode.NOT_AUTHORISED
+          .exception("the sender is not allowed to send this image")
+          .attempted(
+              "send an image of %s (%d bytes) from %s"
+                  .formatted(open.volume(), open.sizeBytes(), peer.name()))
+          .found(
+              "the volume record specifies storage server %s and a size of %d bytes; the newest point has %d bytes"
+                  .formatted(record.storage(), record.sizeBytes(), volume.newestBytes()));
     }
   }
 
@@ -166,10 +163,10 @@ public final class ImageIngestService {
     if (open.isReplica()) return;
     long seen = store.get(open.volume()).ledger().epoch();
     if (open.epoch() >= seen) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.FENCED, "a newer run has taken over the volume")
-            .attempted("send an image of %s with epoch %d".formatted(open.volume(), open.epoch()))
-            .found("epoch " + seen));
+    throw ErrorCode.FENCED
+        .exception("a newer run has taken over the volume")
+        .attempted("send an image of %s with epoch %d".formatted(open.volume(), open.epoch()))
+        .found("epoch " + seen);
   }
 
   /**
@@ -212,28 +209,26 @@ public final class ImageIngestService {
       throws BackstayException, IOException {
     Message.LogOrigin origin = open.origin().orElseThrow();
     if (!volume.isPlausible(origin.session().number(), origin.begin().gid()))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.BAD_INPUT, "the image is too far ahead of this archive's points")
-              .attempted("send an image of %s at %s".formatted(open.volume(), origin.begin()))
-              .found("this archive's next gid is %d".formatted(volume.nextGid())));
+      throw ErrorCode.BAD_INPUT
+          .exception("the image is too far ahead of this archive's points")
+          .attempted("send an image of %s at %s".formatted(open.volume(), origin.begin()))
+          .found("this archive's next gid is %d".formatted(volume.nextGid()));
     if (archive.diffStores().isContradicted(open.volume(), origin.begin()))
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.SOURCE_OUTDATED, "the archive already has newer writes from this log")
-              .attempted("send an image of %s at %s".formatted(open.volume(), origin.begin()))
-              .found("a different cut with the same gid, or later cuts"));
+      throw ErrorCode.SOURCE_OUTDATED
+          .exception("the archive already has newer writes from this log")
+          .attempted("send an image of %s at %s".formatted(open.volume(), origin.begin()))
+          .found("a different cut with the same gid, or later cuts");
     boolean other =
         archive.diffStores().hasConflictingSession(open.volume(), origin.session())
             || volume.sessions().isClosed(origin.session())
             || !open.isReplica() && isOvertaken(volume, origin);
     if (!other) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.LOG_DIVERGED, "the archive has a different log for this volume")
-            .attempted("send an image of %s at %s".formatted(open.volume(), origin.begin()))
-            .found(volume.sessions().toString())
-            .next(
-                "backstay volume reset %1$s, then backstay backup full %1$s"
-                    .formatted(open.volume())));
+    throw ErrorCode.LOG_DIVERGED
+        .exception("the archive has a different log for this volume")
+        .attempted("send an image of %s at %s".formatted(open.volume(), origin.begin()))
+        .found(volume.sessions().toString())
+        .next(
+            "backstay volume reset %1$s, then backstay backup full %1$s".formatted(open.volume()));
   }
 
   /**

@@ -2,7 +2,6 @@ package io.backstay.archive.ingest;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.CloseableLock;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ImageSource;
@@ -76,8 +75,7 @@ final class IngestTracker {
   void beginFetch(String volume, String operation, Runnable stop) throws BackstayException {
     try (var _ = lock.acquire()) {
       if (active.putIfAbsent(volume, new ActiveIngest(operation, stop)) != null)
-        throw new BackstayException(
-            ErrorCode.BUSY, "another image transfer of the volume is running");
+        throw ErrorCode.BUSY.exception("another image transfer of the volume is running");
     }
   }
 
@@ -90,8 +88,8 @@ final class IngestTracker {
 
   /** Refuses a second replication, because two could keep displacing each other forever. */
   private static BackstayException busyError(String volume, long gid) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.ALREADY_RUNNING, "another image transfer is running")
-            .attempted("send point %d of %s".formatted(gid, volume)));
+    return ErrorCode.ALREADY_RUNNING
+        .exception("another image transfer is running")
+        .attempted("send point %d of %s".formatted(gid, volume));
   }
 }

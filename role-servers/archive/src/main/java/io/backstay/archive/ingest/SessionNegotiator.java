@@ -4,7 +4,6 @@ import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.archive.points.DiffDestination;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.LogSession;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeRecord;
@@ -75,30 +74,24 @@ public final class SessionNegotiator {
     VolumeRecord record =
         volume
             .record()
-            .orElseThrow(() ->
-                new BackstayException(
-                    ErrorCode.UNKNOWN_VOLUME, "no volume " + wanted.volume() + " here"));
+            .orElseThrow(
+                () -> ErrorCode.UNKNOWN_VOLUME.exception("no volume " + wanted.volume() + " here"));
     if (!record.sendsLog(peer.name()))
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NOT_AUTHORISED, "the requester is not the volume's storage server")
-              .attempted(
-                  "start a log session for %s from %s".formatted(wanted.volume(), peer.name()))
-              .found("the volume record lists " + record.storage()));
+      throw ErrorCode.NOT_AUTHORISED
+          .exception("the requester is not the volume's storage server")
+          .attempted("start a log session for %s from %s".formatted(wanted.volume(), peer.name()))
+          .found("the volume record lists " + record.storage());
     if (!volume.isPlausible(wanted.numberMin(), wanted.firstGidMin()))
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.BAD_INPUT,
-                  "the session is too far ahead of the sessions known to this archive")
-              .attempted(
-                  "start a log session for %s from %s".formatted(wanted.volume(), peer.name()))
-              .found("session %d, gid %d".formatted(wanted.numberMin(), wanted.firstGidMin())));
+      throw ErrorCode.BAD_INPUT
+          .exception("the session is too far ahead of the sessions known to this archive")
+          .attempted("start a log session for %s from %s".formatted(wanted.volume(), peer.name()))
+          .found("session %d, gid %d".formatted(wanted.numberMin(), wanted.firstGidMin()));
     if (wanted.epoch() < volume.ledger().epoch())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.FENCED, "a newer run has taken over the volume")
-              .attempted(
-                  "start a log session for %s with epoch %d"
-                      .formatted(wanted.volume(), wanted.epoch()))
-              .found("epoch " + volume.ledger().epoch()));
+      throw ErrorCode.FENCED
+          .exception("a newer run has taken over the volume")
+          .attempted(
+              "start a log session for %s with epoch %d".formatted(wanted.volume(), wanted.epoch()))
+          .found("epoch " + volume.ledger().epoch());
   }
 
   /** Reuses the session agreed earlier, unless the storage server needs a higher number or gid. */

@@ -15,7 +15,6 @@ import io.backstay.diff.DiffDraft;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.LogSession;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.CloseableLock;
@@ -83,9 +82,9 @@ public final class DiffStoreRegistry implements DiffDestination {
     }
 
     public BackstayException error() {
-      return new BackstayException(
-          ErrorInfo.of(ErrorCode.STARTING, getMessage())
-              .next("try again shortly; runs and backups continue automatically"));
+      return ErrorCode.STARTING
+          .exception(getMessage())
+          .next("try again shortly; runs and backups continue automatically");
     }
   }
 

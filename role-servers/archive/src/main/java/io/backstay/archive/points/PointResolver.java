@@ -17,7 +17,6 @@ import io.backstay.archive.images.PointImage;
 import io.backstay.archive.images.StoredImage;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.BufferPool;
 import io.backstay.transfer.ImageRange;
@@ -178,15 +177,13 @@ public final class PointResolver {
           "the diffs of %s are changing too fast to open point %d".formatted(volume, gid));
     } catch (CorruptImageException | DamagedDiffException e) {
       lostImages.recheck(volume);
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.CORRUPT,
-                  "the checksums or diffs of point %d are damaged".formatted(gid))
-              .attempted("read point %d of %s".formatted(gid, volume))
-              .found(e.getMessage())
-              .next(
-                  "to repair the damage from another archive: backstay repair start %1$s. If there is no other archive, new points require a full backup: backstay backup full %1$s"
-                      .formatted(volume)));
+      throw ErrorCode.CORRUPT
+          .exception("the checksums or diffs of point %d are damaged".formatted(gid))
+          .attempted("read point %d of %s".formatted(gid, volume))
+          .found(e.getMessage())
+          .next(
+              "to repair the damage from another archive: backstay repair start %1$s. If there is no other archive, new points require a full backup: backstay backup full %1$s"
+                  .formatted(volume));
     }
   }
 

@@ -6,7 +6,6 @@ import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.points.QuietTimeTracker.QuietReport;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.LogSession;
 import io.backstay.model.Point;
 import java.time.Instant;
@@ -243,11 +242,11 @@ public final class RestorablePoints {
             .sorted()
             .map(Object::toString)
             .collect(Collectors.joining(", "));
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.POINT_NOT_FOUND, "there is no point with gid %d".formatted(gid))
-            .attempted("%s of %s".formatted(attempted, volume))
-            .found(near.isEmpty() ? "no restore points" : "the nearest points have gids " + near)
-            .next("see 'backstay point list " + volume + "'"));
+    throw ErrorCode.POINT_NOT_FOUND
+        .exception("there is no point with gid %d".formatted(gid))
+        .attempted("%s of %s".formatted(attempted, volume))
+        .found(near.isEmpty() ? "no restore points" : "the nearest points have gids " + near)
+        .next("see 'backstay point list " + volume + "'");
   }
 
   /** The session of the newest state, clean or dirty. */

@@ -3,7 +3,6 @@ package io.backstay.archive.points;
 import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.model.OperationReport;
 import io.backstay.model.SignedContent;
@@ -141,10 +140,10 @@ public final class StaleVolumeDetector {
             || before.ledger().entries().stream()
                 .anyMatch(entry -> entry.state() == OperationReport.State.RUNNING);
     if (isUsed)
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.HELD, "an earlier copy of this volume is still in use")
-              .attempted("quarantine the points of %s".formatted(volume))
-              .next("wait for operations on the earlier copy to finish, and close its exports"));
+      throw ErrorCode.HELD
+          .exception("an earlier copy of this volume is still in use")
+          .attempted("quarantine the points of %s".formatted(volume))
+          .next("wait for operations on the earlier copy to finish, and close its exports");
     diffStores.release(volume);
     String name = store.quarantine(volume, label, _ -> next);
     LOG.warn(

@@ -8,7 +8,6 @@ import io.backstay.archive.points.PointResolver;
 import io.backstay.archive.scrub.Scrubber;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.HealRequest;
 import io.backstay.model.WorkResult;
 import io.backstay.operation.OperationHandler.Completion;
@@ -67,12 +66,10 @@ public final class HealWork implements OperationTask<ArchiveVolume, HealRequest>
   public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, HealRequest work)
       throws BackstayException {
     if (before.images().stream().allMatch(image -> image.applying().isEmpty())) return before;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.WRONG_STATE,
-                "an unfinished apply operation has changed part of the image")
-            .attempted("heal " + start.volume())
-            .next("run the apply operation again; to find it: backstay run list"));
+    throw ErrorCode.WRONG_STATE
+        .exception("an unfinished apply operation has changed part of the image")
+        .attempted("heal " + start.volume())
+        .next("run the apply operation again; to find it: backstay run list");
   }
 
   @Override

@@ -4,7 +4,6 @@ import io.backstay.archive.images.CorruptImageException;
 import io.backstay.archive.images.PointImage;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.operation.RunningOperation;
@@ -55,18 +54,17 @@ public final class PointVerifier {
       }
     }
     if (!damaged.isEmpty()) {
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.VERIFICATION_FAILED,
-                  "point %d of %s is damaged in %d places"
-                      .formatted(work.gid(), operation.volume(), damaged.size()))
-              .attempted(
-                  "verify %d bytes against their checksums and the source's hashes"
-                      .formatted(image.sizeBytes()))
-              .found("damage at byte %s: %s".formatted(damaged, first))
-              .next(
-                  "to repair the damage from another archive: backstay repair start %s; undamaged points can still be restored"
-                      .formatted(operation.volume())));
+      throw ErrorCode.VERIFICATION_FAILED
+          .exception(
+              "point %d of %s is damaged in %d places"
+                  .formatted(work.gid(), operation.volume(), damaged.size()))
+          .attempted(
+              "verify %d bytes against their checksums and the source's hashes"
+                  .formatted(image.sizeBytes()))
+          .found("damage at byte %s: %s".formatted(damaged, first))
+          .next(
+              "to repair the damage from another archive: backstay repair start %s; undamaged points can still be restored"
+                  .formatted(operation.volume()));
     }
     return new WorkResult.Verified(work.gid(), image.sizeBytes(), operation.elapsedSeconds());
   }

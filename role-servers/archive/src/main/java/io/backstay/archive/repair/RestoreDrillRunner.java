@@ -4,7 +4,6 @@ import io.backstay.archive.images.CorruptImageException;
 import io.backstay.archive.images.PointImage;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
 import io.backstay.model.WorkResult;
 import io.backstay.operation.RunningOperation;
@@ -51,18 +50,17 @@ public final class RestoreDrillRunner {
       directory.requireSpace(dataBytes(image));
       restore(operation, image);
     } catch (NoSpaceException e) {
-      throw new BackstayException(
-          ErrorInfo.of(
-                  ErrorCode.TOO_SMALL, "there is not enough space for a second copy of the volume")
-              .attempted(attempted(operation))
-              .found(e.getMessage())
-              .next("free some space, or add --archive NAME to use another archive"));
+      throw ErrorCode.TOO_SMALL
+          .exception("there is not enough space for a second copy of the volume")
+          .attempted(attempted(operation))
+          .found(e.getMessage())
+          .next("free some space, or add --archive NAME to use another archive");
     } catch (CorruptImageException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.VERIFICATION_FAILED, "point %d is damaged".formatted(point.gid()))
-              .attempted(attempted(operation))
-              .found(e.getMessage())
-              .next("backstay repair start " + operation.volume()));
+      throw ErrorCode.VERIFICATION_FAILED
+          .exception("point %d is damaged".formatted(point.gid()))
+          .attempted(attempted(operation))
+          .found(e.getMessage())
+          .next("backstay repair start " + operation.volume());
     } finally {
       directory.delete(FILE);
     }

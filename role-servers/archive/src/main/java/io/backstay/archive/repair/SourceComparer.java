@@ -6,7 +6,6 @@ import io.backstay.archive.images.PointImage;
 import io.backstay.archive.points.RestorablePoints;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Hold;
 import io.backstay.model.Point;
 import io.backstay.model.VerifySourceRequest;
@@ -90,11 +89,11 @@ final class SourceComparer {
     try {
       return compared();
     } catch (CorruptImageException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.CORRUPT, "the archive's copy is damaged")
-              .attempted("compare %s with the source".formatted(volume))
-              .found(e.getMessage())
-              .next("run 'backstay status' to see the repair command"));
+      throw ErrorCode.CORRUPT
+          .exception("the archive's copy is damaged")
+          .attempted("compare %s with the source".formatted(volume))
+          .found(e.getMessage())
+          .next("run 'backstay status' to see the repair command");
     }
   }
 
@@ -189,15 +188,12 @@ final class SourceComparer {
             .mapToLong(kept -> kept.end().gid())
             .anyMatch(end -> end > latest && end >= gid);
     if (!isTorn || here.has(gid)) return;
-    throw new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.NEVER_RESTORABLE,
-                "the history of %s on %s has a gap"
-                    .formatted(volume, owner.context().config().name()))
-            .attempted("compare %s with the source".formatted(volume))
-            .found(
-                "newer changes have arrived, but some after gid %d are missing".formatted(latest))
-            .next("backstay backup hash " + volume));
+    throw ErrorCode.NEVER_RESTORABLE
+        .exception(
+            "the history of %s on %s has a gap".formatted(volume, owner.context().config().name()))
+        .attempted("compare %s with the source".formatted(volume))
+        .found("newer changes have arrived, but some after gid %d are missing".formatted(latest))
+        .next("backstay backup hash " + volume);
   }
 
   // ---- the comparison
@@ -364,14 +360,12 @@ final class SourceComparer {
   }
 
   private BackstayException mismatchError() {
-    return new BackstayException(
-        ErrorInfo.of(
-                ErrorCode.VERIFICATION_FAILED,
-                "the archive's copy of %s differs from the source".formatted(volume))
-            .attempted(
-                "compare %d bytes of point %d with the source"
-                    .formatted(comparedBytes, point.orElseThrow().gid()))
-            .found(mismatchCollector.toString())
-            .next("backstay backup hash " + volume));
+    return ErrorCode.VERIFICATION_FAILED
+        .exception("the archive's copy of %s differs from the source".formatted(volume))
+        .attempted(
+            "compare %d bytes of point %d with the source"
+                .formatted(comparedBytes, point.orElseThrow().gid()))
+        .found(mismatchCollector.toString())
+        .next("backstay backup hash " + volume);
   }
 }

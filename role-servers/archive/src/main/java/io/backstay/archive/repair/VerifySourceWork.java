@@ -5,7 +5,6 @@ import io.backstay.archive.points.DiffStoreRegistry;
 import io.backstay.archive.points.PointResolver;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.VerifySourceRequest;
 import io.backstay.model.WorkResult;
 import io.backstay.operation.LedgerEntry;
@@ -58,15 +57,15 @@ public final class VerifySourceWork implements OperationTask<ArchiveVolume, Veri
     if (before.record().isPresent()) before.record().get().requireActive();
     boolean isFed = !before.isLogged() || !isReplica(before);
     if (isFed) return before;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "this archive receives points only through replication")
-            .attempted("compare %s with its source".formatted(start.volume()))
-            .found(
-                "the volume's log is sent to "
-                    + String.join(", ", before.record().orElseThrow().archives()))
-            .next(
-                "to compare the source with one of those archives: backstay verify %s --source; to check this copy: backstay verify %s --archive %s"
-                    .formatted(start.volume(), start.volume(), context.config().name())));
+    throw ErrorCode.WRONG_STATE
+        .exception("this archive receives points only through replication")
+        .attempted("compare %s with its source".formatted(start.volume()))
+        .found(
+            "the volume's log is sent to "
+                + String.join(", ", before.record().orElseThrow().archives()))
+        .next(
+            "to compare the source with one of those archives: backstay verify %s --source; to check this copy: backstay verify %s --archive %s"
+                .formatted(start.volume(), start.volume(), context.config().name()));
   }
 
   private boolean isReplica(ArchiveVolume volume) {

@@ -17,7 +17,6 @@ import io.backstay.diff.DiffDraft;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.HealRequest;
 import io.backstay.model.WorkResult;
 import io.backstay.operation.RunningOperation;
@@ -122,28 +121,28 @@ final class VolumeHealer {
   }
 
   private BackstayException stillDamagedError() {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.CORRUPT, "some data is still damaged")
-            .attempted("heal %s using data from %s".formatted(volume, work.from()))
-            .found(
-                "healed: %d blocks of 64 KiB; not available from %s: %s"
-                    .formatted(healed, work.from(), String.join("; ", unhealedPlaces)))
-            .next(
-                "run 'backstay backup full %s --archive %s'; points that depend on the damaged data will remain damaged"
-                    .formatted(volume, self())));
+    return ErrorCode.CORRUPT
+        .exception("some data is still damaged")
+        .attempted("heal %s using data from %s".formatted(volume, work.from()))
+        .found(
+            "healed: %d blocks of 64 KiB; not available from %s: %s"
+                .formatted(healed, work.from(), String.join("; ", unhealedPlaces)))
+        .next(
+            "run 'backstay backup full %s --archive %s'; points that depend on the damaged data will remain damaged"
+                .formatted(volume, self()));
   }
 
   /** Healing cannot repair a diff that has lost its checksums or all its data. */
   private BackstayException incompleteError(List<ExcludedDiff> missing) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.PARTIAL_FAILURE, "some diffs are missing or completely unreadable")
-            .attempted("heal %s using data from %s".formatted(volume, work.from()))
-            .found(
-                "healed: %d blocks of 64 KiB; %s"
-                    .formatted(healed, ExcludedDiff.describe(missing, Diff::toString)))
-            .next(
-                "run 'backstay replicate %s --to %s --archive %s', then retry this command"
-                    .formatted(volume, self(), work.from())));
+    return ErrorCode.PARTIAL_FAILURE
+        .exception("some diffs are missing or completely unreadable")
+        .attempted("heal %s using data from %s".formatted(volume, work.from()))
+        .found(
+            "healed: %d blocks of 64 KiB; %s"
+                .formatted(healed, ExcludedDiff.describe(missing, Diff::toString)))
+        .next(
+            "run 'backstay replicate %s --to %s --archive %s', then retry this command"
+                .formatted(volume, self(), work.from()));
   }
 
   /** The blocks from the other archive that match the stored checksum, by offset. */

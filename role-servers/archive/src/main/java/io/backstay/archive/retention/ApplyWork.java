@@ -18,7 +18,6 @@ import io.backstay.archive.points.PointRecipe;
 import io.backstay.archive.points.RestorablePoints;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
 import io.backstay.model.RemovalDecision;
 import io.backstay.model.Work;
@@ -214,11 +213,11 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
                   archive.store().update(volume, before -> archive(before, image, done, begun)))
           .run(operation);
     } catch (CorruptImageException | DamagedDiffException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.CORRUPT, "the changes to apply are damaged")
-              .attempted("apply diffs up to gid %d of %s".formatted(applying.to().gid(), volume))
-              .found(e.getMessage())
-              .next("take a full backup now, then apply diffs up to a point from that backup"));
+      throw ErrorCode.CORRUPT
+          .exception("the changes to apply are damaged")
+          .attempted("apply diffs up to gid %d of %s".formatted(applying.to().gid(), volume))
+          .found(e.getMessage())
+          .next("take a full backup now, then apply diffs up to a point from that backup");
     }
   }
 

@@ -8,7 +8,6 @@ import io.backstay.archive.points.PointResolver;
 import io.backstay.archive.points.RestorablePoints;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
@@ -51,10 +50,10 @@ public final class DeletePointWork implements OperationTask<ArchiveVolume, Work.
     RestorablePoints restorables = points.restorablePoints(before);
     restorables.require(delete.gid(), start.work().kind().externalName());
     if (restorables.newest().orElseThrow().gid() == delete.gid())
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.NEWEST_POINT, "the newest point cannot be deleted")
-              .attempted("delete point %d of %s".formatted(delete.gid(), start.volume()))
-              .next("create a newer point first, or delete the volume"));
+      throw ErrorCode.NEWEST_POINT
+          .exception("the newest point cannot be deleted")
+          .attempted("delete point %d of %s".formatted(delete.gid(), start.volume()))
+          .next("create a newer point first, or delete the volume");
     validator.requireNotHeld(before, start, gid -> gid == delete.gid());
     if (BranchResolver.hashBackupGids(before, diffStores.diffStore(start.volume()))
         .contains(delete.gid()))
@@ -75,13 +74,13 @@ public final class DeletePointWork implements OperationTask<ArchiveVolume, Work.
 
   private static BackstayException stillNeededError(
       Command.StartOperation start, long gid, Point by) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "later points depend on this one")
-            .attempted("delete point %d of %s".formatted(gid, start.volume()))
-            .found("point %d depends on it".formatted(by.gid()))
-            .next(
-                "run 'backstay apply %s --gid %d' to make the dependent point the oldest point"
-                    .formatted(start.volume(), by.gid())));
+    return ErrorCode.WRONG_STATE
+        .exception("later points depend on this one")
+        .attempted("delete point %d of %s".formatted(gid, start.volume()))
+        .found("point %d depends on it".formatted(by.gid()))
+        .next(
+            "run 'backstay apply %s --gid %d' to make the dependent point the oldest point"
+                .formatted(start.volume(), by.gid()));
   }
 
   private static Optional<ImageRecord> imageAt(ArchiveVolume volume, long gid) {
@@ -117,10 +116,10 @@ public final class DeletePointWork implements OperationTask<ArchiveVolume, Work.
   public static ArchiveVolume undelete(ArchiveVolume before, long gid) throws BackstayException {
     Map<Long, DeletionMarker> deleted = new TreeMap<>(before.deletedPoints());
     if (deleted.remove(gid) != null) return before.withDeletedPoints(deleted);
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_FOUND, "there is no deleted point %d to undelete".formatted(gid))
-            .attempted("undelete point %d of %s".formatted(gid, before.volume()))
-            .found("deleted points: " + deleted.keySet())
-            .next("to list everything that can be undeleted: backstay volume list --deleted"));
+    throw ErrorCode.NOT_FOUND
+        .exception("there is no deleted point %d to undelete".formatted(gid))
+        .attempted("undelete point %d of %s".formatted(gid, before.volume()))
+        .found("deleted points: " + deleted.keySet())
+        .next("to list everything that can be undeleted: backstay volume list --deleted");
   }
 }

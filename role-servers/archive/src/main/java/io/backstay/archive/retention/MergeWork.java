@@ -10,7 +10,6 @@ import io.backstay.diff.DiffDraft;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Compression;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
 import io.backstay.model.RemovalDecision;
 import io.backstay.model.ShippingSettings;
@@ -227,13 +226,13 @@ public final class MergeWork implements OperationTask<ArchiveVolume, Work.Merge>
   /** Not retried: retrying would keep the volume locked, so nothing else could free space. */
   private static BackstayException noSpaceError(
       String volume, List<StoredDiff> step, NoSpaceException found) {
-    return new BackstayException(
-        ErrorInfo.of(NO_SPACE, "the archive does not have enough space to merge two diffs")
-            .attempted("remove points of " + volume)
-            .found(found.getMessage())
-            .next(
-                "to free space, run 'backstay apply %s --gid %d', which removes all points before that gid"
-                    .formatted(volume, step.getLast().diff().to().begin())));
+    return NO_SPACE
+        .exception("the archive does not have enough space to merge two diffs")
+        .attempted("remove points of " + volume)
+        .found(found.getMessage())
+        .next(
+            "to free space, run 'backstay apply %s --gid %d', which removes all points before that gid"
+                .formatted(volume, step.getLast().diff().to().begin()));
   }
 
   /** The merger uses the compression set in the volume's record. */

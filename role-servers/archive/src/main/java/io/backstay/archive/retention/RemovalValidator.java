@@ -4,7 +4,6 @@ import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.archive.images.ImageReadTracker;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Hold;
 import io.backstay.model.OperationReport;
 import io.backstay.operation.GrantRedeemer;
@@ -92,29 +91,29 @@ public final class RemovalValidator {
   }
 
   private static BackstayException lockedError(Command.StartOperation start, Hold lock) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.LOCKED, "point %d is locked".formatted(lock.gid()))
-            .attempted("%s of %s".formatted(start.work().kind().externalName(), start.volume()))
-            .found("the lock expires at " + lock.expiry())
-            .next("wait for the lock to expire; it cannot be released early"));
+    return ErrorCode.LOCKED
+        .exception("point %d is locked".formatted(lock.gid()))
+        .attempted("%s of %s".formatted(start.work().kind().externalName(), start.volume()))
+        .found("the lock expires at " + lock.expiry())
+        .next("wait for the lock to expire; it cannot be released early");
   }
 
   private static BackstayException heldError(Command.StartOperation start, Hold hold) {
     String by = "by %s until %s".formatted(hold.operation(), hold.expiry());
     if (!hold.isReplicaHoldId()) return heldError(start, hold.gid(), by);
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.HELD, "the next replication will resume from point " + hold.gid())
-            .attempted("%s of %s".formatted(start.work().kind().externalName(), start.volume()))
-            .found("held " + by)
-            .next("replicate the volume to that archive, then try again"));
+    return ErrorCode.HELD
+        .exception("the next replication will resume from point " + hold.gid())
+        .attempted("%s of %s".formatted(start.work().kind().externalName(), start.volume()))
+        .found("held " + by)
+        .next("replicate the volume to that archive, then try again");
   }
 
   private static BackstayException heldError(Command.StartOperation start, long gid, String by) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.HELD, "point %d is held".formatted(gid))
-            .attempted("%s of %s".formatted(start.work().kind().externalName(), start.volume()))
-            .found("held " + by)
-            .next("wait for that operation to finish, cancel it, or close the export"));
+    return ErrorCode.HELD
+        .exception("point %d is held".formatted(gid))
+        .attempted("%s of %s".formatted(start.work().kind().externalName(), start.volume()))
+        .found("held " + by)
+        .next("wait for that operation to finish, cancel it, or close the export");
   }
 
   ArchiveVolume consumeGrant(

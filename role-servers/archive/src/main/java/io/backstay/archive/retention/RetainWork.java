@@ -9,7 +9,6 @@ import io.backstay.archive.points.RansomwareAlert;
 import io.backstay.archive.points.RestorablePoints;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
 import io.backstay.model.RemovalDecision;
 import io.backstay.model.RemovalSummary;
@@ -182,11 +181,11 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
     Optional<RetentionPolicy> policy = policy(before, retain);
     if (policy.isPresent()) return before.withSharedPolicy(policy.get(), context.env().now());
     if (!before.deletedPoints().isEmpty()) return before;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.WRONG_STATE, "the archive has no retention policy for the volume")
-            .attempted("remove old points of " + start.volume())
-            .found("all points stay")
-            .next("backstay retention set %s --keep-daily 14".formatted(start.volume())));
+    throw ErrorCode.WRONG_STATE
+        .exception("the archive has no retention policy for the volume")
+        .attempted("remove old points of " + start.volume())
+        .found("all points stay")
+        .next("backstay retention set %s --keep-daily 14".formatted(start.volume()));
   }
 
   /** The volume's own policy has priority over a shared one. */

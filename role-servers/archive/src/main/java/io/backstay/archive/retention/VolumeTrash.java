@@ -7,7 +7,6 @@ import io.backstay.archive.points.PointResolver;
 import io.backstay.archive.points.RestorablePoints;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
@@ -101,11 +100,11 @@ public final class VolumeTrash {
     if (!volume.isDeleted()) return;
     Instant from = volume.deletion().orElseThrow().at().plus(PURGE_MIN_AGE);
     if (context.holdClock().isExpired(from)) return;
-    throw new BackstayException(
-        ErrorInfo.of(ErrorCode.LOCKED, "the volume was cleared less than a day ago")
-            .attempted("delete %s for good".formatted(volume.volume()))
-            .found("it can be purged after " + from)
-            .next("no action needed; the space is reclaimed sooner if the disk fills up"));
+    throw ErrorCode.LOCKED
+        .exception("the volume was cleared less than a day ago")
+        .attempted("delete %s for good".formatted(volume.volume()))
+        .found("it can be purged after " + from)
+        .next("no action needed; the space is reclaimed sooner if the disk fills up");
   }
 
   /** The volume that this operation cleared and renamed. */

@@ -94,6 +94,6 @@ final class FakePointProvider implements PointProvider {
 
   private static void require(String volume, long gid) throws BackstayException {
     if (!volume.equals("vol0") || gid != 7)
-      throw new BackstayException(ErrorCode.POINT_NOT_FOUND, "there is no such point");
+      throw ErrorCode.POINT_NOT_FOUND.exception("there is no such point");
   }
 }

@@ -21,7 +21,7 @@ class PointMountCacheTest {
   private int mounts;
 
   private PointMountCache.MountedPoint mount(String volume, long gid) throws BackstayException {
-    if (gid < 0) throw new BackstayException(ErrorCode.POINT_NOT_FOUND, "no such point");
+    if (gid < 0) throw ErrorCode.POINT_NOT_FOUND.exception("no such point");
     mounts++;
     open.add(gid);
     return new PointMountCache.MountedPoint() {

@@ -199,12 +199,11 @@ final class CutScheduler implements Runnable {
     try (var _ = lock.acquire()) {
       Optional<IOException> failure = tail.failure();
       if (failure.isPresent()) throw cutFailedError(failure.get());
-      if (stopped)
-        throw new BackstayException(ErrorCode.WRONG_STATE, "the volume " + volume + " is stopped");
+      if (stopped) throw ErrorCode.WRONG_STATE.exception("the volume " + volume + " is stopped");
       if (!active) throw SnapshotErrors.notProtected(volume, cuts.history());
       if (placed.size() + due.size() >= REQUESTED_MAX)
-        throw new BackstayException(
-            ErrorCode.ALREADY_RUNNING, "too many requests are waiting for a cut of " + volume);
+        throw ErrorCode.ALREADY_RUNNING.exception(
+            "too many requests are waiting for a cut of " + volume);
     }
   }
 

@@ -3,7 +3,6 @@ package io.backstay.storage.log;
 import io.backstay.metadata.MirroredFile;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.LogSession;
 import io.backstay.platform.Env;
 import io.backstay.wlog.SessionUuid;
@@ -83,16 +82,15 @@ final class SessionSwitcher {
   }
 
   private BackstayException conflictError(int number, Optional<Long> firstGid) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.VERSION_CONFLICT, "session numbers and gids must increase")
-            .attempted(
-                "start session %d of %s from gid %s"
-                    .formatted(number, volume, firstGid.map(String::valueOf).orElse("none")))
-            .found(
-                "session %d, last gid %s"
-                    .formatted(
-                        cuts.session().number(),
-                        cuts.lastGid().map(String::valueOf).orElse("none"))));
+    return ErrorCode.VERSION_CONFLICT
+        .exception("session numbers and gids must increase")
+        .attempted(
+            "start session %d of %s from gid %s"
+                .formatted(number, volume, firstGid.map(String::valueOf).orElse("none")))
+        .found(
+            "session %d, last gid %s"
+                .formatted(
+                    cuts.session().number(), cuts.lastGid().map(String::valueOf).orElse("none")));
   }
 
   private void drain() throws IOException, InterruptedException {

@@ -2,7 +2,6 @@ package io.backstay.storage.log;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 
 /** Explains why a snapshot is refused: it would not be restorable (rule M2). */
 final class SnapshotErrors {
@@ -34,10 +33,10 @@ final class SnapshotErrors {
 
   private static BackstayException notProtected(
       String volume, String reason, String found, String next) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.NOT_PROTECTED, reason)
-            .attempted("take a snapshot of " + volume)
-            .found(found)
-            .next(next));
+    return ErrorCode.NOT_PROTECTED
+        .exception(reason)
+        .attempted("take a snapshot of " + volume)
+        .found(found)
+        .next(next);
   }
 }

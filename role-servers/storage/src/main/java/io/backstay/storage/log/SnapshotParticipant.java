@@ -3,7 +3,6 @@ package io.backstay.storage.log;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.WakeSignal;
 import io.backstay.wire.CommonSnapshotCommand;
@@ -191,19 +190,18 @@ public final class SnapshotParticipant {
 
   /** The refusal of a step that arrives too late. */
   public static BackstayException endedError(String volume) {
-    return new BackstayException(
-        ErrorCode.UNKNOWN_OPERATION,
+    return ErrorCode.UNKNOWN_OPERATION.exception(
         "%s stopped waiting for the other volumes, or its storage server restarted"
             .formatted(volume));
   }
 
   private BackstayException clockBehindError(Duration behind) {
-    return new BackstayException(
-        ErrorInfo.of(ErrorCode.CLOCK_SKEW, "the clocks of the storage servers differ too much")
-            .attempted("give the snapshot of %s the same time as the others".formatted(volume))
-            .found(
-                "its host's clock is at least %d ms behind; the limit is %d ms"
-                    .formatted(behind.toMillis(), CLOCK_BEHIND_MAX.toMillis()))
-            .next("synchronize the clocks, for example with NTP, and take the snapshot again"));
+    return ErrorCode.CLOCK_SKEW
+        .exception("the clocks of the storage servers differ too much")
+        .attempted("give the snapshot of %s the same time as the others".formatted(volume))
+        .found(
+            "its host's clock is at least %d ms behind; the limit is %d ms"
+                .formatted(behind.toMillis(), CLOCK_BEHIND_MAX.toMillis()))
+        .next("synchronize the clocks, for example with NTP, and take the snapshot again");
   }
 }

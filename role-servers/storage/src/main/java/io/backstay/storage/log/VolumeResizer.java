@@ -2,7 +2,6 @@ package io.backstay.storage.log;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ErrorInfo;
 import io.backstay.model.SizeChange;
 import io.backstay.platform.BlockDevice;
 import io.backstay.wlog.LogLayout;
@@ -50,12 +49,11 @@ final class VolumeResizer {
     try {
       data.extend(bytes);
     } catch (IOException e) {
-      throw new BackstayException(
-          ErrorInfo.of(ErrorCode.UNSUPPORTED, "the data device cannot grow to that size")
-              .attempted(new SizeChange(volume, sizeBytes(), bytes).attempted())
-              .found(e.getMessage())
-              .next(
-                  "specify a size that fits on the file system that holds the volume's data file"));
+      throw ErrorCode.UNSUPPORTED
+          .exception("the data device cannot grow to that size")
+          .attempted(new SizeChange(volume, sizeBytes(), bytes).attempted())
+          .found(e.getMessage())
+          .next("specify a size that fits on the file system that holds the volume's data file");
     }
   }
 
