@@ -1,4 +1,4 @@
-// Starts the runs that a pass allows (rule W11).
+// Starts the runs that a pass allows.
 
 import { useState } from '/vendor/hooks.js';
 import { may, send, useAnswer, volumePath } from './api.js';

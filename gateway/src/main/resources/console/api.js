@@ -1,4 +1,4 @@
-// The session (rule W2), and requests to the gateway.
+// The session, and requests to the gateway.
 
 import { useEffect, useState } from '/vendor/hooks.js';
 import { SECOND, millis } from './format.js';

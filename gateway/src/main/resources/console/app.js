@@ -52,7 +52,7 @@ changes.addEventListener('change', draw);
 setInterval(() => document.hidden || draw(), SECOND); // Ages grow, and old news becomes unknown.
 draw();
 
-/** Removes the pass from the URL before anything else happens (rule W2). */
+/** Removes the pass from the URL before anything else happens. */
 function takeLink() {
   if (!location.hash.startsWith(LINK_PREFIX)) return;
   const text = location.hash.slice(1);

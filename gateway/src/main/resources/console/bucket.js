@@ -1,4 +1,4 @@
-// The copies in S3 buckets and directories (rule Q11).
+// The copies in S3 buckets and directories.
 
 import { now } from './api.js';
 import { el, joined } from './dom.js';

@@ -1,4 +1,4 @@
-// Builds elements. All text passes through here, which is how rule W3 is kept: text never becomes
+// Builds elements. All text passes through here, so text never becomes
 // markup, and characters that could hide or reorder other text are shown as their code.
 
 import { h, isValidElement } from '/vendor/preact.js';

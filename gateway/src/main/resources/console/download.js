@@ -1,4 +1,4 @@
-// Downloads (rule W13). A form lets the browser stream the answer to its disk, which a script
+// Downloads. A form lets the browser stream the answer to its disk, which a script
 // cannot do everywhere, and keeps the token out of the URL.
 
 import { useEffect } from '/vendor/hooks.js';

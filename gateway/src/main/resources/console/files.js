@@ -1,4 +1,4 @@
-// The files in a restore point, their earlier versions, and downloads (rules W12, W13).
+// The files in a restore point, their earlier versions, and downloads.
 
 import { h } from '/vendor/preact.js';
 import { useEffect, useRef, useState } from '/vendor/hooks.js';
@@ -38,7 +38,7 @@ function partitionName(name) {
   return name === '0' ? 'Whole disk' : `Partition ${name}`;
 }
 
-/** Whether the archive starts a virtual machine for each point that it reads (rule V15). */
+/** Whether the archive starts a virtual machine for each point that it reads. */
 const isSlow = ({ place, partitions }) =>
   partitions.some(
     one =>

@@ -1,4 +1,4 @@
-// Findings: the evidence, the loss, and the command with the host to type it on (rule W6).
+// Findings: the evidence, the loss, and the command with the host to type it on.
 
 import { h } from '/vendor/preact.js';
 import { useState } from '/vendor/hooks.js';

@@ -1,4 +1,4 @@
-// Sizes, durations and times as text. Times are in the browser's zone, and name it (rule W14).
+// Sizes, durations and times as text. Times are in the browser's zone, and name it.
 
 export const SECOND = 1000;
 export const MINUTE = 60 * SECOND;

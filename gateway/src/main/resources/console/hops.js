@@ -1,4 +1,4 @@
-// The path of a volume's data, with what waits at each hop (rule W8).
+// The path of a volume's data, with what waits at each hop.
 
 import { now } from './api.js';
 import { el, joined } from './dom.js';

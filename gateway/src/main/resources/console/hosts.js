@@ -1,4 +1,4 @@
-// Hosts with their places, catalog nodes, servers, certificates and disks (rule W9).
+// Hosts with their places, catalog nodes, servers, certificates and disks.
 
 import { now } from './api.js';
 import { bucketsCard } from './bucket.js';

@@ -1,10 +1,10 @@
-// Keeps the overview up to date from the gateway's events (rule W4). Each connection starts with
+// Keeps the overview up to date from the gateway's events. Each connection starts with
 // the whole overview, so it does not matter which gateway answers.
 
 import { Failure, changed, changes, describeSession, send, session, setClock } from './api.js';
 import { SECOND, millis } from './format.js';
 
-/** After this time without news, all states are unknown (rule W5). */
+/** After this time without news, all states are unknown. */
 const TRUSTED_FOR = 30 * SECOND;
 
 /** A gateway sends an event at least every 10 s, so a longer silence is a dead connection. */

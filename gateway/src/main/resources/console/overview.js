@@ -1,4 +1,4 @@
-// The first page answers three questions (rule W5): can everything be restored, up to which
+// The first page answers three questions: can everything be restored, up to which
 // moment, and what must be done now.
 
 import { h } from '/vendor/preact.js';

@@ -1,4 +1,4 @@
-// The disks of an archive's pool, and the progress of its repair (rules Q16 and Q17).
+// The disks of an archive's pool, and the progress of its repair.
 
 import { el } from './dom.js';
 import { SECOND, bytes, count, duration } from './format.js';

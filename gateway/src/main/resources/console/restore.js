@@ -1,5 +1,5 @@
 // The ways to get the chosen point back. What overwrites data, or needs a path or a host that the
-// operator chooses, is a command to copy (rule W11).
+// operator chooses, is a command to copy.
 
 import { useState } from '/vendor/hooks.js';
 import { useActions } from './actions.js';

@@ -1,4 +1,4 @@
-// The table of machines and volumes, worst first (rule W5).
+// The table of machines and volumes, worst first.
 
 import { useState } from '/vendor/hooks.js';
 import { useAnswer } from './api.js';

@@ -1,4 +1,4 @@
-// Runs with their progress, schedules and policies (rule W10).
+// Runs with their progress, schedules and policies.
 
 import { h } from '/vendor/preact.js';
 import { useState } from '/vendor/hooks.js';

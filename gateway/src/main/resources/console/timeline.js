@@ -1,4 +1,4 @@
-// The restore points of a volume, from years down to seconds, or as a list (rule W8).
+// The restore points of a volume, from years down to seconds, or as a list.
 
 import { h } from '/vendor/preact.js';
 import { useEffect, useRef, useState } from '/vendor/hooks.js';

@@ -1,4 +1,4 @@
-// The page of a volume, or of a virtual machine with one of its disks (rule W8).
+// The page of a volume, or of a virtual machine with one of its disks.
 
 import { h } from '/vendor/preact.js';
 import { useActions } from './actions.js';

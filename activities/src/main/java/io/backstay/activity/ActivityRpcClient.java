@@ -29,7 +29,7 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Sends commands to servers on behalf of activities. Refusals and unreachable servers become
- * activity failures. Temporal shows them, and retries if the refusal advises it (rule K4).
+ * activity failures. Temporal shows them, and retries if the refusal advises it.
  */
 public final class ActivityRpcClient {
   /** After this many lost connections in a row, a server counts as unreachable. */
@@ -158,7 +158,7 @@ public final class ActivityRpcClient {
         new ApplicationFailures.UnreachableServer(server, "it does not answer"));
   }
 
-  /** A run that has lost its reservation always fails with the same code (rule K2). */
+  /** A run that has lost its reservation always fails with the same code. */
   static ApplicationFailure toFailure(Reply.Refused refused) {
     ErrorInfo error = refused.error();
     boolean isNamed = error.code() == ErrorCode.SUPERSEDED;
@@ -186,7 +186,7 @@ public final class ActivityRpcClient {
         new ApplicationFailures.UnreachableServer(server, UnreachableException.reasonOf(e)));
   }
 
-  /** The newest available copy of the catalog (rule K1). */
+  /** The newest available copy of the catalog. */
   public CatalogView catalog() {
     try {
       return servers.catalog();
@@ -200,7 +200,7 @@ public final class ActivityRpcClient {
   }
 
   /**
-   * The operator's permission for a run (rule U3); empty if there is none yet.
+   * The operator's permission for a run; empty if there is none yet.
    *
    * @param operation original run id, or an operation id that starts with it
    */
@@ -215,8 +215,7 @@ public final class ActivityRpcClient {
 
   /**
    * Looks up a volume in the local copy of the catalog, which may be stale, and then in the catalog
-   * itself. If neither has it, fails with {@code unknown-volume} and lists the known volumes (rule
-   * F3).
+   * itself. If neither has it, fails with {@code unknown-volume} and lists the known volumes.
    */
   public VolumeRecord lookUpVolume(String name) {
     if (!Names.isQuarantined(name)) return known(name);

@@ -10,8 +10,7 @@ import java.util.Optional;
 
 /**
  * Converts a {@link ErrorInfo} to a Temporal failure. The failure type is the refusal code as a
- * string. The details are the refusal and, for {@code already-running}, the holder of the volume
- * (rule K4).
+ * string. The details are the refusal and, for {@code already-running}, the holder of the volume.
  */
 public final class ApplicationFailures {
   /** Maximum length of each text field. Temporal terminates a run whose failure is too large. */

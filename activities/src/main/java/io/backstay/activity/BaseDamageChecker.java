@@ -10,7 +10,7 @@ import java.util.Optional;
 
 /**
  * Checks whether new points of a volume depend on stored data that is known to be damaged. If so, a
- * backup or replication fails even though all of its data arrived (rule P19).
+ * backup or replication fails even though all of its data arrived.
  */
 final class BaseDamageChecker {
   private final ActivityRpcClient calls;

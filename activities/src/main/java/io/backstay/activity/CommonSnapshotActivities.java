@@ -6,7 +6,7 @@ import io.temporal.activity.ActivityMethod;
 import java.util.Map;
 import java.util.Optional;
 
-/** Takes one snapshot of several volumes (rule S5). */
+/** Takes one snapshot of several volumes. */
 @ActivityInterface
 public interface CommonSnapshotActivities {
   /**

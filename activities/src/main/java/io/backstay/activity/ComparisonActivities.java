@@ -28,7 +28,7 @@ public interface ComparisonActivities {
    */
   record ComparisonResult(int ranges, long firstOffset) {}
 
-  /** Compares both storages while clients write, skipping ranges being written (rule R8). */
+  /** Compares both storages while clients write, skipping ranges being written. */
   @ActivityMethod(name = "CompareStorages")
   ComparisonResult compare(StoragePair pair);
 }

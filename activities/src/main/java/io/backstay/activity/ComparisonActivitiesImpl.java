@@ -19,7 +19,7 @@ import java.util.List;
 public final class ComparisonActivitiesImpl implements ComparisonActivities {
   private static final int RANGE_BYTES = Message.ImageChunk.RANGE_BYTES;
 
-  /** Delay before ranges that differ are compared again (rule R8). */
+  /** Delay before ranges that differ are compared again. */
   private static final Duration PAUSE = Duration.ofSeconds(2);
 
   private static final int RECHECKS = 3;
@@ -89,7 +89,7 @@ public final class ComparisonActivitiesImpl implements ComparisonActivities {
 
   /**
    * Finds ranges that differ although nothing wrote to them. Skips ahead if a hole follows on both
-   * storage servers (rule G8).
+   * storage servers.
    */
   private Checkpoint compare(StoragePair pair, long offset, int ranges, boolean begin) {
     var command = new ComputeRangeHashes(pair.volume(), offset, ranges, begin);

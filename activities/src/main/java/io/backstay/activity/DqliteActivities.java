@@ -7,8 +7,8 @@ import io.temporal.activity.ActivityMethod;
 import java.util.List;
 
 /**
- * Recovers a dqlite cluster in place, on its own hosts (rule P22). All steps are idempotent. Steps
- * that change directories return the number of nodes.
+ * Recovers a dqlite cluster in place, on its own hosts. All steps are idempotent. Steps that change
+ * directories return the number of nodes.
  */
 @ActivityInterface
 public interface DqliteActivities {

@@ -113,7 +113,7 @@ public final class DqliteActivitiesImpl implements DqliteActivities {
     });
   }
 
-  /** Revokes the directory access that an operator granted for this run only (rule U2). */
+  /** Revokes the directory access that an operator granted for this run only. */
   private void revokePaths(String cluster) {
     calls.call(ServerRpc.CATALOG, new Command.RevokePaths(cluster), Reply.Done.class);
   }

@@ -73,8 +73,8 @@ public record ExecutionInfo(
   }
 
   /**
-   * The id with which the run first started. Unlike the current id, it survives a reset (rule K3)
-   * and the loss of Temporal's database (rule C1).
+   * The id with which the run first started. Unlike the current id, it survives a reset and the
+   * loss of Temporal's database.
    */
   public String originalRunId() {
     Payload kept = startEvent.getMemo().getFieldsMap().get(OpenRun.MEMO_ORIGINAL_RUN);

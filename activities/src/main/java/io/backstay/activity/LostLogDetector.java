@@ -12,11 +12,10 @@ import io.temporal.failure.ApplicationFailure;
 import java.util.Optional;
 
 /**
- * Detects that a gid can never become a point. This happens if the log up to the gid was discarded
- * (rule L6), if the gid's log session has ended (rule M2), or if a proxy lost that log after the
- * storage released it (rule X1). In addition, no server may still be sending or receiving the log.
- * The servers are queried in data flow order, so any data in transit has reached an archive by the
- * time the archives are queried:
+ * Detects that a gid can never become a point. This happens if the log up to the gid was discarded,
+ * if the gid's log session has ended, or if a proxy lost that log after the storage released it. In
+ * addition, no server may still be sending or receiving the log. The servers are queried in data
+ * flow order, so any data in transit has reached an archive by the time the archives are queried:
  *
  * <pre>
  *   storage:  is no longer sending that log; if it was sent, is running no operation that could

@@ -7,7 +7,7 @@ import io.temporal.activity.ActivityMethod;
 import java.util.Objects;
 import java.util.Optional;
 
-/** Controls operations on servers: start or attach, watch, stop (rules K3, K4). */
+/** Controls operations on servers: start or attach, watch, stop. */
 @ActivityInterface
 public interface OperationActivities {
   /**
@@ -38,8 +38,8 @@ public interface OperationActivities {
   WorkResult execute(OperationRequest request);
 
   /**
-   * Waits until an operator has permitted the run to destroy data (rule U3). The grant stays in the
-   * catalog and never enters the workflow history.
+   * Waits until an operator has permitted the run to destroy data. The grant stays in the catalog
+   * and never enters the workflow history.
    */
   @ActivityMethod(name = "AwaitGrant")
   void awaitGrant(String originalRunId);
@@ -48,7 +48,7 @@ public interface OperationActivities {
   @ActivityMethod(name = "CancelOperation")
   void cancel(OperationRequest request);
 
-  /** Places a hold on the order's point for the duration of the operation (rule X10). */
+  /** Places a hold on the order's point for the duration of the operation. */
   @ActivityMethod(name = "TakeHold")
   void takeHold(OperationRequest request);
 

@@ -31,7 +31,7 @@ public final class OperationActivitiesImpl implements OperationActivities {
   /** Servers usually respond within milliseconds; after this long they count as unresponsive. */
   private static final Duration SILENCE = Duration.ofSeconds(3);
 
-  /** Matches how long an archive keeps the hold of a parked operation (rule X10). */
+  /** Matches how long an archive keeps the hold of a parked operation. */
   static final Duration HOLD_DURATION = Duration.ofHours(24);
 
   static final Duration HOLD_RENEWAL_INTERVAL = Duration.ofMinutes(10);
@@ -280,8 +280,8 @@ public final class OperationActivitiesImpl implements OperationActivities {
   }
 
   /**
-   * Records the cancellation in the catalog, which the server checks before resuming the operation
-   * (rule G6). If the catalog update also fails, the activity is retried.
+   * Records the cancellation in the catalog, which the server checks before resuming the operation.
+   * If the catalog update also fails, the activity is retried.
    */
   private void deferCancel(OperationRequest request) {
     String run = Activity.getExecutionContext().getInfo().getWorkflowRunId();

@@ -9,11 +9,10 @@ import java.util.Locale;
 /**
  * The last state that the watcher saw. Each heartbeat includes this record, so that Temporal can
  * show it and the next attempt knows when progress stopped. The record is only a hint: the server's
- * state is authoritative (rule K3).
+ * state is authoritative.
  *
  * @param waiting reason why the operation is waiting, or null
  * @param failingSince when the current series of failures began, or null; shown as "waiting since"
- *     (rule K4)
  * @param failing reason for these failures, or null
  * @param alarmed whether an alarm is active
  * @param throttle last update that the run received, or null

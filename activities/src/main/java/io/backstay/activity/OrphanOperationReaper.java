@@ -11,9 +11,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Stops the operations of runs that were terminated in Temporal. If such a run had reserved its
- * volume, the next run's higher epoch stops its operations (rule K2). Restores and verifications
- * make no reservation. Without this class, an abandoned restore or verification would block its
- * target and hold its point until the server parks it after 30 minutes.
+ * volume, the next run's higher epoch stops its operations. Restores and verifications make no
+ * reservation. Without this class, an abandoned restore or verification would block its target and
+ * hold its point until the server parks it after 30 minutes.
  */
 final class OrphanOperationReaper {
   private static final Logger LOG = LoggerFactory.getLogger(OrphanOperationReaper.class);

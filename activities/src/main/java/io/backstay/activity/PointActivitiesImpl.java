@@ -106,8 +106,8 @@ public final class PointActivitiesImpl implements PointActivities {
     }
 
     /**
-     * Returns the archive that has the point. Fails if no archive responds (rule K4), or if the
-     * point depends on damaged data at every responding archive.
+     * Returns the archive that has the point. Fails if no archive responds, or if the point depends
+     * on damaged data at every responding archive.
      */
     private Optional<String> poll() {
       List<ApplicationFailure> failures = new ArrayList<>();

@@ -5,7 +5,7 @@ import java.time.Instant;
 
 /**
  * The payload of the {@code news} signal, which updates a run on its current step. The run shows it
- * in the web UI (rule K4).
+ * in the web UI.
  *
  * @param scheduled when the activity was scheduled; identifies late updates from an earlier step
  * @param number increases with each update, because updates may arrive out of order

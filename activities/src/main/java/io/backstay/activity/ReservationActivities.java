@@ -7,7 +7,7 @@ import io.backstay.model.VolumeRecord;
 import io.temporal.activity.ActivityInterface;
 import io.temporal.activity.ActivityMethod;
 
-/** Commands that runs send to the catalog (rules K1, K2). All are idempotent. */
+/** Commands that runs send to the catalog. All are idempotent. */
 @ActivityInterface
 public interface ReservationActivities {
   /**
@@ -33,7 +33,7 @@ public interface ReservationActivities {
 
   /**
    * Revokes the run's permission to destroy data. It stays revoked even if the run is later resumed
-   * from an older copy of Temporal's database (rule K11).
+   * from an older copy of Temporal's database.
    */
   @ActivityMethod(name = "EndRun")
   void endRun(String originalRunId);

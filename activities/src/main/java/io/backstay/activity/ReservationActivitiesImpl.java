@@ -63,7 +63,7 @@ public final class ReservationActivitiesImpl implements ReservationActivities {
       throw ActivityRpcClient.toFailure(refused);
     }
     Reservation holder = refused.holder().get();
-    // A run that was started again may still hold the reservation of a later step (rule C1).
+    // A run that was started again may still hold the reservation of a later step.
     if (holder.originalRunId().equals(request.originalRunId())) return holder;
     if (liveness.isOpen(holder.workflowId(), holder.originalRunId()))
       throw ActivityRpcClient.toFailure(refused);

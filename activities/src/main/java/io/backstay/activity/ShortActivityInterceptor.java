@@ -13,7 +13,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 
 /**
- * Common behaviour of activities that query servers and send no heartbeats (rule K4).
+ * Common behaviour of activities that query servers and send no heartbeats.
  *
  * <p><b>A hung server</b> would block such an activity until it times out, and Temporal's timeout
  * error would not name the server. The activity therefore fails slightly earlier, with an error

@@ -10,8 +10,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Reports when an operation stalls and when it resumes. Reports go to the log, to the metric {@code
- * backstay.operation.stalls} and to the workflow's details (rule K4). There is no deadline, so the
- * operation is not stopped.
+ * backstay.operation.stalls} and to the workflow's details. There is no deadline, so the operation
+ * is not stopped.
  */
 public final class StallReporter {
   static final Duration STALLED_AFTER = Duration.ofMinutes(15);

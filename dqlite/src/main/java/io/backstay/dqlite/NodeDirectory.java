@@ -222,7 +222,7 @@ public final class NodeDirectory {
   public void write(String run, String file, long offset, byte[] part)
       throws IOException, BackstayException {
     String name = DqliteFile.checkName(file);
-    // The step is not approved yet, so require a real node directory next to the new one (rule U2).
+    // The step is not approved yet, so require a real node directory next to the new one.
     boolean isNode = Files.isDirectory(home) && !files().isEmpty();
     if (!isNode && !Files.exists(oldPath(run))) throw notFound(home);
     Path made = recoveredPath(run);
@@ -245,7 +245,7 @@ public final class NodeDirectory {
 
   /**
    * Refuses to continue if another user can rename entries in a parent directory. That user could
-   * redirect the secrets we copy, or feed their own data to the cluster (rule U5).
+   * redirect the secrets we copy, or feed their own data to the cluster.
    */
   private void requireTrustedParents() throws IOException, BackstayException {
     Object user = Files.getAttribute(Path.of("/proc/self"), "unix:uid");
@@ -272,7 +272,7 @@ public final class NodeDirectory {
     return (mode & OTHERS_WRITE) != 0 && (mode & STICKY) == 0;
   }
 
-  /** Refuses a link: another user could have planted it to redirect our writes (rule U5). */
+  /** Refuses a link: another user could have planted it to redirect our writes. */
   private static void requireNoLink(Path made) throws BackstayException {
     if (!Files.isSymbolicLink(made)) return;
     throw ErrorCode.UNUSABLE_PATH

@@ -25,8 +25,8 @@ import java.io.IOException;
 import java.security.KeyPair;
 
 /**
- * Serves the web console and the HTTP API (rule W1). A gateway stores nothing and has no operator
- * key: it queries the servers, and forwards its users' passes to the servers that act on them.
+ * Serves the web console and the HTTP API. A gateway stores nothing and has no operator key: it
+ * queries the servers, and forwards its users' passes to the servers that act on them.
  *
  * <p>A request passes through {@link WebServer} to one of the routes in {@link ApiRoutes}. Most
  * routes answer from the latest of the {@link SurveyPoller}, so that a slow server never delays a

@@ -96,8 +96,8 @@ public final class LocalGroup implements Closeable {
 
   /**
    * Prepares to read the content of a volume's points. Without an operator key, that is possible
-   * only from an archive on this host, with that archive's own certificate (rule W12). Earlier
-   * clients may become invalid.
+   * only from an archive on this host, with that archive's own certificate. Earlier clients may
+   * become invalid.
    *
    * @param named the archive that the user chose, or null
    * @return the archive to read from; null to choose as a restore does
@@ -178,7 +178,7 @@ public final class LocalGroup implements Closeable {
 
   /**
    * If this whole host was rolled back to a snapshot, only the copies on other hosts reveal that
-   * its catalog is stale. So fetch them before the local catalog is started or replaced (rule N1).
+   * its catalog is stale. So fetch them before the local catalog is started or replaced.
    */
   private void compareCatalog(List<String> replaced, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {

@@ -10,7 +10,7 @@ import java.time.Duration;
 import java.util.Set;
 
 /**
- * Evidence of writes to a source (rule L10).
+ * Evidence of writes to a source.
  *
  * <p><b>A file</b>: device, inode, size, mtime, ctime, boot id. The kernel's clock for these times
  * ticks only every few milliseconds, so a second write in the same tick does not change them. For

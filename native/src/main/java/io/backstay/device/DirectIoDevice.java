@@ -29,7 +29,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * not possible, or needs more than 4096, all IO uses the page cache with alignment 1.
  *
  * <p><b>Flush</b> is fdatasync, which covers the data of both paths, the size and allocations, and
- * the disk's own cache. A failure is reported, and the flush is not retried here (rule L3).
+ * the disk's own cache. A failure is reported, and the flush is not retried here.
  */
 final class DirectIoDevice implements BlockDevice {
   private static final int ALIGNMENT_BYTES_MAX = BufferPool.ALIGNMENT_BYTES;

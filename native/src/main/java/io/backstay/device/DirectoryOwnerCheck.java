@@ -11,8 +11,8 @@ import java.nio.file.attribute.PosixFilePermission;
 import java.util.Optional;
 
 /**
- * Checks that no other user can change or replace files in a directory (rule U4). The files specify
- * programs and paths that are used with this process's privileges.
+ * Checks that no other user can change or replace files in a directory. The files specify programs
+ * and paths that are used with this process's privileges.
  */
 public final class DirectoryOwnerCheck {
   private static final int ROOT = 0;

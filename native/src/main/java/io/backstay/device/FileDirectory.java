@@ -249,7 +249,7 @@ public final class FileDirectory implements Directory {
     return path.resolve(Directory.requireValidName(name));
   }
 
-  /** Never follows a link, because root also writes to other users' directories (rule U5). */
+  /** Never follows a link, because root also writes to other users' directories. */
   private LinuxFile openFile(String name, int flags) throws IOException {
     LinuxFile file = LinuxFile.open(pathOf(name).toString(), flags | Syscalls.O_NOFOLLOW);
     try {

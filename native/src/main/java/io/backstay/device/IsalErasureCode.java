@@ -13,7 +13,7 @@ import java.util.Arrays;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** The erasure code of Intel's ISA-L (rule Q18). Only an archive with a pool loads the library. */
+/** The erasure code of Intel's ISA-L. Only an archive with a pool loads the library. */
 public final class IsalErasureCode implements ErasureCode {
   private static final String LIBRARY = "libisal.so.2";
 

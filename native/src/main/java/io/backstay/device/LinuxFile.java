@@ -81,7 +81,7 @@ final class LinuxFile implements Closeable {
 
   /**
    * Opens a file for writing. Unlike {@link #open}, fails if a path component has become a symbolic
-   * link (rule U5).
+   * link.
    *
    * @param real the path as resolved by {@link SafeLinkResolver}
    */
@@ -173,7 +173,7 @@ final class LinuxFile implements Closeable {
 
   /**
    * Asks the kernel to start writeback of a range. Errors are ignored: nothing is durable before
-   * {@link #flush}, which reports any errors (rule L3).
+   * {@link #flush}, which reports any errors.
    */
   void startWriteback(long offset, long lengthBytes) throws IOException {
     callUnchecked(
@@ -266,9 +266,9 @@ final class LinuxFile implements Closeable {
   }
 
   /**
-   * Makes a range read as zeroes (rule L7) and frees its space if possible. This never uses a plain
-   * discard, which may leave the old data readable. Returns false, with nothing changed, if the
-   * file system cannot zero ranges; the caller must then write zeroes.
+   * Makes a range read as zeroes and frees its space if possible. This never uses a plain discard,
+   * which may leave the old data readable. Returns false, with nothing changed, if the file system
+   * cannot zero ranges; the caller must then write zeroes.
    */
   boolean zero(long offset, long lengthBytes) throws IOException {
     long end = offset + lengthBytes;

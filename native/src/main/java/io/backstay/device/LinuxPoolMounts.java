@@ -12,12 +12,12 @@ import java.util.Collection;
 import java.util.Optional;
 import java.util.Set;
 
-/** The mounted file systems of this host, as the disks of a pool (rule Q16). */
+/** The mounted file systems of this host, as the disks of a pool. */
 public final class LinuxPoolMounts implements PoolMounts {
   /** The pool's directory on each disk. */
   public static final String DIRECTORY = "backstay-pool";
 
-  /** In a test group, a directory whose name ends like this stands in for a disk (rule P18). */
+  /** In a test group, a directory whose name ends like this stands in for a disk. */
   public static final String FAKE_DISK = ".test-disk";
 
   private final SmartctlReader smart;

@@ -60,7 +60,7 @@ public final class LinuxSharedMemoryStore implements SharedMemoryStore {
 
   /**
    * Any user can create files in {@code /dev/shm}, and could reuse the name of a file of ours that
-   * has disappeared. That user could then read recent writes and inject forged ones (rule U5).
+   * has disappeared. That user could then read recent writes and inject forged ones.
    */
   private static boolean isOurs(Path at) throws IOException {
     return Files.isRegularFile(at, LinkOption.NOFOLLOW_LINKS)

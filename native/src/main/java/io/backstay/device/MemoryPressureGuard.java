@@ -5,8 +5,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * Protects a process that the kernel needs in order to write back dirty pages (rule AT7). Both
- * measures need CAP_SYS_RESOURCE, and child processes inherit them.
+ * Protects a process that the kernel needs in order to write back dirty pages. Both measures need
+ * CAP_SYS_RESOURCE, and child processes inherit them.
  */
 public final class MemoryPressureGuard {
   private static final int PR_SET_IO_FLUSHER = 57;

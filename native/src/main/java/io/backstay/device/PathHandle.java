@@ -27,8 +27,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * The link-safe way to use a path that another user can modify (rule U5). A handle is a descriptor
- * for one file or directory, so it keeps referring to that object even if its name is replaced.
+ * The link-safe way to use a path that another user can modify. A handle is a descriptor for one
+ * file or directory, so it keeps referring to that object even if its name is replaced.
  *
  * <p>In the path that a handle is opened with, only links that belong to this user or root are
  * followed. Below a directory's handle, no link is followed at all, because a file server or a

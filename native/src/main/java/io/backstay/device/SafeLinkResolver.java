@@ -10,8 +10,8 @@ import java.util.Iterator;
 
 /**
  * Resolves the symbolic links in a path that will be written, following only links owned by this
- * user or root (rule U5). Another user could repoint a link at any time, and so use our permissions
- * to overwrite any file.
+ * user or root. Another user could repoint a link at any time, and so use our permissions to
+ * overwrite any file.
  */
 final class SafeLinkResolver {
   private static final int ROOT = 0;

@@ -14,15 +14,14 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * The owner of a certificate and, for an NBD client, the volumes that it may use (rule K5). Each
- * volume has a subject alternative name of type URI, in addition to the name described in {@link
- * PeerUri}:
+ * The owner of a certificate and, for an NBD client, the volumes that it may use. Each volume has a
+ * subject alternative name of type URI, in addition to the name described in {@link PeerUri}:
  *
  * <pre>
  *   backstay-volume://GROUP/NAME/BORN        backstay-volume://home/vol0/17
  * </pre>
  *
- * BORN distinguishes the volume from earlier and later ones with the same name (rule U8).
+ * BORN distinguishes the volume from earlier and later ones with the same name.
  *
  * @param volumes by name, with {@link VolumeRecord#createdVersion}; empty unless the peer is a
  *     {@link Role#CLIENT}

@@ -14,8 +14,8 @@ import java.util.HexFormat;
 import java.util.List;
 
 /**
- * A server's group, role and name (rule K5). Its certificate holds them in exactly one subject
- * alternative name of type URI,
+ * A server's group, role and name. Its certificate holds them in exactly one subject alternative
+ * name of type URI,
  *
  * <pre>
  *   backstay://GROUP/ROLE/NAME        backstay://home/archive/a0
@@ -49,7 +49,7 @@ public final class PeerUri {
     return parse(uris.getFirst());
   }
 
-  /** SHA-256 of the public key, in hex. Unchanged by certificate renewal (rule N4). */
+  /** SHA-256 of the public key, in hex. Unchanged by certificate renewal. */
   public static String keyHash(X509Certificate certificate) {
     return keyHash(certificate.getPublicKey());
   }

@@ -40,10 +40,9 @@ import java.util.Set;
 import java.util.function.Predicate;
 
 /**
- * Checks that data was signed by a member of this group with the required role (rule K5). The
- * checks, in order: the certificate must name this group, be issued by the group's CA, permit
- * signing, name the required role and be currently valid; then the signature must be correct.
- * Thread-safe.
+ * Checks that data was signed by a member of this group with the required role. The checks, in
+ * order: the certificate must name this group, be issued by the group's CA, permit signing, name
+ * the required role and be currently valid; then the signature must be correct. Thread-safe.
  */
 public final class SignatureVerifier {
   /**
@@ -67,7 +66,7 @@ public final class SignatureVerifier {
   }
 
   /**
-   * An authority that accepts signatures only from the given operators (rule N4).
+   * An authority that accepts signatures only from the given operators.
    *
    * @param keys tests a key in the format of {@link PeerUri#keyHash}
    */
@@ -85,8 +84,8 @@ public final class SignatureVerifier {
 
   /**
    * Returns the record, if the catalog signed it. The record stays valid after the catalog's
-   * certificate has expired, because servers continue without the catalog (rule K1). Only a newer
-   * version replaces a record (rule M3).
+   * certificate has expired, because servers continue without the catalog. Only a newer version
+   * replaces a record.
    *
    * @throws BackstayException not-authorised, wrong-group
    */
@@ -203,7 +202,7 @@ public final class SignatureVerifier {
   }
 
   /**
-   * Checks that a node of the catalog has signed exactly these records (rule C4).
+   * Checks that a node of the catalog has signed exactly these records.
    *
    * @param expected the proof that matches the records
    * @param known the newest list of nodes that the caller trusts

@@ -16,10 +16,7 @@ import java.security.PrivateKey;
 import java.security.Signature;
 import java.security.cert.X509Certificate;
 
-/**
- * Signs with a signing key of the group (rule K5); {@link SignatureVerifier} verifies the
- * signatures.
- */
+/** Signs with a signing key of the group; {@link SignatureVerifier} verifies the signatures. */
 public final class Signer {
   private final PrivateKey key;
   private final X509Certificate certificate;
@@ -38,7 +35,7 @@ public final class Signer {
         Pem.parseCertificate(Files.readAllBytes(certificateFile), certificateFile.toString()));
   }
 
-  /** Signs a record; used by the catalog (rule M3). */
+  /** Signs a record; used by the catalog. */
   public SignedContent sign(VolumeRecord record) {
     return sign(Cbor.write(record));
   }
@@ -48,17 +45,17 @@ public final class Signer {
     return sign(Cbor.write(grant));
   }
 
-  /** Signs a retention policy; used by operators (rule T1). */
+  /** Signs a retention policy; used by operators. */
   public SignedContent sign(SharedRetention retention) {
     return sign(Cbor.write(retention));
   }
 
-  /** Signs the paths that a volume may use; used by operators (rule U2). */
+  /** Signs the paths that a volume may use; used by operators. */
   public SignedContent sign(PathPermission permission) {
     return sign(Cbor.write(permission));
   }
 
-  /** Signs the permission to read virtual machines; used by operators (rule V12). */
+  /** Signs the permission to read virtual machines; used by operators. */
   public SignedContent sign(VmReadPermission access) {
     return sign(Cbor.write(access));
   }

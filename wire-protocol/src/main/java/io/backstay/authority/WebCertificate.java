@@ -23,8 +23,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The certificate that a gateway shows to browsers (rule W1). It comes from an outside authority,
- * so all usual key formats are accepted: RSA or EC, as PKCS#8 or in OpenSSL's traditional format.
+ * The certificate that a gateway shows to browsers. It comes from an outside authority, so all
+ * usual key formats are accepted: RSA or EC, as PKCS#8 or in OpenSSL's traditional format.
  *
  * @param chain the server's own certificate comes first
  */

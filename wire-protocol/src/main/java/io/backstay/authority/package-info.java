@@ -1,5 +1,5 @@
 /**
- * Reads the group's certificates, and creates and verifies signatures (rule K5). Uses only the JDK.
+ * Reads the group's certificates, and creates and verifies signatures. Uses only the JDK.
  * Certificates are issued by {@code io.backstay.pki}.
  */
 package io.backstay.authority;

@@ -1,2 +1,2 @@
-/** The files inside a point, as an archive describes and sends them (rule W12). */
+/** The files inside a point, as an archive describes and sends them. */
 package io.backstay.files;

@@ -11,9 +11,8 @@ import java.util.Objects;
 import java.util.regex.Pattern;
 
 /**
- * An operator's permission to use the console and the HTTP API (rule W2). It is the content of a
- * {@link SignedContent}. Each server that acts on a pass verifies it, so a gateway cannot invent
- * one.
+ * An operator's permission to use the console and the HTTP API. It is the content of a {@link
+ * SignedContent}. Each server that acts on a pass verifies it, so a gateway cannot invent one.
  *
  * @param id 16 random hex digits; not a secret
  * @param name the person or script that uses the pass

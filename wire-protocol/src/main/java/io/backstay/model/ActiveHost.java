@@ -4,9 +4,9 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.Optional;
 
 /**
- * The host that runs Temporal and sends notifications (rules C12, C14). A group that has never had
- * a second node, and has never moved to another Temporal server, has no such record: its first host
- * is active, in generation 0.
+ * The host that runs Temporal and sends notifications. A group that has never had a second node,
+ * and has never moved to another Temporal server, has no such record: its first host is active, in
+ * generation 0.
  *
  * @param node the catalog node on that host
  * @param generation increases with each move. Servers refuse workers of earlier generations

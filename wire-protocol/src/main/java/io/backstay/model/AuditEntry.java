@@ -3,7 +3,7 @@ package io.backstay.model;
 import java.time.Instant;
 
 /**
- * A state-changing command that a user ran in the group (rule N7).
+ * A state-changing command that a user ran in the group.
  *
  * @param user the invoking user, even under sudo
  * @param host where it was run; the operator's name if that host has no server

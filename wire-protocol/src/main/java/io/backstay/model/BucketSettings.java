@@ -8,7 +8,7 @@ import java.util.Optional;
 
 /**
  * Everything that an archive needs to use a bucket. The first host stores the settings, so they are
- * also in the recovery kit (rule Q6).
+ * also in the recovery kit.
  *
  * @param name used like the name of an archive, as in {@code replicate --to}
  * @param credentials empty for a directory
@@ -16,10 +16,9 @@ import java.util.Optional;
  * @param lock the minimum time for which kept points stay locked; zero for no locks
  * @param archives the archives that use the bucket; empty for all, including future ones
  * @param history id of the group's {@link GroupHistory} in which an operator allowed writing. A
- *     group that is restarted from a copy has another history, so it only reads the bucket (rule
- *     Q7)
+ *     group that is restarted from a copy has another history, so it only reads the bucket
  * @param before points of earlier histories are ignored if the store received them at this time or
- *     later, because an intruder may have forged them (rule Q9)
+ *     later, because an intruder may have forged them
  * @param removed whether the group no longer uses the bucket. The key is kept, so that the bucket
  *     can be added again
  */

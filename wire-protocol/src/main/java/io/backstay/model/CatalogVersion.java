@@ -3,7 +3,7 @@ package io.backstay.model;
 import java.util.Objects;
 
 /**
- * Identifies a state of the catalog (rule J3).
+ * Identifies a state of the catalog.
  *
  * @param revision number of changes in {@code history}
  */

@@ -8,9 +8,9 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * A symmetric table of the operations that may run concurrently on one volume (rule K2). Operations
- * that only take a hold (restore, verify) do not reserve the volume, so they work without the
- * catalog. Instead, the archive checks its holds before it deletes anything (rule X10).
+ * A symmetric table of the operations that may run concurrently on one volume. Operations that only
+ * take a hold (restore, verify) do not reserve the volume, so they work without the catalog.
+ * Instead, the archive checks its holds before it deletes anything.
  */
 public final class ConcurrencyRules {
   private static final Set<OperationKind> WITHOUT_RESERVATION =

@@ -8,22 +8,22 @@ import java.util.Optional;
 
 /**
  * A position in a volume's log at which a diff can end, so that the volume can be restored as of
- * that moment (rule M1). A cut lies between two packs, in the durable part of the log.
+ * that moment. A cut lies between two packs, in the durable part of the log.
  *
- * @param session number of the log's session (rule M2)
+ * @param session number of the log's session
  * @param lsid the image at this cut includes all writes before this log position
  * @param gid one more than the previous cut's gid in this session
  * @param time time of the cut, by the storage server's wall clock; at that time, the volume still
- *     had exactly the cut's content. With {@code clockSet} subtracted, cut times never decrease
- *     (rule M4). If several cuts have the same time, looking up that time selects the newest cut
+ *     had exactly the cut's content. With {@code clockSet} subtracted, cut times never decrease. If
+ *     several cuts have the same time, looking up that time selects the newest cut
  * @param firstWrite time of the first write after the previous cut; empty if there was none, or if
  *     it is not known
  * @param explicit whether a user requested the cut as a snapshot; a merge never removes such a cut
- * @param operation the operation that requested it, if any (rule K3)
- * @param volumeBytes size of the volume (rule L9); missing in the first cut of a session
+ * @param operation the operation that requested it, if any
+ * @param volumeBytes size of the volume; missing in the first cut of a session
  * @param clockSet total correction of the wall clock since the first cut of the volume, positive or
  *     negative; empty if it is zero
- * @param random distinguishes two cuts with the same gid (rule P3); empty for a plain volume
+ * @param random distinguishes two cuts with the same gid; empty for a plain volume
  */
 public record Cut(
     int session,
@@ -68,8 +68,8 @@ public record Cut(
 
   /**
    * A number that distinguishes this cut from another with the same gid. A storage server reissues
-   * gids if its disk was replaced by an older copy (rule P3). Half of the number is derived from
-   * the position and time; the other half is random.
+   * gids if its disk was replaced by an older copy. Half of the number is derived from the position
+   * and time; the other half is random.
    */
   public long fingerprint() {
     return random

@@ -8,7 +8,7 @@ import java.time.ZoneId;
 import java.util.Objects;
 
 /**
- * The part of each day in which runs may start (rule S2).
+ * The part of each day in which runs may start.
  *
  * @param to exclusive; refers to the next day if earlier than {@code from}
  */

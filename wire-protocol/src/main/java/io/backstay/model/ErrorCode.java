@@ -7,45 +7,45 @@ import java.util.Arrays;
 import java.util.Locale;
 
 /**
- * The reasons for a refusal. Each has a stable name for scripts and workflows (rule K4), retry
- * advice for the caller, and a command-line exit code. The comments on the constants are published
- * in docs/reference/errors.md.
+ * The reasons for a refusal. Each has a stable name for scripts and workflows, retry advice for the
+ * caller, and a command-line exit code. The comments on the constants are published in
+ * docs/reference/errors.md.
  */
 public enum ErrorCode {
   /** Another run or operation is already working on the volume. */
   ALREADY_RUNNING(RetryAdvice.REFUSE, 7),
-  /** The same operation id or workflow id was used before with different input (rule K3). */
+  /** The same operation id or workflow id was used before with different input. */
   INPUT_MISMATCH(RetryAdvice.REFUSE, 7),
-  /** The command's epoch is lower than the highest epoch that the server has seen (rule K2). */
+  /** The command's epoch is lower than the highest epoch that the server has seen. */
   FENCED(RetryAdvice.FENCED, 7),
-  /** Another run has taken over the reservation; this run undoes nothing (rule K2). */
+  /** Another run has taken over the reservation; this run undoes nothing. */
   SUPERSEDED(RetryAdvice.FENCED, 7),
-  /** Retention conflicts with another operation; whichever started later waits (rule G4). */
+  /** Retention conflicts with another operation; whichever started later waits. */
   BUSY(RetryAdvice.RETRY, 7),
   /** The point is held by a run, a replication or an export, or too many points are held. */
   HELD(RetryAdvice.REFUSE, 7),
-  /** The point is locked until a later time (rule T1). */
+  /** The point is locked until a later time. */
   LOCKED(RetryAdvice.REFUSE, 7),
   /** The file or device is already in use on this host. Paths cannot be shared. */
   IN_USE(RetryAdvice.REFUSE, 7),
-  /** Old data is not removed because the clocks of two servers differ too much (rule T3). */
+  /** Old data is not removed because the clocks of two servers differ too much. */
   CLOCK_SKEW(RetryAdvice.REFUSE, 7),
   /** The record has been modified since it was read. */
   VERSION_CONFLICT(RetryAdvice.REFUSE, 7),
 
   /**
    * Other servers have a conflicting log for the storage server's session, or no longer accept that
-   * session's log. The storage server starts a new session (rule M2).
+   * session's log. The storage server starts a new session.
    */
   LOG_DIVERGED(RetryAdvice.REFUSE, 4),
   /**
    * The storage server's disk was rolled back: other servers have newer writes to the volume. An
-   * operator has to choose which data to keep (rule P3).
+   * operator has to choose which data to keep.
    */
   SOURCE_OUTDATED(RetryAdvice.REFUSE, 4),
   /**
    * The two servers belong to different histories of the group, or the catalog's files were rolled
-   * back. An operator has to decide which history to keep (rule J3).
+   * back. An operator has to decide which history to keep.
    */
   HISTORY_DIVERGED(RetryAdvice.RETRY, 4),
   /** The run or operation was cancelled. */
@@ -62,7 +62,7 @@ public enum ErrorCode {
   NOT_FOUND(RetryAdvice.REFUSE, 6),
   /** No restore point matches the request. */
   POINT_NOT_FOUND(RetryAdvice.REFUSE, 13),
-  /** The log up to the point was discarded, and no server has a copy (rule L6). */
+  /** The log up to the point was discarded, and no server has a copy. */
   NEVER_RESTORABLE(RetryAdvice.REFUSE, 13),
   /** Something with this name already exists. */
   ALREADY_EXISTS(RetryAdvice.REFUSE, 4),
@@ -72,26 +72,26 @@ public enum ErrorCode {
   NOT_EMPTY(RetryAdvice.REFUSE, 4),
   /** The target, device or log is too small. */
   TOO_SMALL(RetryAdvice.REFUSE, 4),
-  /** There are too few archives in distinct locations to hold the volume's copies (rule R7). */
+  /** There are too few archives in distinct locations to hold the volume's copies. */
   TOO_FEW_ARCHIVES(RetryAdvice.REFUSE, 4),
   /** The path cannot be used: for example, it is a directory, or the server cannot access it. */
   UNUSABLE_PATH(RetryAdvice.REFUSE, 4),
-  /** A volume cannot shrink, because data after the new end would be lost (rule L9). */
+  /** A volume cannot shrink, because data after the new end would be lost. */
   WOULD_SHRINK(RetryAdvice.REFUSE, 4),
-  /** The target is no longer the file or device that the operation wrote to earlier (rule K6). */
+  /** The target is no longer the file or device that the operation wrote to earlier. */
   TARGET_CHANGED(RetryAdvice.REFUSE, 4),
-  /** The operation requires a logged volume (rule L10). */
+  /** The operation requires a logged volume. */
   NEEDS_LOG(RetryAdvice.REFUSE, 4),
-  /** No restore point exists for a hash backup to compare against (rule H1). */
+  /** No restore point exists for a hash backup to compare against. */
   NEEDS_FULL_BACKUP(RetryAdvice.REFUSE, 4),
-  /** No part of the log is missing, so a hash backup is not needed (rule H3). */
+  /** No part of the log is missing, so a hash backup is not needed. */
   LOG_INTACT(RetryAdvice.REFUSE, 4),
-  /** No archive receives this volume's log, so no snapshot would be restorable (rule M2). */
+  /** No archive receives this volume's log, so no snapshot would be restorable. */
   NOT_PROTECTED(RetryAdvice.REFUSE, 4),
   /** The volume's newest point cannot be deleted. */
   NEWEST_POINT(RetryAdvice.REFUSE, 4),
 
-  /** A run uses a path that no operator has permitted; the run waits for approval (rule U2). */
+  /** A run uses a path that no operator has permitted; the run waits for approval. */
   PATH_NOT_APPROVED(RetryAdvice.RETRY, 12),
   /** The caller's certificate, key or signature does not permit this. */
   NOT_AUTHORISED(RetryAdvice.REFUSE, 12),
@@ -178,7 +178,7 @@ public enum ErrorCode {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
-  /** The code with the given name; {@link #OTHER} for a name from a newer release (rule K7). */
+  /** The code with the given name; {@link #OTHER} for a name from a newer release. */
   @JsonCreator
   public static ErrorCode of(String word) {
     return Arrays.stream(values())

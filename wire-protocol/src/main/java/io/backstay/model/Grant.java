@@ -6,10 +6,10 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * An operator's permission for one destructive step of one run (rules K5, U3). It is the content of
- * a {@link SignedContent}. The catalog keeps the grant until the run is over. The server that will
- * destroy data checks the grant once, commits its nonce together with the ledger entry, and does
- * not check the expiry again for that operation.
+ * An operator's permission for one destructive step of one run. It is the content of a {@link
+ * SignedContent}. The catalog keeps the grant until the run is over. The server that will destroy
+ * data checks the grant once, commits its nonce together with the ledger entry, and does not check
+ * the expiry again for that operation.
  *
  * @param run original run id: no other run can use the grant
  * @param command the permitted work: "clear-volume", "restore" (overwriting), "delete-point",
@@ -33,8 +33,7 @@ public record Grant(
     String nonce) {
   /**
    * Time from signing to expiry. The period is long because a run may have to wait for a server
-   * before its grant is checked. The catalog remembers finished runs for at least as long (rule
-   * K11).
+   * before its grant is checked. The catalog remembers finished runs for at least as long.
    */
   public static final Duration VALID_FOR = Duration.ofDays(1);
 

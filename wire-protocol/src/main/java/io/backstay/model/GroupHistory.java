@@ -8,9 +8,9 @@ import java.util.random.RandomGenerator;
 import java.util.regex.Pattern;
 
 /**
- * One history of a group (rule J1). Revisions, epochs, versions and gids are comparable only within
- * one history. A group that is restarted from a copy, as in a recovery rehearsal, gets a new
- * history, because the original may keep running. Only the catalog starts a new history.
+ * One history of a group. Revisions, epochs, versions and gids are comparable only within one
+ * history. A group that is restarted from a copy, as in a recovery rehearsal, gets a new history,
+ * because the original may keep running. Only the catalog starts a new history.
  *
  * @param id random, 8 hexadecimal digits
  * @param forks this history's ancestors, parent first

@@ -2,7 +2,7 @@ package io.backstay.model;
 
 /**
  * Archive: find stored data that does not match its checksums, and replace it with data from
- * another archive (rule P19).
+ * another archive.
  *
  * @param from the other archive's server name
  */

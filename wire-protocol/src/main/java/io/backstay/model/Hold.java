@@ -5,7 +5,7 @@ import java.time.Instant;
 import java.util.Objects;
 
 /**
- * Prevents a point from being deleted, merged or replaced while an operation needs it (rule X10).
+ * Prevents a point from being deleted, merged or replaced while an operation needs it.
  *
  * @param operation id of the owning operation; also used as the id of the hold
  */
@@ -13,7 +13,7 @@ public record Hold(String operation, long gid, Instant expiry) {
   private static final String LOCK = "lock/";
   private static final String REPLICA = "replica/";
 
-  /** Creates the hold for a retention lock. Such a hold cannot be released (rule T1). */
+  /** Creates the hold for a retention lock. Such a hold cannot be released. */
   public static Hold forRetentionLock(long gid, Instant expiry) {
     return new Hold(LOCK + gid, gid, expiry);
   }

@@ -3,7 +3,7 @@ package io.backstay.model;
 import com.fasterxml.jackson.annotation.JsonValue;
 import java.util.Locale;
 
-/** Setting: what happens when the log of a protected volume is full (rule L6). */
+/** Setting: what happens when the log of a protected volume is full. */
 public enum LogFullPolicy {
   /** The oldest log data is discarded, so the volume needs a new backup. Clients never wait. */
   OVERFLOW,

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.annotation.JsonEnumDefaultValue;
 import com.fasterxml.jackson.annotation.JsonValue;
 import java.util.Locale;
 
-/** Which server must have the log before the storage server discards its own copy (rule X1). */
+/** Which server must have the log before the storage server discards its own copy. */
 public enum LogReleasePolicy {
   /** A proxy. If its disk is lost before the diffs reach the archives, a hash backup is needed. */
   @JsonEnumDefaultValue

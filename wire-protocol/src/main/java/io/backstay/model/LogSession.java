@@ -5,7 +5,7 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * A period in which a volume's log has no gap. A new session starts after a gap (rule M2).
+ * A period in which a volume's log has no gap. A new session starts after a gap.
  *
  * @param number increases with each session of a volume; a new volume starts at 0
  * @param uuid the log's uuid, stored in its super sector and in each wlog

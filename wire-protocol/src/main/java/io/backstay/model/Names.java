@@ -15,7 +15,7 @@ public final class Names {
   public static final int CHARACTERS_MAX = 63;
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_-]{0,62}");
 
-  /** The name of a copy that an archive has quarantined, such as "vol0~3f2a9c01" (rule J4). */
+  /** The name of a copy that an archive has quarantined, such as "vol0~3f2a9c01". */
   private static final Pattern QUARANTINED_NAME =
       Pattern.compile(NAME.pattern() + "~[0-9a-f-]{1,20}");
 

@@ -11,12 +11,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The nodes of the catalog, as signed by an operator (rule C17). Only these servers may lead, and
- * only their signatures count. A group that has never had a second node has no list.
+ * The nodes of the catalog, as signed by an operator. Only these servers may lead, and only their
+ * signatures count. A group that has never had a second node has no list.
  *
  * @param version higher than that of the previous list
  * @param voters number of nodes that vote: 1, or {@link #VOTERS}
- * @param authority the node on the first host, which has the group's keys (rule C16)
+ * @param authority the node on the first host, which has the group's keys
  * @param retired former nodes, and former keys of present nodes
  */
 public record NodeList(
@@ -113,8 +113,8 @@ public record NodeList(
   }
 
   /**
-   * The list for a new history with one node (rule C15). Its version also supersedes lists that the
-   * lost nodes issued after this one.
+   * The list for a new history with one node. Its version also supersedes lists that the lost nodes
+   * issued after this one.
    */
   public NodeList forRecovery(Node only) {
     NodeList next = nextVersion(1, only.name(), List.of(only));

@@ -6,8 +6,8 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * What the catalog keeps of an open run, so that a worker can start it again if Temporal forgets it
- * (rule C1).
+ * What the catalog keeps of an open run, so that a worker can start it again if Temporal forgets
+ * it.
  *
  * @param originalRunId the id under which servers know the run's operations and reservation
  * @param type workflow type, such as "Restore"

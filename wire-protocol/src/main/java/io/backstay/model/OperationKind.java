@@ -44,8 +44,8 @@ public enum OperationKind {
   BUCKET;
 
   /**
-   * Whether the operation always destroys data, and therefore needs a grant (rule K5) and a check
-   * with the catalog (rule K11).
+   * Whether the operation always destroys data, and therefore needs a grant and a check with the
+   * catalog.
    */
   public boolean isDestructive() {
     return switch (this) {

@@ -7,8 +7,8 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * Progress and result of an operation, as reported by its server (rule K4). After a restart, the
- * same report is built from the ledger entry.
+ * Progress and result of an operation, as reported by its server. After a restart, the same report
+ * is built from the ledger entry.
  *
  * @param operation original run id + "/" + step
  * @param server server name
@@ -52,9 +52,7 @@ public record OperationReport(
   /** The state of a ledger entry. Only RUNNING is transient. */
   public enum State {
     RUNNING,
-    /**
-     * Stopped after 30 minutes unwatched. A start command with the same id resumes it (rule K3).
-     */
+    /** Stopped after 30 minutes unwatched. A start command with the same id resumes it. */
     PARKED,
     DONE,
     REFUSED,

@@ -10,7 +10,7 @@ import java.util.TreeSet;
 
 /**
  * The operators of a group. Servers verify that each list is signed by an operator from the
- * previous list (rule N4).
+ * previous list.
  *
  * @param version higher than the previous list's
  * @param operators maps each name to the SHA-256 hashes, in hex, of the operator's TLS and signing

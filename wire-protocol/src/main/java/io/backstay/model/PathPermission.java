@@ -6,13 +6,12 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * An operator's signed permission for servers to use certain paths for one volume (rule U2). The
- * permission never expires, so that a recovery can use the paths again. It does not allow
- * destroying data: see {@link Grant}.
+ * An operator's signed permission for servers to use certain paths for one volume. The permission
+ * never expires, so that a recovery can use the paths again. It does not allow destroying data: see
+ * {@link Grant}.
  *
  * @param paths each as NODE:/absolute/path
  * @param movedFrom the lost host that owned these paths, if the permission comes from a takeover
- *     (rule N8)
  */
 public record PathPermission(
     String group,

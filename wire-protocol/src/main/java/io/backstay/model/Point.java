@@ -14,16 +14,13 @@ import java.util.Optional;
  * @param time the moment that the point captures, in UTC; for a plain volume, the start of the
  *     backup
  * @param clean whether the image has exactly generation {@code gid}
- * @param sizeBytes size of the image, which is the size of a restore (rule L9)
+ * @param sizeBytes size of the image, which is the size of a restore
  * @param storedBytes disk space used by the image on the archive
- * @param proof evidence that nobody wrote to the source while it was read (rule L10)
+ * @param proof evidence that nobody wrote to the source while it was read
  * @param explicit whether a user requested the point; a merge never removes such a point
- * @param quietUntil end of the period without writes that began at {@code time} (rule M4); empty if
- *     unknown
- * @param timeRange range of possible times, if the clock was corrected around {@code time} (rule
- *     M4)
- * @param lockedUntil nothing can remove the point before this time (rule T1); set only in point
- *     listings
+ * @param quietUntil end of the period without writes that began at {@code time}; empty if unknown
+ * @param timeRange range of possible times, if the clock was corrected around {@code time}
+ * @param lockedUntil nothing can remove the point before this time; set only in point listings
  */
 @RecordBuilder
 public record Point(
@@ -83,7 +80,7 @@ public record Point(
     this(gid, time, label, clean, sizeBytes, storedBytes, proof, true, Optional.empty());
   }
 
-  /** Evidence that nobody wrote to the source while it was read (rule L10). */
+  /** Evidence that nobody wrote to the source while it was read. */
   public enum ConsistencyProof {
     /** The source was read from a frozen copy, or the image was corrected from the log. */
     FROZEN,
@@ -91,7 +88,7 @@ public record Point(
     UNCHANGED,
     /** There is no evidence: shown as "unproven". */
     UNPROVEN,
-    /** Read from a frozen copy, taken while the guest's file systems were frozen (rule V7). */
+    /** Read from a frozen copy, taken while the guest's file systems were frozen. */
     CONSISTENT,
     /** Frozen while the VM was running: its file systems look as they would after a power loss. */
     CRASH_CONSISTENT;
@@ -129,8 +126,8 @@ public record Point(
   }
 
   /**
-   * Whether the volume had exactly these bytes at the given time (rule M4). Always false if the
-   * point's time is in doubt, because it is not known how long the clock was wrong.
+   * Whether the volume had exactly these bytes at the given time. Always false if the point's time
+   * is in doubt, because it is not known how long the clock was wrong.
    */
   public boolean isExactAt(Instant then) {
     return timeRange.isEmpty() && !then.isBefore(time) && !then.isAfter(unchangedUntil());

@@ -5,8 +5,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Records whether a retention, merge or apply operation removes a point, or why the point is kept
- * (rule T4).
+ * Records whether a retention, merge or apply operation removes a point, or why the point is kept.
  *
  * @param reasons why the point is kept; empty if it is removed
  */

@@ -5,7 +5,7 @@ import java.util.Objects;
 
 /**
  * Identifies the run that is currently allowed to change a volume. The catalog grants one
- * reservation per volume (rule K2).
+ * reservation per volume.
  *
  * @param workflowId workflow id of the holder
  * @param originalRunId id of the holder's run before any reset. Our workflows never use

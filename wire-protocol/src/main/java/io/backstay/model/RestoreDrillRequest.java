@@ -1,8 +1,8 @@
 package io.backstay.model;
 
 /**
- * Archive: restore a point to a scratch file, read it back and delete the file (rule P17). Takes a
- * hold on the point, like {@link Work.Restore}.
+ * Archive: restore a point to a scratch file, read it back and delete the file. Takes a hold on the
+ * point, like {@link Work.Restore}.
  */
 public record RestoreDrillRequest(long gid) implements Work.IntegrityWork {
   public RestoreDrillRequest {

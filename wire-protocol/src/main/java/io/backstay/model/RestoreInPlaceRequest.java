@@ -5,7 +5,7 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * Storage server: replace the volume's content with a point from an archive (rule P12).
+ * Storage server: replace the volume's content with a point from an archive.
  *
  * @param gid the point to restore; empty for the newest point, including all writes in the volume's
  *     log
@@ -32,7 +32,7 @@ public record RestoreInPlaceRequest(
 
   /**
    * Refuses if there is a standby, because the clients' RAID would not notice that one of its
-   * mirrors has changed (rule R8).
+   * mirrors has changed.
    *
    * @param isLost tests whether a storage server reports the volume as unknown
    * @throws BackstayException {@code wrong-state}

@@ -5,8 +5,8 @@ import java.time.ZoneId;
 import java.util.Objects;
 
 /**
- * Specifies which points of a volume an archive keeps (rule T1). A point is kept if at least one of
- * these fields selects it.
+ * Specifies which points of a volume an archive keeps. A point is kept if at least one of these
+ * fields selects it.
  *
  * @param last keep this many of the newest points
  * @param within keep every point that is at most this much older than the newest point

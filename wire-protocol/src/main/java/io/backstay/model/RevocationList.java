@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * The passes that were ended early (rule W2). Every server has them in its copy of the catalog, so
- * a revocation stays in effect while the catalog is unreachable.
+ * The passes that were ended early. Every server has them in its copy of the catalog, so a
+ * revocation stays in effect while the catalog is unreachable.
  *
  * @param upTo all passes issued up to this time are revoked
  * @param tokens later passes that were revoked individually, at most {@link #TOKENS_MAX}

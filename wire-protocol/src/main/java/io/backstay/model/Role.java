@@ -3,14 +3,14 @@ package io.backstay.model;
 import com.fasterxml.jackson.annotation.JsonValue;
 import java.util.Locale;
 
-/** A process's role, stored in its certificate. It determines the process's rights (rule K5). */
+/** A process's role, stored in its certificate. It determines the process's rights. */
 public enum Role {
   CATALOG,
   STORAGE,
   PROXY,
   ARCHIVE,
   WORKER,
-  /** Serves the web console and the HTTP API. May only query, and forward passes (rule W1). */
+  /** Serves the web console and the HTTP API. May only query, and forward passes. */
   GATEWAY,
   /** A human operator. May send any command, and signs grants with a second certificate. */
   OPERATOR,

@@ -12,7 +12,7 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * The catalog's record of a schedule that starts runs (rule S1).
+ * The catalog's record of a schedule that starts runs.
  *
  * @param version assigned by the catalog with each change, never used twice
  * @param volumes names, separated by commas; {@code *} matches any characters
@@ -23,8 +23,8 @@ import java.util.Optional;
  * @param policy name of the policy that owns the schedule; empty if there is none
  * @param concurrency number of volumes that each server works on at the same time; empty for the
  *     default
- * @param repairAfter how long an archive must be down before the volumes get a new copy elsewhere
- *     (rule Q12); empty if they get none
+ * @param repairAfter how long an archive must be down before the volumes get a new copy elsewhere;
+ *     empty if they get none
  */
 public record ScheduleRecord(
     String name,
@@ -49,7 +49,7 @@ public record ScheduleRecord(
     /** Time between two runs. */
     Duration interval();
 
-    /** The window in which runs may start (rule S2); empty for all day. */
+    /** The window in which runs may start; empty for all day. */
     Optional<DailyWindow> window();
 
     /** At fixed intervals, aligned to the start of an hour or day. */

@@ -2,7 +2,7 @@ package io.backstay.model;
 
 import java.util.Objects;
 
-/** Archive: read the volume's stored data now, without a rate limit (rule Q1). */
+/** Archive: read the volume's stored data now, without a rate limit. */
 public record ScrubRequest(Scope reading) implements Work.IntegrityWork {
   /** What the archive reads before it reports the volume's damage. */
   public enum Scope {

@@ -11,16 +11,15 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * The catalog's record of a server: one process with one role on one host (rule K1).
+ * The catalog's record of a server: one process with one role on one host.
  *
  * @param address host:port of the data and command port
  * @param metricsAddress host:port of /metrics, /health and /ready
- * @param labels location of the server, such as {@code datacenter=tokyo} and {@code rack=r1} (rule
- *     R7)
- * @param key SHA-256 of its public key, in hex. Only the server with this key belongs to the group
- *     (rule N4). Empty in records that are not in the catalog yet
- * @param protocol version of the protocol that the group uses (rule N12). Set only in the catalog
- *     server's own record
+ * @param labels location of the server, such as {@code datacenter=tokyo} and {@code rack=r1}
+ * @param key SHA-256 of its public key, in hex. Only the server with this key belongs to the group.
+ *     Empty in records that are not in the catalog yet
+ * @param protocol version of the protocol that the group uses. Set only in the catalog server's own
+ *     record
  */
 public record ServerRecord(
     String name,
@@ -126,7 +125,7 @@ public record ServerRecord(
 
   /**
    * Whether this server is believed about its host. A gateway is the most exposed server, so it is
-   * believed only if the host has nothing but gateways (rule W15).
+   * believed only if the host has nothing but gateways.
    */
   public boolean canReportForHost(List<ServerRecord> group) {
     return role != Role.GATEWAY

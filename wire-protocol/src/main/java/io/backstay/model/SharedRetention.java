@@ -5,7 +5,7 @@ import java.util.Objects;
 /**
  * A retention policy for all volumes whose names match a pattern, including volumes added later. An
  * operator signs it, and the archive checks the signature each time it removes points under this
- * policy (rule T1). A volume's own policy takes precedence.
+ * policy. A volume's own policy takes precedence.
  *
  * @param volumes in the format of {@link Names#selectorPattern}
  */

@@ -5,8 +5,7 @@ import java.util.Objects;
 import java.util.stream.Stream;
 
 /**
- * Settings for sending the log of a volume to its archives: proxies, compression, limits (rules X1,
- * X2).
+ * Settings for sending the log of a volume to its archives: proxies, compression, limits.
  *
  * @param proxies server names, in the order in which the storage server tries them; if empty, the
  *     log is not sent

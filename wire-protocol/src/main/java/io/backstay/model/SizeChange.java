@@ -1,6 +1,6 @@
 package io.backstay.model;
 
-/** Checks a volume's new size (rule L9). Shared so that all servers give the same error. */
+/** Checks a volume's new size. Shared so that all servers give the same error. */
 public record SizeChange(String volume, long fromBytes, long toBytes) {
   /** The size of a plain volume must be a multiple of this. */
   public static final int SECTOR_BYTES = 512;

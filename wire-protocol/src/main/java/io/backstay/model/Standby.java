@@ -5,7 +5,7 @@ import java.util.Objects;
 
 /**
  * An additional storage server for a logged volume. It holds the same data as the target, because
- * clients write to both (rule R8). Its log is not sent to any archive.
+ * clients write to both. Its log is not sent to any archive.
  *
  * @param storage server name
  * @param device absolute path of the data on the standby's host

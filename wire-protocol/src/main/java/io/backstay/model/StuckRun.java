@@ -4,7 +4,7 @@ import java.time.Instant;
 import java.util.Objects;
 
 /**
- * A Temporal run that cannot continue on its own (rule F3).
+ * A Temporal run that cannot continue on its own.
  *
  * @param workflowType such as "FullBackup"
  * @param since start of the run

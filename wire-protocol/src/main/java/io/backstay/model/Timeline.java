@@ -7,8 +7,8 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * A summary of the restore points that one archive has for a span of time (rule W8). Its size does
- * not depend on the number of points.
+ * A summary of the restore points that one archive has for a span of time. Its size does not depend
+ * on the number of points.
  *
  * @param from start of the span, and of the step with index 0
  * @param to end of the span, exclusive

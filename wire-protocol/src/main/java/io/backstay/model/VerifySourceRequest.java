@@ -1,7 +1,7 @@
 package io.backstay.model;
 
 /**
- * Archive: prove that the stored data matches the source (rule P13).
+ * Archive: prove that the stored data matches the source.
  *
  * @param bytesPerSecondMax 0 for no limit
  */

@@ -10,12 +10,12 @@ import java.util.regex.Pattern;
 
 /**
  * A disk of a virtual machine. It is identified by the VM's UUID and its target name, because the
- * file behind it changes with each snapshot (rule V6).
+ * file behind it changes with each snapshot.
  *
  * @param target libvirt's name for the disk, such as "vda"
  */
 public record VmDisk(String uuid, String target) {
-  /** Takes the place of a target in the volume that holds the VM's definition (rule V8). */
+  /** Takes the place of a target in the volume that holds the VM's definition. */
   public static final String DEFINITION = "definition";
 
   private static final Pattern PATH = Pattern.compile("/vm:([0-9a-f-]{36})/([\\w-]{1,32})");
@@ -48,7 +48,7 @@ public record VmDisk(String uuid, String target) {
         .toList();
   }
 
-  /** Whether this is the VM's definition, which is backed up like a disk (rule V8). */
+  /** Whether this is the VM's definition, which is backed up like a disk. */
   public boolean isDefinition() {
     return target.equals(DEFINITION);
   }

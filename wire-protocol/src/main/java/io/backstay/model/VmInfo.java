@@ -11,8 +11,8 @@ import java.util.Optional;
  * @param archives where its first backup goes; empty to let Backstay choose
  * @param stateFiles what is backed up with the definition, for people: "TPM state" and so on
  * @param omissions the parts other than disks that are neither backed up nor excluded
- * @param scratch present if its last backups ran out of scratch space (rule V11)
- * @param rehearsal the last one on this host (rule V17)
+ * @param scratch present if its last backups ran out of scratch space
+ * @param rehearsal the last one on this host
  */
 public record VmInfo(
     String name,

@@ -5,8 +5,8 @@ import java.util.Optional;
 
 /**
  * An operator's signed permission for a storage server to read the points of virtual machines, and
- * to boot them in a rehearsal (rules V12 and V17). It does not expire, so that a schedule can use
- * it. Defining or replacing a VM also needs a {@link Grant}.
+ * to boot them in a rehearsal. It does not expire, so that a schedule can use it. Defining or
+ * replacing a VM also needs a {@link Grant}.
  *
  * @param volumes in the format of {@link Names#selectorPattern}
  * @param storage the server that may read; empty for the one that backs up the volume

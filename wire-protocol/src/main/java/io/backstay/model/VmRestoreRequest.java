@@ -11,9 +11,8 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * What a storage server is asked to make of a virtual machine's backup (rules V12, V13 and V17).
- * The definition is not part of it: the server reads that from an archive. A {@link Grant} covers
- * exactly one order.
+ * What a storage server is asked to make of a virtual machine's backup. The definition is not part
+ * of it: the server reads that from an archive. A {@link Grant} covers exactly one order.
  *
  * @param volume the volume of the VM's definition
  * @param storage the server on the host that gets the VM
@@ -55,7 +54,7 @@ public record VmRestoreRequest(
   public enum Purpose {
     /** The VM itself, with its UUID and MAC addresses, on its own host or another one. */
     ORIGINAL,
-    /** A new VM whose network links are down (rule V8). */
+    /** A new VM whose network links are down. */
     COPY,
     /** A temporary VM without a network. */
     REHEARSAL

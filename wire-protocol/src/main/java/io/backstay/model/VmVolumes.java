@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 /**
  * The volumes of one virtual machine: {@code PREFIX-definition}, {@code PREFIX-vda} and so on. The
  * prefix is derived from the VM's name when it is added, and is kept if the VM is renamed, defined
- * again or moved (rule V14). The definition's record says which VM the volumes belong to now.
+ * again or moved. The definition's record says which VM the volumes belong to now.
  *
  * @param disks by target; includes disks that the VM no longer has
  */

@@ -7,10 +7,10 @@ import java.util.Locale;
 public enum VolumeKind {
   /**
    * A file or block device that other programs write to directly. It has no log, so only full and
-   * hash backups are possible (rule L10).
+   * hash backups are possible.
    */
   PLAIN,
-  /** A block device that Backstay itself serves over NBD, with a write log (rules L1 to L9). */
+  /** A block device that Backstay itself serves over NBD, with a write log. */
   LOGGED;
 
   @JsonValue

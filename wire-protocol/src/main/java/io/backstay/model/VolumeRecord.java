@@ -10,8 +10,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The settings of one volume (rule M3). The catalog signs the record, and each server keeps the
- * newest version that it has seen.
+ * The settings of one volume. The catalog signs the record, and each server keeps the newest
+ * version that it has seen.
  *
  * @param version increases by one with each change. For a given volume name it never decreases,
  *     even if the volume is cleared and added again. A new volume is sent to the catalog with
@@ -21,23 +21,22 @@ import java.util.stream.Stream;
  *     host
  * @param storage name of the target storage server
  * @param archives the archives that receive the volume's log, by name, in order
- * @param primary one of {@code archives}; it assigns the gids of a plain volume (rule L10)
+ * @param primary one of {@code archives}; it assigns the gids of a plain volume
  * @param log present for a logged volume
  * @param shipping settings for sending the log; present for a logged volume
  * @param source identity of {@code device}, to detect a different disk at the same path
- * @param replicas additional archives that receive their points from another archive (rule R1)
- * @param standbys other storage servers, to which clients write the same data (rule R8)
+ * @param replicas additional archives that receive their points from another archive
+ * @param standbys other storage servers, to which clients write the same data
  * @param createdVersion version of the volume's first record. It distinguishes a cleared volume
- *     from a later one with the same name (rule R0). Empty until the catalog has signed the record
- * @param history id of the group's history in which the catalog signed the record (rule J2). It
- *     tells a server which history its data belongs to, even if the server has lost its copy of the
- *     catalog
- * @param substitutes the copies that were added in place of unreachable archives (rule Q12). They
- *     do not raise the number of copies that the volume should have
+ *     from a later one with the same name. Empty until the catalog has signed the record
+ * @param history id of the group's history in which the catalog signed the record. It tells a
+ *     server which history its data belongs to, even if the server has lost its copy of the catalog
+ * @param substitutes the copies that were added in place of unreachable archives. They do not raise
+ *     the number of copies that the volume should have
  * @param retired when the storage server released the source for good. The archives keep the points
  *     of a retired volume, but it gets no new ones
  * @param preferredPrimary the archive that was the primary until it went down, and becomes the
- *     primary again once it has caught up (rule R6)
+ *     primary again once it has caught up
  */
 @RecordBuilder
 public record VolumeRecord(
@@ -111,7 +110,7 @@ public record VolumeRecord(
     return toBuilder().version(newVersion).build();
   }
 
-  /** A copy of this record that starts a new volume at the given version (rule R0). */
+  /** A copy of this record that starts a new volume at the given version. */
   public VolumeRecord asNewVolume(long first) {
     return withVersion(first).withCreatedVersion(Optional.of(first));
   }
@@ -121,7 +120,7 @@ public record VolumeRecord(
     return toBuilder().createdVersion(first).build();
   }
 
-  /** A copy of this record, tagged with the history in which the catalog signs it (rule J2). */
+  /** A copy of this record, tagged with the history in which the catalog signs it. */
   public VolumeRecord withHistory(GroupHistory group) {
     return toBuilder().history(Optional.of(group.id())).build();
   }
@@ -235,7 +234,7 @@ public record VolumeRecord(
     return archives.stream().filter(archive -> !archive.equals(excluded)).toList();
   }
 
-  // ---- multiple storage servers (rule R8)
+  // ---- multiple storage servers
 
   /** All storage servers that serve the volume, with the target first; none if it is retired. */
   public List<String> storages() {

@@ -6,8 +6,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Where a gateway serves the console (rule W1). Tokens must never cross a network unencrypted, so
- * any address other than loopback requires TLS, either here or at a reverse proxy.
+ * Where a gateway serves the console. Tokens must never cross a network unencrypted, so any address
+ * other than loopback requires TLS, either here or at a reverse proxy.
  *
  * @param listen host:port
  * @param url the address that browsers use, if it differs from {@code listen}: a host name that

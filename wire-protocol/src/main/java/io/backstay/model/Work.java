@@ -5,9 +5,9 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * The request that starts an operation on a server, with all its parameters (rule K3). Repeating an
- * operation id with the same work attaches to the operation or returns its result. Repeating it
- * with different work is refused as {@link ErrorCode#INPUT_MISMATCH}.
+ * The request that starts an operation on a server, with all its parameters. Repeating an operation
+ * id with the same work attaches to the operation or returns its result. Repeating it with
+ * different work is refused as {@link ErrorCode#INPUT_MISMATCH}.
  */
 public sealed interface Work {
   /** Work performed by a storage server. */
@@ -48,14 +48,14 @@ public sealed interface Work {
 
   OperationKind kind();
 
-  /** Whether the work may destroy data that is still wanted (rule K11). */
+  /** Whether the work may destroy data that is still wanted. */
   default boolean isDestructive() {
     return kind().isDestructive();
   }
 
   /**
    * The operator's {@link Grant}, if the work needs one. The run does not store the grant: the
-   * worker fetches it from the catalog when starting the work (rule U3).
+   * worker fetches it from the catalog when starting the work.
    */
   default Optional<SignedContent> grant() {
     return Optional.empty();
@@ -85,7 +85,7 @@ public sealed interface Work {
 
   /**
    * Storage or archive: use this record, which sets a new volume size. An archive then accepts
-   * images of up to that size. A storage server enlarges the volume while serving it (rule L9).
+   * images of up to that size. A storage server enlarges the volume while serving it.
    */
   record Resize(SignedContent record) implements RecordUpdate, StorageWork, ArchiveWork {
     public Resize {
@@ -100,7 +100,7 @@ public sealed interface Work {
 
   /**
    * Storage or archive: switch to this record, which has new settings for the log or the replicas.
-   * Proxies and archives also receive the record together with the log (rule M3).
+   * Proxies and archives also receive the record together with the log.
    */
   record SetVolume(SignedContent record) implements RecordUpdate, StorageWork, ArchiveWork {
     public SetVolume {
@@ -173,7 +173,7 @@ public sealed interface Work {
 
   /**
    * Storage server: bring the archive up to date by sending only the differences from its newest
-   * point (rule H1). The parameters are those of {@link FullBackup}.
+   * point. The parameters are those of {@link FullBackup}.
    */
   record HashBackup(String archive, String archiveAddress, long bytesPerSecondMax)
       implements Backup {
@@ -196,7 +196,7 @@ public sealed interface Work {
    *
    * @param host the host to restore to
    * @param receiver the storage server on that host, which writes the data; empty if the archive
-   *     writes the target itself (rule K6)
+   *     writes the target itself
    * @param overwrite whether a non-empty target may be overwritten, which requires the grant
    */
   record Restore(
@@ -266,7 +266,7 @@ public sealed interface Work {
     }
   }
 
-  /** Archive: delete one point. The newest point and held points cannot be deleted (rule L10). */
+  /** Archive: delete one point. The newest point and held points cannot be deleted. */
   record DeletePoint(long gid, Optional<SignedContent> grant) implements ArchiveWork {
     @Override
     public OperationKind kind() {
@@ -280,8 +280,8 @@ public sealed interface Work {
   }
 
   /**
-   * Storage server: take a snapshot of all writes acknowledged so far (rule M1). A retry returns
-   * the same snapshot.
+   * Storage server: take a snapshot of all writes acknowledged so far. A retry returns the same
+   * snapshot.
    */
   record Snapshot(Optional<String> label) implements StorageWork {
     @Override
@@ -333,8 +333,8 @@ public sealed interface Work {
   }
 
   /**
-   * Archive: copy the newest point to another archive (rule R1). Like a restore, it only reads and
-   * needs no reservation.
+   * Archive: copy the newest point to another archive. Like a restore, it only reads and needs no
+   * reservation.
    *
    * @param archive server name of the other archive
    * @param bytesPerSecondMax 0 for no limit
@@ -368,8 +368,8 @@ public sealed interface Work {
   }
 
   /**
-   * Archive: use this retention policy from now on (rule T1). This needs an operator's grant,
-   * because the policy removes points without further approval.
+   * Archive: use this retention policy from now on. This needs an operator's grant, because the
+   * policy removes points without further approval.
    *
    * @param policy empty to keep everything
    */
@@ -400,8 +400,8 @@ public sealed interface Work {
   }
 
   /**
-   * Archive: remove the points that the volume's policy does not keep (rule T2). The archive
-   * selects the points.
+   * Archive: remove the points that the volume's policy does not keep. The archive selects the
+   * points.
    *
    * @param shared a signed {@link SharedRetention}, used if the volume has no policy of its own
    */

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 
-/** The result of an operation. The ledger keeps it for 30 days (rule K3). */
+/** The result of an operation. The ledger keeps it for 30 days. */
 public sealed interface WorkResult {
   record VolumeAdded(long sizeBytes) implements WorkResult {}
 
@@ -89,7 +89,7 @@ public sealed interface WorkResult {
   record Verified(long gid, long bytesCompared, double seconds) implements WorkResult {}
 
   /**
-   * A point was restored, read back and compared successfully. The copy was deleted (rule P17).
+   * A point was restored, read back and compared successfully. The copy was deleted.
    *
    * @param host host on which the point was restored
    * @param release the archive's software release
@@ -182,7 +182,7 @@ public sealed interface WorkResult {
       double seconds)
       implements WorkResult {}
 
-  /** The replication method (rule R1). If several were used, the one that sent the most data. */
+  /** The replication method. If several were used, the one that sent the most data. */
   enum ReplicationMethod {
     NOTHING,
     DIFFS,

@@ -8,10 +8,10 @@ import java.util.Objects;
  *
  * @param path absolute path of the log device on the storage host
  * @param sizeBytes size of the log device, or of the log file that is created
- * @param tailBytes memory for the newest writes (rule L2)
- * @param onFull behaviour when the log is full because no archive is accepting data (rule L6)
- * @param cutSeconds time between cuts while there are writes (rule M1), which is roughly the
- *     archive's maximum lag
+ * @param tailBytes memory for the newest writes
+ * @param onFull behaviour when the log is full because no archive is accepting data
+ * @param cutSeconds time between cuts while there are writes, which is roughly the archive's
+ *     maximum lag
  */
 public record WriteLogConfig(
     String path, long sizeBytes, long tailBytes, LogFullPolicy onFull, int cutSeconds) {

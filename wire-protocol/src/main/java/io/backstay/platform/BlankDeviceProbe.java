@@ -8,10 +8,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Checks whether a block device is empty, so that it may be overwritten without asking (rule K6).
- * Empty means that its first and last MiB are zero, and that it has no signature of a file system,
- * volume manager, swap area, encrypted container or partition table. Most signatures are within the
- * first MiB. The others are checked at their known offsets.
+ * Checks whether a block device is empty, so that it may be overwritten without asking. Empty means
+ * that its first and last MiB are zero, and that it has no signature of a file system, volume
+ * manager, swap area, encrypted container or partition table. Most signatures are within the first
+ * MiB. The others are checked at their known offsets.
  */
 public final class BlankDeviceProbe {
   /** Number of bytes that are examined at each end of the device. */

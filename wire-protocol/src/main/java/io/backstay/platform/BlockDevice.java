@@ -20,9 +20,8 @@ public interface BlockDevice extends Closeable {
   long sizeBytes();
 
   /**
-   * Checks the size of the device again, because it may have grown since it was opened (rule L9).
-   * If the device has shrunk, the reported size does not change, and reads of the missing part
-   * fail.
+   * Checks the size of the device again, because it may have grown since it was opened. If the
+   * device has shrunk, the reported size does not change, and reads of the missing part fail.
    *
    * @return the new value of {@link #sizeBytes()}
    */
@@ -88,7 +87,7 @@ public interface BlockDevice extends Closeable {
   /**
    * Makes all earlier completed writes durable. After a failure, the state of those writes is
    * unknown: the caller must write the data again and flush again, or stop using the device.
-   * Retrying only the flush is not enough (rule L3).
+   * Retrying only the flush is not enough.
    */
   void flush() throws IOException;
 

@@ -3,9 +3,9 @@ package io.backstay.platform;
 import java.util.Objects;
 
 /**
- * Detects whether a plain volume's source was modified during a backup (rule L10). For a file, the
- * stamp contains the inode, size and change times; for a block device, the number of written
- * sectors and the boot id.
+ * Detects whether a plain volume's source was modified during a backup. For a file, the stamp
+ * contains the inode, size and change times; for a block device, the number of written sectors and
+ * the boot id.
  *
  * @param evidence only compared for equality; empty means that there is no evidence
  */

@@ -11,9 +11,9 @@ import java.util.Objects;
  * @param sizeBytes 0 if nothing is there
  * @param identity device and inode number (major:minor for a block device), unchanged by renames;
  *     empty if nothing is there. A restore resumes only if the identity is the same as before its
- *     first write (rule K6)
+ *     first write
  * @param empty true for an absent path, a file of length 0, or a block device that has no known
- *     signature and is zero in its first and last MiB (rule K6)
+ *     signature and is zero in its first and last MiB
  */
 public record DeviceInfo(String path, Kind kind, long sizeBytes, String identity, boolean empty) {
   public enum Kind {

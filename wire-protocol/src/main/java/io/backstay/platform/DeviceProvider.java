@@ -9,7 +9,7 @@ import java.util.Optional;
 
 /**
  * Opens files and devices that a user names by absolute path, such as the source of a plain volume
- * or the target of a restore (rule K6). Backstay's own files are in a {@link Directory}.
+ * or the target of a restore. Backstay's own files are in a {@link Directory}.
  */
 public interface DeviceProvider {
   /**
@@ -62,7 +62,7 @@ public interface DeviceProvider {
   /**
    * Creates a sparse, zero-filled file of {@code sizeBytes}, and makes its name and size durable.
    * An existing empty file owned by this user is extended instead. Anything else at the path is
-   * refused with FileAlreadyExistsException (rule U5).
+   * refused with FileAlreadyExistsException.
    */
   BlockDevice create(String path, long sizeBytes) throws IOException;
 
@@ -122,7 +122,7 @@ public interface DeviceProvider {
 
   /**
    * Whether an operator has approved the path for the volume by adding or restoring a virtual
-   * machine (rules V12 and V14).
+   * machine.
    */
   default boolean isPathApproved(String volume, String path)
       throws IOException, InterruptedException {
@@ -140,8 +140,7 @@ public interface DeviceProvider {
 
   /**
    * Evidence of writes to the source. Two equal stamps prove that nothing was written in between;
-   * different stamps prove that something was. {@link ChangeStamp#UNKNOWN} proves nothing (rule
-   * L10).
+   * different stamps prove that something was. {@link ChangeStamp#UNKNOWN} proves nothing.
    */
   ChangeStamp changeStamp(String path) throws IOException;
 

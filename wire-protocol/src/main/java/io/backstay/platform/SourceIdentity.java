@@ -9,7 +9,7 @@ import java.util.regex.Pattern;
 
 /**
  * Identifies the source of a volume independently of its path, to detect a different disk at the
- * same path (rule K10).
+ * same path.
  *
  * @param device identity of the file or device itself, from {@link DeviceProvider#deviceIdentity}:
  *     inode, serial number or uuid; empty if it has none

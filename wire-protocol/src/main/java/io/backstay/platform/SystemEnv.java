@@ -14,7 +14,7 @@ enum SystemEnv implements Env {
 
   /**
    * Random numbers come from the operating system, because an in-memory generator would repeat its
-   * output when a VM resumes from a memory snapshot (rule P3).
+   * output when a VM resumes from a memory snapshot.
    */
   private static final RandomGenerator RANDOM = new SecureRandom();
 

@@ -23,7 +23,7 @@ import java.nio.ByteBuffer;
  * </pre>
  *
  * <p>A payload contains all data of one record, compressed separately. If compression does not
- * help, the payload is stored uncompressed. All-zero and discard records read as zeroes (rule L7).
+ * help, the payload is stored uncompressed. All-zero and discard records read as zeroes.
  *
  * @param offsetSectors position on the volume
  * @param dataOffset position of the payload in the pack's body; for a record without payload, the

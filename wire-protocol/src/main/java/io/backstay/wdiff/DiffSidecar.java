@@ -24,8 +24,8 @@ import java.util.regex.Pattern;
 import java.util.zip.CRC32C;
 
 /**
- * Metadata about a wdiff that walb's format cannot hold. It is stored in a file next to the wdiff
- * (rule X3): {@code SESSION-GIDS.side}, such as {@code 3-10-11.side}. Integers are little-endian.
+ * Metadata about a wdiff that walb's format cannot hold. It is stored in a file next to the wdiff:
+ * {@code SESSION-GIDS.side}, such as {@code 3-10-11.side}. Integers are little-endian.
  *
  * <pre>
  *  off  size  field
@@ -42,22 +42,22 @@ import java.util.zip.CRC32C;
  * <p>The sidecar is made durable before the wdiff gets its final name. Whether the diff may be
  * merged is recorded only in that name.
  *
- * @param session the log session that the diff came from (rule M2)
+ * @param session the log session that the diff came from
  * @param from state at which the diff begins; for a diff from a log, a clean state with the gid of
  *     {@code begin}
  * @param begin the cut at which the diff begins
  * @param cuts the cuts after {@code begin} up to the end of the diff, in order; a merged diff lists
  *     only some of them
- * @param volumeBytes size of the volume at the diff's end (rule L9)
- * @param recordVersion version of the protection record when the diff was received (rule M3)
+ * @param volumeBytes size of the volume at the diff's end
+ * @param recordVersion version of the protection record when the diff was received
  * @param archives the archives for which the diff was made, according to that record
  * @param fileBytes size of the wdiff
  * @param packs first address of each pack of the wdiff, in sectors: 8 bytes each; none if there is
  *     a table
  * @param checksums CRC32C of each 64 KiB of the wdiff, or of the table if there is one: 4 bytes
  *     each
- * @param operation the operation that made the diff, if it was made by comparison (rule K3)
- * @param proof evidence that nobody wrote to the source while it was read (rule L10)
+ * @param operation the operation that made the diff, if it was made by comparison
+ * @param proof evidence that nobody wrote to the source while it was read
  * @param table present for a wdiff with too many checksums to fit in a sidecar
  */
 @RecordBuilder

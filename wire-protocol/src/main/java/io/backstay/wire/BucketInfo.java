@@ -15,7 +15,7 @@ import java.util.stream.Stream;
  *
  * @param address for people
  * @param lockSeconds the minimum time for which kept points stay locked; 0 for no locks
- * @param writable false while the group only reads the bucket (rule Q7)
+ * @param writable false while the group only reads the bucket
  * @param since when the archive began to use the bucket, or last started
  * @param checking whether a check is running or has been requested
  * @param error why the last check failed
@@ -37,7 +37,7 @@ public record BucketInfo(
     Usage usage,
     List<BucketCopy> copies,
     Map<String, Instant> volumes) {
-  /** How often an archive checks each bucket (rule Q11). */
+  /** How often an archive checks each bucket. */
   public static final Duration CHECK_INTERVAL = Duration.ofDays(1);
 
   /**

@@ -4,8 +4,8 @@ import io.backstay.model.CatalogVersion;
 import java.util.List;
 
 /**
- * What the catalog signs with each state that it hands out (rule C4). The hashes cover all records,
- * so a server cannot alter its copy.
+ * What the catalog signs with each state that it hands out. The hashes cover all records, so a
+ * server cannot alter its copy.
  *
  * @param volumes see {@link Reply.CatalogRecords#hashOfVolumes}
  * @param rest hash of all other records

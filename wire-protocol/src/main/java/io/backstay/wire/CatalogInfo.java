@@ -9,7 +9,7 @@ import java.util.Optional;
  *
  * @param known state of the server's copy; on the catalog server, the catalog's own state
  * @param other the catalog's state, if it has diverged from {@code known}. The server then keeps
- *     its copy, and does not communicate with servers that have a different history (rule J3)
+ *     its copy, and does not communicate with servers that have a different history
  */
 public record CatalogInfo(CatalogVersion known, Optional<CatalogVersion> other) {
   public CatalogInfo {

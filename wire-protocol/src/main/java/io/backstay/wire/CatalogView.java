@@ -23,8 +23,8 @@ import java.util.Optional;
  * @param confirmed when the catalog itself sent these records; in the past if they come from a
  *     stored copy
  * @param signed the signed records by volume, to be sent to servers unchanged
- * @param paths the signed path permissions of the volumes (rule U2)
- * @param revocations the console passes that were ended early (rule W2)
+ * @param paths the signed path permissions of the volumes
+ * @param revocations the console passes that were ended early
  * @param isCopy true if the catalog did not respond and these are its last known records
  * @param nodes see {@link Membership}
  * @param active see {@link Membership}
@@ -44,7 +44,7 @@ public record CatalogView(
     Optional<ActiveHost> active) {
   /**
    * Maximum number of volumes in one group. Every message and workflow history that grows with the
-   * number of volumes is sized for this many (rule G9).
+   * number of volumes is sized for this many.
    */
   public static final int VOLUMES_MAX = 4000;
 

@@ -33,7 +33,7 @@ import java.util.Locale;
  * Encodes values as CBOR on the wire and as JSON in files and outputs. Records are encoded by field
  * name. A sealed type has a field {@code is} with the subtype's name in kebab case ({@code
  * FullBackup} is {@code full-backup}). Unknown fields are ignored and unknown commands arrive as
- * {@link Command.Unknown} (rule K7).
+ * {@link Command.Unknown}.
  */
 public final class Cbor {
   private static final ObjectMapper CBOR = configure(CBORMapper.builder());
@@ -137,7 +137,7 @@ public final class Cbor {
     return JSON;
   }
 
-  /** The hex SHA-256 of a value's CBOR encoding. Equal inputs have equal hashes (rule K3). */
+  /** The hex SHA-256 of a value's CBOR encoding. Equal inputs have equal hashes. */
   public static String hash(Object value) {
     return hash(CBOR.writer(), value);
   }

@@ -33,7 +33,7 @@ import java.util.Optional;
  */
 public sealed interface Command {
 
-  /** An unknown, newer command. Refused as {@code unsupported} without disconnecting (rule K7). */
+  /** An unknown, newer command. Refused as {@code unsupported} without disconnecting. */
   record Unknown() implements Command {}
 
   // ---- every server
@@ -49,7 +49,7 @@ public sealed interface Command {
 
   /**
    * Tell a diverged server to rejoin the catalog's history, at an operator's request. The server's
-   * diverged data is quarantined (rule J4). Answered by {@link Reply.Done}.
+   * diverged data is quarantined. Answered by {@link Reply.Done}.
    *
    * @param history the catalog's history
    */
@@ -61,7 +61,7 @@ public sealed interface Command {
 
   /**
    * Start the work under this operation id. If the operation already exists, attach to it or return
-   * its result (rule K3). Answered by {@link Reply.Operation}.
+   * its result. Answered by {@link Reply.Operation}.
    *
    * @param operation original run id + "/" + step
    * @param epoch epoch of the run's reservation; 0 for work that takes a hold instead (restore,
@@ -99,8 +99,8 @@ public sealed interface Command {
   }
 
   /**
-   * Ask for an operation's progress, which counts as watching the operation (rule K3). Answered by
-   * {@link Reply.Operation}.
+   * Ask for an operation's progress, which counts as watching the operation. Answered by {@link
+   * Reply.Operation}.
    */
   record WatchOperation(String operation, String volume) implements ForOperations {}
 
@@ -108,8 +108,8 @@ public sealed interface Command {
   record CancelOperation(String operation, String volume) implements ForOperations {}
 
   /**
-   * List the ledger, newest first. {@code run list} shows the ledger if Temporal is unreachable
-   * (rule F4). Answered by {@link Reply.Operations}.
+   * List the ledger, newest first. {@code run list} shows the ledger if Temporal is unreachable.
+   * Answered by {@link Reply.Operations}.
    *
    * @param volume empty for all volumes
    */
@@ -140,7 +140,7 @@ public sealed interface Command {
   }
 
   /**
-   * Ask for the newest record of a volume that this server has seen (rule M3). Answered by {@link
+   * Ask for the newest record of a volume that this server has seen. Answered by {@link
    * Reply.SignedRecord}, or refused as {@code unknown-volume}.
    */
   record FindVolumeRecord(String volume) implements ForOperations {
@@ -170,7 +170,7 @@ public sealed interface Command {
   }
 
   /**
-   * Ask several questions about paths in one call (rule G9). Answered by {@link Reply.PathReplies}.
+   * Ask several questions about paths in one call. Answered by {@link Reply.PathReplies}.
    *
    * @param queries each one an {@link ExamineDevice} or a {@link FindDefaultPaths}
    */
@@ -185,8 +185,8 @@ public sealed interface Command {
   }
 
   /**
-   * Install a renewed certificate for the existing key (rule N5). Used when the group's certificate
-   * authority is on another host. Answered by {@link Reply.Done}.
+   * Install a renewed certificate for the existing key. Used when the group's certificate authority
+   * is on another host. Answered by {@link Reply.Done}.
    *
    * @param certificate in PEM format
    */
@@ -196,7 +196,7 @@ public sealed interface Command {
     }
   }
 
-  /** Store the group's newest encrypted recovery kit (rule N5). Answered by {@link Reply.Done}. */
+  /** Store the group's newest encrypted recovery kit. Answered by {@link Reply.Done}. */
   record StoreKit(Bytes kit) implements Command {
     public StoreKit {
       Objects.requireNonNull(kit, "kit");
@@ -204,14 +204,14 @@ public sealed interface Command {
   }
 
   /**
-   * Ask a server for its copy of the catalog, when the catalog is lost (rule U11). Answered by
-   * {@link Reply.CopyOfCatalog}.
+   * Ask a server for its copy of the catalog, when the catalog is lost. Answered by {@link
+   * Reply.CopyOfCatalog}.
    */
   record ReadCatalogCopy() implements Command {}
 
   /**
-   * Replace the list of authorized operators (rule N4), unless the new list is outdated. Answered
-   * by {@link Reply.Done}.
+   * Replace the list of authorized operators, unless the new list is outdated. Answered by {@link
+   * Reply.Done}.
    *
    * @param operators a signed {@link io.backstay.model.OperatorList}
    */
@@ -222,13 +222,13 @@ public sealed interface Command {
   }
 
   /**
-   * List the most recent commands that operators ran on the server's host (rule N7). Answered by
-   * {@link Reply.AuditEntries}.
+   * List the most recent commands that operators ran on the server's host. Answered by {@link
+   * Reply.AuditEntries}.
    */
   record ListAuditEntries(int newest) implements Command {}
 
   /**
-   * Record a command that an operator ran on a host without servers (rule N7). Answered by {@link
+   * Record a command that an operator ran on a host without servers. Answered by {@link
    * Reply.Done}.
    */
   record AddAuditEntry(AuditEntry command) implements Command {
@@ -238,8 +238,8 @@ public sealed interface Command {
   }
 
   /**
-   * A heartbeat (rule N6). Sent to servers on other hosts, so that they can detect two hosts
-   * running the same server. Answered by {@link Reply.Done} or {@link Reply.DuplicateServer}.
+   * A heartbeat. Sent to servers on other hosts, so that they can detect two hosts running the same
+   * server. Answered by {@link Reply.Done} or {@link Reply.DuplicateServer}.
    *
    * @param count increases with each heartbeat, so the clone that has run longer has the higher
    *     count
@@ -276,10 +276,7 @@ public sealed interface Command {
     String volume();
   }
 
-  /**
-   * Take a snapshot of all writes acknowledged so far (rule M1). Answered by {@link
-   * Reply.SnapshotTaken}.
-   */
+  /** Take a snapshot of all writes acknowledged so far. Answered by {@link Reply.SnapshotTaken}. */
   record TakeSnapshot(String volume, Optional<String> label) implements ForLoggedVolume {
     public TakeSnapshot {
       Names.requireValid("volume", volume);
@@ -311,8 +308,7 @@ public sealed interface Command {
   }
 
   /**
-   * Start a new local log session. Discards the old log even if an archive still needs it (rule
-   * M2).
+   * Start a new local log session. Discards the old log even if an archive still needs it.
    *
    * @param session number of the session to end; nothing happens if a later one has started
    */
@@ -322,7 +318,7 @@ public sealed interface Command {
     }
   }
 
-  /** Serve the volume with the remaining data, even though its newest writes are lost (rule L2). */
+  /** Serve the volume with the remaining data, even though its newest writes are lost. */
   record AcceptLoss(String volume) implements ForLoggedVolume {
     public AcceptLoss {
       Names.requireValid("volume", volume);
@@ -331,7 +327,7 @@ public sealed interface Command {
 
   /**
    * Volume commands that servers send to each other. The receiver accepts them only if the volume's
-   * record names the sender (rule U9).
+   * record names the sender.
    */
   sealed interface BetweenServers extends Command {
     String volume();
@@ -383,12 +379,12 @@ public sealed interface Command {
 
   /**
    * Find a directory in which a restore may create a file without a grant, and which has room for
-   * it (rule W11). Answered by {@link Reply.RestoreRoot}, or refused as {@code too-small}.
+   * it. Answered by {@link Reply.RestoreRoot}, or refused as {@code too-small}.
    */
   record FindRestoreRoot(long sizeBytes) implements Command {}
 
   /**
-   * Ask which points a policy would keep, and why (rule T4). Changes nothing. Answered by {@link
+   * Ask which points a policy would keep, and why. Changes nothing. Answered by {@link
    * Reply.RemovalDecisionList}.
    *
    * @param policy a policy to evaluate in isolation; empty to ask what the next run would do
@@ -426,7 +422,7 @@ public sealed interface Command {
    * @param only return only points of this kind
    * @param label return only points with this label
    * @param around overrides the other filters: return the few points needed to determine which
-   *     point was current at this time (rule M4)
+   *     point was current at this time
    */
   record ListPoints(
       String volume,
@@ -527,12 +523,12 @@ public sealed interface Command {
   }
 
   /**
-   * Storage to archive, before a new session of a volume's log begins (rule M2): from then on, the
-   * archive accepts diffs of this session, even after a restart. Answered by {@link
+   * Storage to archive, before a new session of a volume's log begins: from then on, the archive
+   * accepts diffs of this session, even after a restart. Answered by {@link
    * Reply.SessionNegotiated}. A repeated request with the same uuid refers to the same session.
    *
    * @param operation id of the backup: original run id + "/" + step
-   * @param epoch epoch of the run's reservation (rule K2)
+   * @param epoch epoch of the run's reservation
    * @param numberMin minimum for the session number; greater than every number known to the sender
    * @param firstGidMin minimum for the first gid; greater than every gid that the sender has
    *     assigned
@@ -553,8 +549,8 @@ public sealed interface Command {
   }
 
   /**
-   * Recover a point that an operator deleted (rule U13). Answered by {@link Reply.Done}, or refused
-   * as {@code not-found}.
+   * Recover a point that an operator deleted. Answered by {@link Reply.Done}, or refused as {@code
+   * not-found}.
    */
   record UndeletePoint(String volume, long gid) implements Command {
     public UndeletePoint {
@@ -595,7 +591,7 @@ public sealed interface Command {
   /** Answered by {@link Reply.Exports}. */
   record ListExports(Optional<String> volume) implements Command {}
 
-  /** Hold the point for this operation. The hold lasts at least {@code keep} (rule X10). */
+  /** Hold the point for this operation. The hold lasts at least {@code keep}. */
   record TakeHold(String operation, String volume, long gid, Duration keep)
       implements BetweenServers {}
 
@@ -603,8 +599,7 @@ public sealed interface Command {
   record ReleaseHold(String operation, String volume) implements BetweenServers {}
 
   /**
-   * Summarise the points of a volume in a span of time (rule W8). Answered by {@link
-   * Reply.PointTimeline}.
+   * Summarise the points of a volume in a span of time. Answered by {@link Reply.PointTimeline}.
    *
    * @param from empty for the oldest point
    * @param to exclusive; empty for now
@@ -625,10 +620,9 @@ public sealed interface Command {
   }
 
   /**
-   * Outline the points of all volumes in a span of time (rule W8). Answered by {@link
-   * Reply.PointOutlines}, with one character for each step: 'x' if continuous backup was
-   * interrupted, otherwise '=' if consecutive cuts are kept, '|' for single points, and '.' for
-   * none.
+   * Outline the points of all volumes in a span of time. Answered by {@link Reply.PointOutlines},
+   * with one character for each step: 'x' if continuous backup was interrupted, otherwise '=' if
+   * consecutive cuts are kept, '|' for single points, and '.' for none.
    */
   record OutlinePoints(Instant from, Instant to) implements Command {
     public static final int STEPS = 96;
@@ -641,8 +635,8 @@ public sealed interface Command {
   // ---- worker
 
   /**
-   * What a worker does for a gateway, which has no access to Temporal (rules W10, W11). Answered by
-   * {@link Reply.JsonDocument}.
+   * What a worker does for a gateway, which has no access to Temporal. Answered by {@link
+   * Reply.JsonDocument}.
    */
   sealed interface ForConsole extends Command {}
 
@@ -718,7 +712,7 @@ public sealed interface Command {
   }
 
   /**
-   * Report the facts that only the sender's host knows (rule W4). Answered by {@link Reply.Done}.
+   * Report the facts that only the sender's host knows. Answered by {@link Reply.Done}.
    *
    * @param report CBOR of the client's {@code HostReport}
    */
@@ -741,7 +735,7 @@ public sealed interface Command {
   record DescribeNode(boolean details) implements ForNode {}
 
   /**
-   * One of Raft's calls between nodes (rule C5). Answered by {@link Reply.RaftResponse}.
+   * One of Raft's calls between nodes. Answered by {@link Reply.RaftResponse}.
    *
    * @param request the request of Apache Ratis, in Protocol Buffers format
    */
@@ -762,7 +756,7 @@ public sealed interface Command {
 
   /**
    * Hand an invitation to the supervisor of this server's host, which then joins with it. This is
-   * how a host gets a catalog node (rule C7). Answered by {@link Reply.Done}.
+   * how a host gets a catalog node. Answered by {@link Reply.Done}.
    */
   record OfferInvitation(String line) implements Command {
     public OfferInvitation {
@@ -776,16 +770,16 @@ public sealed interface Command {
     }
   }
 
-  /** Commands to the catalog (rule K1). Only the leader answers them. */
+  /** Commands to the catalog. Only the leader answers them. */
   sealed interface ForCatalog extends Command {}
 
   /**
    * Read all records. Answered by {@link Reply.CatalogRecords}.
    *
    * @param known newest state in the caller's copy; lets the catalog detect that its own files were
-   *     rolled back (rule J5)
+   *     rolled back
    * @param proof the catalog's signature for that state. Without it, the catalog ignores any claim
-   *     of a newer state (rule U9)
+   *     of a newer state
    * @param volumes {@link Reply.CatalogRecords#hashOfVolumes} of the caller's copy. If the
    *     catalog's hash is the same, the catalog replies with {@link Reply.VolumesUnchanged}
    */
@@ -811,20 +805,20 @@ public sealed interface Command {
   record WriteServer(ServerRecord server, long expectedVersion) implements ForCatalog {}
 
   /**
-   * Remove a server. Idempotent; refused while the server is still needed (rule R9). Answered by
-   * {@link Reply.Done}.
+   * Remove a server. Idempotent; refused while the server is still needed. Answered by {@link
+   * Reply.Done}.
    */
   record RemoveServer(String name) implements ForCatalog {}
 
   /**
-   * Remove a host and all its servers atomically (rule N4). Idempotent; refused while any of the
-   * servers is still needed. Answered by {@link Reply.Done}.
+   * Remove a host and all its servers atomically. Idempotent; refused while any of the servers is
+   * still needed. Answered by {@link Reply.Done}.
    */
   record RemoveHost(String host) implements ForCatalog {}
 
   /**
-   * Replace the list of nodes (rule C7). Refused unless the list's version is the stored one plus
-   * 1. The leader then adapts the Raft configuration. Answered by {@link Reply.Done}.
+   * Replace the list of nodes. Refused unless the list's version is the stored one plus 1. The
+   * leader then adapts the Raft configuration. Answered by {@link Reply.Done}.
    *
    * @param nodes a {@link io.backstay.model.NodeList}, signed by an operator
    */
@@ -835,8 +829,8 @@ public sealed interface Command {
   }
 
   /**
-   * Name the active host (rule C12). Refused unless the generation is the stored one plus 1, or 0
-   * if none is stored. Answered by {@link Reply.Done}.
+   * Name the active host. Refused unless the generation is the stored one plus 1, or 0 if none is
+   * stored. Answered by {@link Reply.Done}.
    */
   record SetActiveHost(ActiveHost active) implements ForCatalog {
     public SetActiveHost {
@@ -845,8 +839,8 @@ public sealed interface Command {
   }
 
   /**
-   * Store an open run (rule C1). If it is already stored, only a first plan or a cancellation is
-   * added. Answered by {@link Reply.Done}.
+   * Store an open run. If it is already stored, only a first plan or a cancellation is added.
+   * Answered by {@link Reply.Done}.
    */
   record RecordRun(OpenRun run) implements ForCatalog {
     public RecordRun {
@@ -866,7 +860,7 @@ public sealed interface Command {
   /** Answered by {@link Reply.OpenRuns}. */
   record ListOpenRuns() implements ForCatalog {}
 
-  /** List all schedules by name (rule S1). Answered by {@link Reply.Schedules}. */
+  /** List all schedules by name. Answered by {@link Reply.Schedules}. */
   record ListSchedules() implements ForCatalog {}
 
   /**
@@ -879,8 +873,8 @@ public sealed interface Command {
   record RemoveSchedule(String name) implements ForCatalog {}
 
   /**
-   * Store the record of a volume and sign it; needs the volume's current reservation (rule K2). The
-   * record's version must be the stored one plus 1. Answered by {@link Reply.SignedRecord}.
+   * Store the record of a volume and sign it; needs the volume's current reservation. The record's
+   * version must be the stored one plus 1. Answered by {@link Reply.SignedRecord}.
    */
   record WriteVolumeRecord(long epoch, VolumeRecord record) implements ForCatalog {}
 
@@ -897,9 +891,9 @@ public sealed interface Command {
   record RemoveVolumeRecord(long epoch, String volume) implements ForCatalog {}
 
   /**
-   * Reserve the volume (rule K2). A repeated request with the same workflow, original run and
-   * operation returns the existing reservation. Answered by {@link Reply.Reserved}, or refused with
-   * {@code already-running}.
+   * Reserve the volume. A repeated request with the same workflow, original run and operation
+   * returns the existing reservation. Answered by {@link Reply.Reserved}, or refused with {@code
+   * already-running}.
    *
    * @param supersedes epoch of a reservation whose run is known to have finished; if that
    *     reservation still exists, it is replaced
@@ -918,15 +912,15 @@ public sealed interface Command {
 
   /**
    * Mark a destructive run as finished. The run gets no new reservation, and {@link
-   * CheckDestroyAllowed} is refused, even if an older copy of Temporal's database resumes the run
-   * (rule K11). Existing reservations remain until they are released. Idempotent.
+   * CheckDestroyAllowed} is refused, even if an older copy of Temporal's database resumes the run.
+   * Existing reservations remain until they are released. Idempotent.
    */
   record EndRun(String originalRunId) implements ForCatalog {}
 
   /**
-   * Queue a {@link CancelOperation} in the catalog while the operation's server is down (rule G6).
-   * The catalog keeps the cancellation for as long as it keeps finished runs. Idempotent. Answered
-   * by {@link Reply.Done}.
+   * Queue a {@link CancelOperation} in the catalog while the operation's server is down. The
+   * catalog keeps the cancellation for as long as it keeps finished runs. Idempotent. Answered by
+   * {@link Reply.Done}.
    *
    * @param runId the cancelling run; after a reset, another run may repeat the operation
    */
@@ -939,16 +933,16 @@ public sealed interface Command {
   record CheckResumeAllowed(String operation, String runId) implements ForCatalog {}
 
   /**
-   * Store an operator's permission for an open run to destroy data (rule U3). It is kept until the
-   * run ends; a second grant replaces the first. Answered by {@link Reply.Done}.
+   * Store an operator's permission for an open run to destroy data. It is kept until the run ends;
+   * a second grant replaces the first. Answered by {@link Reply.Done}.
    *
    * @param grant a {@link io.backstay.model.Grant}, which names the run
    */
   record StoreGrant(SignedContent grant) implements ForCatalog {}
 
   /**
-   * Store an operator's permission for servers to use certain paths for a volume (rule U2).
-   * Answered by {@link Reply.Done}.
+   * Store an operator's permission for servers to use certain paths for a volume. Answered by
+   * {@link Reply.Done}.
    *
    * @param permission a {@link io.backstay.model.PathPermission}
    */
@@ -966,8 +960,8 @@ public sealed interface Command {
   }
 
   /**
-   * Record that a {@link io.backstay.model.AccessToken} is in use (rule W2). Answered by {@link
-   * Reply.Done}. Refused as {@code already-exists} the second time, so that a link works only once.
+   * Record that a {@link io.backstay.model.AccessToken} is in use. Answered by {@link Reply.Done}.
+   * Refused as {@code already-exists} the second time, so that a link works only once.
    */
   record RegisterToken(SignedContent token) implements ForCatalog {
     public RegisterToken {
@@ -1002,8 +996,8 @@ public sealed interface Command {
 
   /**
    * Sent by a server before each attempt to destroy data. The catalog checks that the run is still
-   * allowed to do so (rule K11). Answered by {@link Reply.Done}, or refused as {@code superseded}
-   * or {@code fenced}.
+   * allowed to do so. Answered by {@link Reply.Done}, or refused as {@code superseded} or {@code
+   * fenced}.
    *
    * @param operation kind of the operation
    * @param originalRunId "" for an operator's command without a run. Such a command is refused if a
@@ -1011,7 +1005,7 @@ public sealed interface Command {
    * @param epoch epoch of the run's reservation; 0 for operations that reserve nothing
    * @param granted time of the operator's grant; null if none is needed, or if it was just issued
    * @param clock the server's current time, if points are removed because of their age; it is
-   *     compared with the catalog's clock (rule T3)
+   *     compared with the catalog's clock
    */
   record CheckDestroyAllowed(
       String volume,

@@ -9,9 +9,9 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * The steps of a common snapshot at one of its storage servers (rule S5), in order. The caller
- * sends a step only after every volume has confirmed the previous one. A storage server keeps an
- * attempt only in memory, and refuses with {@code unknown-operation} once it has ended.
+ * The steps of a common snapshot at one of its storage servers, in order. The caller sends a step
+ * only after every volume has confirmed the previous one. A storage server keeps an attempt only in
+ * memory, and refuses with {@code unknown-operation} once it has ended.
  */
 public sealed interface CommonSnapshotCommand extends Command.ForCommonSnapshot {
   /** A storage server ends an attempt if the next command does not arrive within this time. */

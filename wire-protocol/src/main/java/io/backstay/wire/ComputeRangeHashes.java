@@ -3,8 +3,8 @@ package io.backstay.wire;
 import io.backstay.model.Names;
 
 /**
- * Ask for hashes of a part of a logged volume, to compare its two storage servers (rule R8).
- * Answered by {@link RangeHashes}.
+ * Ask for hashes of a part of a logged volume, to compare its two storage servers. Answered by
+ * {@link RangeHashes}.
  *
  * @param offset position of the first range, a multiple of {@link Message.ImageChunk#RANGE_BYTES}
  * @param ranges number of ranges to hash; fewer are returned at the end of the volume

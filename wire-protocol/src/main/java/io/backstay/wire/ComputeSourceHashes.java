@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Archive to storage: ask for hashes of ranges, to prove that the archive has the same bytes (rule
- * P13). Answered by {@link SourceHashes}.
+ * Archive to storage: ask for hashes of ranges, to prove that the archive has the same bytes.
+ * Answered by {@link SourceHashes}.
  *
  * @param ranges range numbers, in units of {@link Message.ImageChunk#RANGE_BYTES}
  * @param moment id of a moment from an earlier reply, to find the ranges written since then. If

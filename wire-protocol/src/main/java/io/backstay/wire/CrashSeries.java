@@ -6,8 +6,8 @@ import java.time.Instant;
 import java.util.Objects;
 
 /**
- * A series of crashes of one process, as observed by the supervisor on its host (rule G6). A day
- * without a crash ends the series.
+ * A series of crashes of one process, as observed by the supervisor on its host. A day without a
+ * crash ends the series.
  *
  * @param server name of a server, or "temporal"
  * @param cause cause of the last crash

@@ -7,8 +7,8 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * The steps that each host performs to recover a dqlite cluster (rule P22): see {@code
- * NodeDirectory}. Paths are absolute. All commands are idempotent.
+ * The steps that each host performs to recover a dqlite cluster: see {@code NodeDirectory}. Paths
+ * are absolute. All commands are idempotent.
  */
 public sealed interface DqliteCommand extends Command.ForDqlite {
   /** Maximum number of file bytes that one command transfers. */

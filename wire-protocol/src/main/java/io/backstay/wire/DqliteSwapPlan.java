@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * The new directories of a dqlite cluster, as approved by an operator (rule P22).
+ * The new directories of a dqlite cluster, as approved by an operator.
  *
  * @param cluster cluster name, chosen by the operator
  * @param run used in the names of the new and old directories

@@ -5,7 +5,7 @@ import io.backstay.model.Names;
 /**
  * Storage to archive: find blocks that were written shortly before the archive's newest point.
  * After losing its log, a storage server uses these blocks to check whether its data is older than
- * the backups (rule P3). Answered by {@link LastWritesReply}.
+ * the backups. Answered by {@link LastWritesReply}.
  */
 public record FindLastWrites(String volume) implements Command.ForComparison {
   public FindLastWrites {

@@ -6,7 +6,7 @@ import java.util.Objects;
 
 /**
  * Storage to archive or proxy: find the newest cut that the receiver has for this log session. An
- * archive also searches later sessions (rule P3). Answered by {@link NewestCut}.
+ * archive also searches later sessions. Answered by {@link NewestCut}.
  */
 public record FindNewestCut(String volume, LogSession session) implements Command.ForComparison {
   public FindNewestCut {

@@ -20,7 +20,7 @@ import java.util.zip.CRC32C;
  * </pre>
  *
  * <p>The first 16 bytes show whether a frame is invalid or too large. Such a frame is rejected, so
- * a peer can never tie up more memory than one maximum-size frame (rule K7).
+ * a peer can never tie up more memory than one maximum-size frame.
  *
  * <p>A header with h = 0 and p = 0 is an empty frame, the {@linkplain #keepAliveFrame()
  * keep-alive}. The transport uses this frame to check that the peer is alive, and does not deliver

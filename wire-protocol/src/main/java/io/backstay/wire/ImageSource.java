@@ -14,11 +14,11 @@ public sealed interface ImageSource {
    */
   record Plain(Optional<Instant> moment) implements ImageSource {}
 
-  /** A logged volume, read by its storage server while clients are writing (rule X4). */
+  /** A logged volume, read by its storage server while clients are writing. */
   record Logged(Message.LogOrigin origin) implements ImageSource {}
 
   /**
-   * A point from another archive (rule R1).
+   * A point from another archive.
    *
    * @param seed path of a file on the receiver's host that contains most of the image
    */

@@ -2,7 +2,7 @@ package io.backstay.wire;
 
 import java.io.IOException;
 
-/** The received frame is invalid or has a wrong checksum. The connection is closed (rule K7). */
+/** The received frame is invalid or has a wrong checksum. The connection is closed. */
 public final class MalformedFrameException extends IOException {
   private static final long serialVersionUID = 1L;
 

@@ -10,7 +10,7 @@ import java.util.Optional;
 
 /**
  * The group's servers, and which of them form the catalog and run Temporal. All addresses of the
- * catalog and of Temporal come from here (rule C3).
+ * catalog and of Temporal come from here.
  *
  * @param list empty if the group has never had a second node
  * @param active empty if the first host has always been the active one

@@ -31,11 +31,11 @@ public sealed interface Message {
 
   /**
    * The first message from each side. The connection is closed with a reason if the groups differ
-   * or the two sides have no version in common (rules K1, K7).
+   * or the two sides have no version in common.
    *
    * @param software human-readable version, such as "backstay 0.1.0"
-   * @param history id of the group history that the sender belongs to; empty if unknown (rule J3)
-   * @param generation for a worker, the generation of the Temporal server that it uses (rule C13)
+   * @param history id of the group history that the sender belongs to; empty if unknown
+   * @param generation for a worker, the generation of the Temporal server that it uses
    */
   record Hello(
       String group,
@@ -90,7 +90,7 @@ public sealed interface Message {
    *
    * @param stamp change stamp of the source before it is read; a partial image with a different
    *     stamp is not resumed
-   * @param comparison present if only the differences from the newest point are sent (rule H1)
+   * @param comparison present if only the differences from the newest point are sent
    */
   record OpenImage(
       String operation,
@@ -137,8 +137,8 @@ public sealed interface Message {
   }
 
   /**
-   * The log that makes the image of a logged volume consistent (rule X4). That log starts at the
-   * cut {@code begin}.
+   * The log that makes the image of a logged volume consistent. That log starts at the cut {@code
+   * begin}.
    *
    * @param session current session of the volume's log
    * @param begin a cut that is made durable before the first byte of the image is read
@@ -168,7 +168,7 @@ public sealed interface Message {
       implements Message {}
 
   /**
-   * Storage to archive: hold a point for this operation, and send it (rule P12). Answered by {@link
+   * Storage to archive: hold a point for this operation, and send it. Answered by {@link
    * Reply.Done}, followed by the ranges.
    *
    * @param from resume offset; earlier data is already durable on the storage server
@@ -181,9 +181,9 @@ public sealed interface Message {
    * @param committed present if this operation was already committed, so nothing needs to be sent
    * @param begin the cut at which the resumed partial image began; present for a logged volume
    * @param compareBelow end of the data that the receiver has from an earlier pass, or 0 if none;
-   *     matching ranges below this offset need not be resent (rule X5)
+   *     matching ranges below this offset need not be resent
    * @param base for a plain volume: the point that the volume is compared with, if that point's
-   *     data is trusted. Ranges unchanged since that point need not be read (rule V3)
+   *     data is trusted. Ranges unchanged since that point need not be read
    */
   record ImageResume(
       long offset,
@@ -207,16 +207,16 @@ public sealed interface Message {
   }
 
   /**
-   * Receiver to sender: hashes of the data from an earlier pass (rule X5), computed by rereading
-   * that data. The messages arrive in address order and skip the receiver's holes. If an omitted
-   * range contains data at the source, that range must be sent (rule G8). A trailing hole is marked
-   * by a message without hashes, at {@link ImageResume#compareBelow}.
+   * Receiver to sender: hashes of the data from an earlier pass, computed by rereading that data.
+   * The messages arrive in address order and skip the receiver's holes. If an omitted range
+   * contains data at the source, that range must be sent. A trailing hole is marked by a message
+   * without hashes, at {@link ImageResume#compareBelow}.
    *
    * @param offset a multiple of 1 MiB, except in that final message
    * @param hashes one hash of {@link ImageChunk#HASH_BYTES} per range, starting at the offset; all
    *     zero if the range is damaged
    * @param checksums CRC32C of the 16 blocks of each range, 0 for a block of zeroes. Matching
-   *     blocks need not be sent (rule H4). Empty if only whole ranges are compared
+   *     blocks need not be sent. Empty if only whole ranges are compared
    */
   record ImageHashes(long offset, Bytes hashes, Bytes checksums) implements Message {
     public ImageHashes {
@@ -248,7 +248,7 @@ public sealed interface Message {
    * @param lengthBytes {@link #RANGE_BYTES}, or less at the end of the image
    * @param dataBlocks bit i stands for the bytes from offset + i * 64 KiB; never 0
    * @param sourceHash XXH3-128 of all {@code lengthBytes} bytes of the range, including zero
-   *     blocks, computed at the source (rule L10)
+   *     blocks, computed at the source
    * @param sameBlocks blocks that are not sent because they match the receiver's {@link
    *     ImageHashes}
    */
@@ -308,7 +308,7 @@ public sealed interface Message {
    *
    * @param bytesSent payload bytes of all passes of the operation
    * @param bytesResent how many of those bytes were resent
-   * @param end present for a logged volume: a cut after the last read (rule X4)
+   * @param end present for a logged volume: a cut after the last read
    */
   record ImageEnd(Point.ConsistencyProof proof, long bytesSent, long bytesResent, Optional<Cut> end)
       implements Message {
@@ -320,7 +320,7 @@ public sealed interface Message {
   /** Receiver to sender: the image is now a durable point, or the target is complete. */
   record Committed(long gid, Instant time, Point.ConsistencyProof proof) implements Message {}
 
-  // ---- the log of a volume, storage to proxy (rule X1)
+  // ---- the log of a volume, storage to proxy
 
   /**
    * Storage to proxy: start the transfer of a volume's log. Refused by an {@link Response}, or
@@ -328,7 +328,7 @@ public sealed interface Message {
    *
    * <pre>
    *   storage                                 proxy
-   *   OpenWlog ----------------------------->  both sides keep the newer record (rule M3)
+   *   OpenWlog ----------------------------->  both sides keep the newer record
    *            <-----------------------------  WlogReady
    *   WlogInterval, WlogPacks ... ---------->  checksums verified, converted to a wdiff
    *   WlogInterval, WlogPacks ... ---------->  wdiff and sidecar durable
@@ -375,7 +375,7 @@ public sealed interface Message {
   /** At time {@code at}, this cut was still the newest, and nothing had been written after it. */
   record WlogIdle(int session, long gid, Instant at) implements Message {}
 
-  // ---- the diffs of a volume, proxy to archive (rule X2)
+  // ---- the diffs of a volume, proxy to archive
 
   /**
    * Proxy to archive: start the transfer of a volume's diffs. Refused by an {@link Response}, or
@@ -383,11 +383,11 @@ public sealed interface Message {
    *
    * <pre>
    *   proxy                                   archive
-   *   OpenWdiffs --------------------------->  both sides keep the newer record (rule M3)
+   *   OpenWdiffs --------------------------->  both sides keep the newer record
    *            <-----------------------------  WdiffsReady
    *   WdiffOffer --------------------------->  decides whether to accept it
    *            <-----------------------------  WdiffVerdict: accept, or why not
-   *   WdiffPiece ... ----------------------->  sidecar synced, then wdiff renamed (rule X3)
+   *   WdiffPiece ... ----------------------->  sidecar synced, then wdiff renamed
    *            <-----------------------------  WdiffVerdict: have-it
    *   WdiffIdle ---------------------------->  nothing was written since
    * </pre>
@@ -416,7 +416,7 @@ public sealed interface Message {
 
   /** The archive's verdict on the oldest offer that is still pending. */
   record WdiffVerdict(int session, long gid, Verdict verdict, String found) implements Message {
-    /** The possible verdicts (rule X2). */
+    /** The possible verdicts. */
     public enum Verdict {
       /** The archive wants the diff; send it. */
       ACCEPT,
@@ -431,11 +431,11 @@ public sealed interface Message {
       GID_CONFLICT,
       /** The diff's session has ended. The proxy quarantines the diff instead of deleting it. */
       CLOSED_SESSION,
-      /** The archive has a newer record (rule M3). Offer the diff again in a new conversation. */
+      /** The archive has a newer record. Offer the diff again in a new conversation. */
       NEWER_RECORD,
       /** The volume is not accepting diffs at the moment. Retry later. */
       STOPPED,
-      /** The archive's copy of the volume is too small for this diff (rule L9). Retry later. */
+      /** The archive's copy of the volume is too small for this diff. Retry later. */
       TOO_SMALL,
       UNKNOWN_VOLUME,
       /** The archive has no space left. Retry later. */
@@ -453,7 +453,7 @@ public sealed interface Message {
   /** Like {@link WlogIdle}; sent once all offers up to the given cut have been answered. */
   record WdiffIdle(int session, long gid, Instant at) implements Message {}
 
-  // ---- the content of a point, archive to operator or gateway (rule W12)
+  // ---- the content of a point, archive to operator or gateway
 
   /**
    * Asks an archive for the content of a point. An {@link Response} can refuse it at any time.

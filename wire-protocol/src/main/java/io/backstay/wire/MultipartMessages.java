@@ -6,8 +6,8 @@ import java.io.IOException;
 import java.util.Arrays;
 
 /**
- * Requests and replies that grow with the number of volumes, such as the catalog's records (rule
- * G9). A message that does not fit into a frame is sent as a sequence of {@link Message.Fragment}s.
+ * Requests and replies that grow with the number of volumes, such as the catalog's records. A
+ * message that does not fit into a frame is sent as a sequence of {@link Message.Fragment}s.
  */
 public final class MultipartMessages {
   /** A catalog with {@link CatalogView#VOLUMES_MAX} volumes uses under half of this limit. */
@@ -61,7 +61,7 @@ public final class MultipartMessages {
 
   /**
    * Receives the remaining parts and returns the whole message. This takes a lot of memory, so call
-   * it only if a long message is expected from this peer (rule U9).
+   * it only if a long message is expected from this peer.
    */
   public static Message reassemble(Channel channel, Message.Fragment first)
       throws IOException, InterruptedException {

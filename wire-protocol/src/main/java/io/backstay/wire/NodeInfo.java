@@ -14,10 +14,10 @@ import java.util.Optional;
 import java.util.random.RandomGenerator;
 
 /**
- * A catalog node's view of itself and of the Raft cluster (rule C8).
+ * A catalog node's view of itself and of the Raft cluster.
  *
  * @param id the node's Raft id: its name and a random suffix that changes whenever it loses its
- *     files (rule C11). Empty if it has no Raft log
+ *     files. Empty if it has no Raft log
  * @param cluster identifies the Raft group; empty like {@code id}
  * @param lastIndex index of the newest entry in its log; for a single node, the revision
  * @param commitIndex index of the newest entry that it knows to be committed
@@ -109,7 +109,7 @@ public record NodeInfo(
 
   /**
    * Whether a node's clock differs by more than five minutes from a clock that most of the nodes
-   * share. Such a node neither leads nor is active (rule C13).
+   * share. Such a node neither leads nor is active.
    *
    * @param offsets how far each node's clock is ahead of a common reference, by name
    */

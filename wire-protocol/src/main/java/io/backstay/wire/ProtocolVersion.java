@@ -4,13 +4,12 @@ import io.backstay.model.ServerRecord;
 import java.util.Collection;
 
 /**
- * Versions of the protocol. Each release supports N and N-1 (rule K7). Version 1 was never released
- * and used other field names, so both are 2.
+ * Versions of the protocol. Each release supports N and N-1. Version 1 was never released and used
+ * other field names, so both are 2.
  *
  * <p>A release raises {@link #VERSION_MAX} if it introduces something that an older server does not
  * understand: a role, a command, a workflow, a field that must not be ignored, a file format. The
- * release must not use the new feature until {@link #groupVersion} has reached the new version
- * (rule N12).
+ * release must not use the new feature until {@link #groupVersion} has reached the new version.
  */
 public final class ProtocolVersion {
   public static final int VERSION_MIN = 2;

@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Archive to archive: ask for intact copies of the sender's damaged 64 KiB blocks (rule P19).
- * Answered by {@link StoredBlocks}.
+ * Archive to archive: ask for intact copies of the sender's damaged 64 KiB blocks. Answered by
+ * {@link StoredBlocks}.
  *
  * @param gid the gid of the damaged image, or the end gid of the damaged diff
  * @param diff name of the sidecar of a damaged diff; empty if an image is damaged

@@ -3,8 +3,8 @@ package io.backstay.wire;
 import io.backstay.model.SignedContent;
 
 /**
- * Storage server to archive: read the points of a virtual machine that is being restored (rule
- * V13). The data travels over the group's own TLS connections, so archives need no NBD port.
+ * Storage server to archive: read the points of a virtual machine that is being restored. The data
+ * travels over the group's own TLS connections, so archives need no NBD port.
  */
 public sealed interface RemoteReadCommand extends Command.ForRemoteRead {
   /** The most bytes that one command reads. */

@@ -8,8 +8,8 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * A worker's view of the new copies that replace those on unreachable archives (rule Q12). All
- * counts are numbers of volumes.
+ * A worker's view of the new copies that replace those on unreachable archives. All counts are
+ * numbers of volumes.
  *
  * @param down the servers that have not answered the worker for 30 s
  * @param completed volumes that have all their copies again, although an archive is still down

@@ -161,7 +161,7 @@ public sealed interface Reply {
   }
 
   /**
-   * Another process is running as the same server and has a higher heartbeat count (rule N6).
+   * Another process is running as the same server and has a higher heartbeat count.
    *
    * @param error {@code already-running} if that process is alive, {@code starting} if this is not
    *     yet known
@@ -175,7 +175,7 @@ public sealed interface Reply {
   }
 
   /**
-   * A second host, such as a cloned virtual machine, is using a server's identity (rule N6).
+   * A second host, such as a cloned virtual machine, is using a server's identity.
    *
    * @param address address of that host
    * @param stopped when the older instance was told to stop
@@ -186,7 +186,7 @@ public sealed interface Reply {
    * @param error why the worker cannot process Temporal tasks
    * @param stuck runs that will not continue without intervention
    * @param newCopies empty if the worker cannot tell, because the catalog or Temporal is down
-   * @param generation that of the Temporal server it uses (rule C13); empty for generation 0
+   * @param generation that of the Temporal server it uses; empty for generation 0
    * @param isDiskFull whether its host has no disk space left for Temporal's database
    */
   record WorkerInfo(
@@ -329,8 +329,8 @@ public sealed interface Reply {
    * The retention of a volume at an archive.
    *
    * @param policy the volume's own policy
-   * @param automaticFrom when the archive's automatic schedule starts to apply the policy (rule G4)
-   * @param formerUntil until this time, the previous policy still protects its points (rule U13)
+   * @param automaticFrom when the archive's automatic schedule starts to apply the policy
+   * @param formerUntil until this time, the previous policy still protects its points
    */
   @JsonInclude(JsonInclude.Include.NON_EMPTY)
   record RetentionInfo(
@@ -361,7 +361,7 @@ public sealed interface Reply {
    * @param receivedGid newest gid that the proxy has stored durably; empty if it has stored none
    *     since it started
    * @param quarantined number of diffs quarantined for analysis because an archive permanently
-   *     refused them (rule X2)
+   *     refused them
    * @param receivingSession the session whose log the proxy is receiving; empty if none
    * @param secondsToFull time until the proxy has no space for more diffs, at the current rate
    */
@@ -398,7 +398,7 @@ public sealed interface Reply {
    * An archive's facts about the diffs of a logged volume.
    *
    * @param session current session; empty before the first image is complete
-   * @param pending later sessions for which the archive already stores diffs (rule M2)
+   * @param pending later sessions for which the archive already stores diffs
    * @param diffBytes size of all diffs
    * @param latestGid end of the unbroken chain, clean or not
    * @param upToDateAt time of the newest state that this archive can certainly restore; empty if
@@ -432,9 +432,9 @@ public sealed interface Reply {
    * @param notWrittenBytes size of the newest log data that may not be on the data device yet
    * @param secondsToFull time until the log is full at the current rate; empty if it is not filling
    *     up
-   * @param session number of the log's session (rule M2)
+   * @param session number of the log's session
    * @param protectedNow whether the log is retained for an archive and cuts are made
-   * @param discarded when log data was discarded because the log was full (rule L6)
+   * @param discarded when log data was discarded because the log was full
    * @param cuts number of stored cuts of this session
    * @param newestCut newest cut of this session
    * @param firstGid first gid of this session; empty for a local session
@@ -442,9 +442,9 @@ public sealed interface Reply {
    *     archive has that part of the log
    * @param clients connected NBD clients, in human-readable form
    * @param rolledBack describes log data that the storage server lost in a disk rollback but other
-   *     servers still have (rule P3)
+   *     servers still have
    * @param exposedUntil until when other programs could last have written to a converted disk
-   *     unnoticed (rule AT8)
+   *     unnoticed
    * @param hideFailure why a converted disk could not be hidden from udev
    */
   @RecordBuilder
@@ -475,8 +475,7 @@ public sealed interface Reply {
   }
 
   /**
-   * The transfer of the log to the proxies (rule X1); present while the log is retained for an
-   * archive.
+   * The transfer of the log to the proxies; present while the log is retained for an archive.
    *
    * @param proxy proxy currently receiving the log; empty if none
    * @param unsentBytes durable log that no proxy has stored
@@ -604,7 +603,7 @@ public sealed interface Reply {
   record PointOutlines(Map<String, String> volumes) implements Reply {}
 
   /**
-   * @param began when each schedule last started a round, by name, if that is known (rule C2)
+   * @param began when each schedule last started a round, by name, if that is known
    */
   record Schedules(
       List<ScheduleRecord> schedules,
@@ -629,7 +628,7 @@ public sealed interface Reply {
   record RaftResponse(Bytes reply) implements Reply {}
 
   /**
-   * A catalog node that does not lead answers this to every {@link Command.ForCatalog} (rule C3).
+   * A catalog node that does not lead answers this to every {@link Command.ForCatalog}.
    *
    * @param leader address of the leader, if the node knows one
    * @param nodes addresses of all nodes
@@ -671,7 +670,7 @@ public sealed interface Reply {
 
   /**
    * The catalog minus the volume records and paths. The caller already has those; they are large
-   * and rarely change (rule G9).
+   * and rarely change.
    */
   record VolumesUnchanged(CatalogRecords rest) implements Reply {
     public VolumesUnchanged {
@@ -680,14 +679,14 @@ public sealed interface Reply {
   }
 
   /**
-   * The whole catalog at one revision. All servers keep a copy (rule K1).
+   * The whole catalog at one revision. All servers keep a copy.
    *
-   * @param version state of the catalog, to recognise newer copies (rule J3)
+   * @param version state of the catalog, to recognise newer copies
    * @param serverVersions versions for {@link Command.WriteServer}, by server name
    * @param schedules included so that a new catalog can start from a copy
-   * @param paths the path permissions of the volumes (rule U2)
+   * @param paths the path permissions of the volumes
    * @param proof a {@link CatalogDigest} of these records, signed by the leader
-   * @param revocations the console passes that were ended early (rule W2); empty if none
+   * @param revocations the console passes that were ended early; empty if none
    * @param nodes the operator's {@link NodeList}; empty if the group has never had a second node
    * @param active empty if the first host has always been the active one
    */

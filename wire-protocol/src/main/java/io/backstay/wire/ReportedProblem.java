@@ -19,7 +19,7 @@ public record ReportedProblem(Kind kind, String found) {
   public enum Kind {
     /** An in-place restore is running. */
     RESTORING,
-    /** An in-place restore stopped before the volume was complete (rule P12). */
+    /** An in-place restore stopped before the volume was complete. */
     RESTORE_UNFINISHED,
     /** Nothing exists at the data path. */
     DEVICE_GONE,
@@ -37,11 +37,11 @@ public record ReportedProblem(Kind kind, String found) {
     FILE_DELETED,
     /** Nothing exists at the log path. */
     LOG_GONE,
-    /** Acknowledged writes may be lost, and no operator has accepted the loss yet (rule L2). */
+    /** Acknowledged writes may be lost, and no operator has accepted the loss yet. */
     WRITES_MISSING,
-    /** The storage server's disk was rolled back to an older copy (rule P3). */
+    /** The storage server's disk was rolled back to an older copy. */
     ROLLED_BACK,
-    /** Part of the log was discarded before an archive received it (rule L6). */
+    /** Part of the log was discarded before an archive received it. */
     LOG_DISCARDED,
     /** No archive receives the log any more. */
     NOT_FOLLOWED,
@@ -62,7 +62,7 @@ public record ReportedProblem(Kind kind, String found) {
     UNREADABLE,
     /** The archive has just started and is still listing or indexing the points of the volume. */
     INDEXING,
-    /** Most of the volume was rewritten with incompressible data (rule U14). */
+    /** Most of the volume was rewritten with incompressible data. */
     REWRITTEN,
     /** An export of a point does not work. */
     EXPORT_FAILING

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What an archive's scrub knows about a volume (rules Q1 and Q2).
+ * What an archive's scrub knows about a volume.
  *
  * @param unreadSince every stored byte was read or written after this time
  * @param damage what the scrub has found and nothing has healed yet

@@ -17,9 +17,7 @@ import java.util.concurrent.ConcurrentHashMap;
  */
 public interface ServerRpc {
 
-  /**
-   * The name under which {@link #call} reaches the catalog's leader, on whichever node (rule C3).
-   */
+  /** The name under which {@link #call} reaches the catalog's leader, on whichever node. */
   String CATALOG = "the catalog";
 
   /**
@@ -27,7 +25,7 @@ public interface ServerRpc {
    *
    * @param server name as in the catalog, or {@link #CATALOG}
    * @throws UnreachableException if the server cannot be reached, or the connection is lost before
-   *     the reply. In the second case, the command may or may not have been executed (rule K4)
+   *     the reply. In the second case, the command may or may not have been executed
    */
   Reply call(String server, Command command) throws IOException, InterruptedException;
 
@@ -42,7 +40,7 @@ public interface ServerRpc {
         "transfers from %s are not supported here".formatted(server), null);
   }
 
-  /** The newest records: from the catalog or, failing that, the last durable copy (rule K1). */
+  /** The newest records: from the catalog or, failing that, the last durable copy. */
   CatalogView catalog() throws IOException, InterruptedException;
 
   /**

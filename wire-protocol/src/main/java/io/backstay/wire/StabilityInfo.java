@@ -5,13 +5,13 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * A server's crash information (rule G6).
+ * A server's crash information.
  *
  * @param crashes covers every process on the host, because a crashing process may be unable to
  *     report its own crashes
  * @param delayed work that this server has postponed because of its own crashes
  * @param failingTasks background tasks of this server that keep failing or hang
- * @param heapBytesMax the server's heap limit (rule G5); 0 if unknown
+ * @param heapBytesMax the server's heap limit; 0 if unknown
  */
 public record StabilityInfo(
     List<CrashSeries> crashes,

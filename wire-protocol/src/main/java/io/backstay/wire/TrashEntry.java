@@ -14,7 +14,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * A cleared volume or a deleted point that an archive can still recover (rule U13).
+ * A cleared volume or a deleted point that an archive can still recover.
  *
  * @param gid gid of the point; empty for a whole volume
  * @param copy name under which the points of a cleared volume can now be restored, such as

@@ -16,7 +16,7 @@ public sealed interface VmCommand extends Command.ForVms {
   record ListVms(boolean fresh) implements VmCommand {}
 
   /**
-   * Back up a VM from now on, with the disks that it gets later (rule V14). Answered by {@link
+   * Back up a VM from now on, with the disks that it gets later. Answered by {@link
    * Reply.VmIncluded}; refused if one of its disks cannot be read.
    *
    * @param uuid empty for all VMs that are not excluded, including those defined later
@@ -24,7 +24,7 @@ public sealed interface VmCommand extends Command.ForVms {
    * @param excluded disks and other parts to leave out
    * @param archives for a VM that has no volumes yet; empty to let Backstay choose
    * @param scratch directory for scratch space; empty to keep the present setting
-   * @param scratchBytesMax limit of that space (rule V11); empty to keep the present setting
+   * @param scratchBytesMax limit of that space; empty to keep the present setting
    */
   record IncludeVm(
       Optional<String> uuid,

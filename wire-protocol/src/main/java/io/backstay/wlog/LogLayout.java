@@ -8,7 +8,7 @@ package io.backstay.wlog;
  *  0 .. s-1                    unused; s = 4096 / block size
  *  s                           super sector, the copy that walb reads
  *  s+1 .. s+m                  obsolete, m is 0 on every device made today
- *  s+1+m                       super sector, second copy: reserved in walb, used by Backstay (rule L4)
+ *  s+1+m                       super sector, second copy: reserved in walb, used by Backstay
  *  s+2+m = ring offset         the ring, to the last whole block of the device
  * </pre>
  *

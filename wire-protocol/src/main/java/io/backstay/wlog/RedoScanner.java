@@ -16,7 +16,7 @@ import java.util.Optional;
  * of the written log.
  *
  * <p>The scan is read-only. The caller decides whether a torn pack is completed, truncated or
- * overwritten (rules L2 and L5).
+ * overwritten.
  */
 public final class RedoScanner {
   /** Reads the log device, for example {@code BlockDevice::read}. */

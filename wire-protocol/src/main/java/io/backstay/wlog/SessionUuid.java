@@ -6,8 +6,8 @@ import java.nio.ByteBuffer;
 import java.util.HexFormat;
 
 /**
- * The id of one session of a log: 16 random bytes, regenerated whenever the log is created or reset
- * (rule M2). The text form is 32 lower-case hex digits without dashes, as walb writes it.
+ * The id of one session of a log: 16 random bytes, regenerated whenever the log is created or
+ * reset. The text form is 32 lower-case hex digits without dashes, as walb writes it.
  *
  * @param high the first 8 bytes, big-endian
  * @param low the last 8 bytes, big-endian

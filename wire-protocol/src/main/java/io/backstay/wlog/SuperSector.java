@@ -26,7 +26,7 @@ import java.nio.charset.StandardCharsets;
  * </pre>
  *
  * <p>Unlike walb's own tools, this class checks the checksum. The oldest lsid never exceeds the
- * written lsid (rule L4).
+ * written lsid.
  *
  * @param blockBytes physical block size, 512 or 4096
  * @param salt part of every checksum of the log, so that packs of an earlier session are invalid
@@ -97,7 +97,7 @@ public record SuperSector(
         blockBytes, metadataBlocks, salt, uuid, name, ringBlocks, oldest, written, volumeSectors);
   }
 
-  /** This log with a new, empty session that starts at the given lsid (rule M2). */
+  /** This log with a new, empty session that starts at the given lsid. */
   public SuperSector withSession(SessionUuid newUuid, int newSalt, long lsid) {
     return new SuperSector(
         blockBytes, metadataBlocks, newSalt, newUuid, name, ringBlocks, lsid, lsid, volumeSectors);

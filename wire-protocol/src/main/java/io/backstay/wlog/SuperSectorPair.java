@@ -4,9 +4,9 @@ import java.nio.ByteBuffer;
 
 /**
  * Reads and writes the two copies of the super sector. A checkpoint writes the second copy before
- * the first (rule L4), so one copy is always intact after an interrupted write. Like walb, this
- * class reads the first copy; it falls back to the second if the first is invalid. On a device that
- * walb formatted, the second copy was never written.
+ * the first, so one copy is always intact after an interrupted write. Like walb, this class reads
+ * the first copy; it falls back to the second if the first is invalid. On a device that walb
+ * formatted, the second copy was never written.
  */
 public record SuperSectorPair(Copy first, Copy second) {
   /** Device offset of the bytes that {@link #read} expects. */

@@ -2,10 +2,10 @@ package io.backstay.diagnosis;
 
 import java.util.Locale;
 
-/** The condition of a copy (rule P5). */
+/** The condition of a copy. */
 public enum CopyCondition {
   HEALTHY,
-  /** The server is unreachable. The copy's state is unknown; it never counts as lost (rule P2). */
+  /** The server is unreachable. The copy's state is unknown; it never counts as lost. */
   UNREACHABLE,
   /** The copy is older than the state known to other servers. */
   OUTDATED,

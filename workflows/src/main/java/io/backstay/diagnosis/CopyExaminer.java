@@ -26,7 +26,7 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
- * Determines the condition of each copy of a volume from its servers' responses (rule P5).
+ * Determines the condition of each copy of a volume from its servers' responses.
  *
  * <p>A reachable proxy always counts as healthy: if it loses data, the loss shows up as a gap at an
  * archive.
@@ -151,7 +151,7 @@ public final class CopyExaminer {
         missing.orElse(""));
   }
 
-  /** Whether an in-place restore is running (rule P12), so the volume's data is incomplete. */
+  /** Whether an in-place restore is running, so the volume's data is incomplete. */
   private boolean isBeingRestored(String storage) {
     Optional<ReportedProblem> restoring =
         reportedProblem(ReportedProblem.Kind.RESTORING, ReportedProblem.Kind.RESTORE_UNFINISHED);

@@ -13,13 +13,12 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * How long an archive keeps the points of a volume, and which schedule removes expired points (rule
- * G4).
+ * How long an archive keeps the points of a volume, and which schedule removes expired points.
  *
  * @param policy the policy, written as {@code retention set} options; empty if all points are kept
  * @param shared whether the policy was created with {@code policy add}
  * @param schedule empty if no schedule applies the policy
- * @param formerUntil until this time, the previous policy still protects its points (rule U13)
+ * @param formerUntil until this time, the previous policy still protects its points
  */
 public record CopyRetention(
     Optional<String> policy,

@@ -23,7 +23,7 @@ import java.util.TreeMap;
 
 /**
  * Finds problems along the log's path from the storage server through the proxies to the archives:
- * late data, and logs and disks that will soon be full (rule P16).
+ * late data, and logs and disks that will soon be full.
  */
 final class LogPipelineDiagnoser {
   /** Data that has waited for less than this is considered in transit. */

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
 
-/** Says how the copies on a lost archive are being replaced, or why they are not (rule Q12). */
+/** Says how the copies on a lost archive are being replaced, or why they are not. */
 public final class NewCopyDiagnoser {
   private NewCopyDiagnoser() {}
 

@@ -30,29 +30,29 @@ public record Problem(
     GROUP_DAMAGED(true),
     CATALOG_UNREACHABLE(true),
     CATALOG_LOST(true),
-    /** The catalog's files are older than the copies on other servers (rule J5). */
+    /** The catalog's files are older than the copies on other servers. */
     CATALOG_OUTDATED(true),
     /** One of several catalog nodes is unavailable. The catalog works while two voters answer. */
     NODE_UNREACHABLE(false),
-    /** A catalog node answers, but its log is damaged or lacks committed changes (rule C11). */
+    /** A catalog node answers, but its log is damaged or lacks committed changes. */
     NODE_BEHIND(false),
     /** Two catalog nodes have different states at the same revision. */
     NODE_DIVERGED(true),
-    /** The clock of a host with a catalog node differs from the others (rule C13). */
+    /** The clock of a host with a catalog node differs from the others. */
     CLOCK_SKEWED(false),
-    /** The catalog works, but the host that renews certificates is unavailable (rule C16). */
+    /** The catalog works, but the host that renews certificates is unavailable. */
     FIRST_HOST_UNREACHABLE(false),
-    /** The loss of one host or rack would cost the catalog its majority (rule C8). */
+    /** The loss of one host or rack would cost the catalog its majority. */
     VOTERS_NOT_SPREAD(false),
-    /** A host that may become the active one cannot send notifications (rule C14). */
+    /** A host that may become the active one cannot send notifications. */
     NOTIFY_MISSING(false),
     /** The catalog has several nodes, but only the first host has an operator's key. */
     KEYS_NOT_SPREAD(false),
-    /** The server's data has diverged from the group, for example in a rehearsal (rule J3). */
+    /** The server's data has diverged from the group, for example in a rehearsal. */
     HISTORY_DIVERGED(true),
-    /** Two hosts have the same server identity, and the older instance was stopped (rule N6). */
+    /** Two hosts have the same server identity, and the older instance was stopped. */
     SERVER_CLONED(true),
-    /** A process has crashed several times, and may do so again (rule G6). */
+    /** A process has crashed several times, and may do so again. */
     SERVER_CRASHING(true),
     /** A background task of a process keeps failing or hangs. */
     TASK_FAILING(false),
@@ -64,7 +64,7 @@ public record Problem(
     STORAGE_UNREACHABLE(true),
     /** A volume's data is lost, or a storage server has lost all its files. */
     STORAGE_LOST(true),
-    /** A storage server's data is older than the backups (rule P3). */
+    /** A storage server's data is older than the backups. */
     STORAGE_OUTDATED(true),
     /** A volume's metadata or log is missing or damaged. */
     STORAGE_DAMAGED(true),
@@ -74,7 +74,7 @@ public record Problem(
     VOLUME_UNKNOWN(true),
     /** Clients cannot use the volume. */
     STORAGE_NOT_SERVING(true),
-    /** An attached volume's device does not exist, or is not mounted (rule AT9). */
+    /** An attached volume's device does not exist, or is not mounted. */
     DEVICE_MISSING(true),
     /** The requests of an attached volume's device have been waiting for a minute or more. */
     DEVICE_STALLED(true),
@@ -101,35 +101,32 @@ public record Problem(
     ARCHIVE_UNREACHABLE(true),
     ARCHIVE_LOST(true),
     ARCHIVE_OUTDATED(false),
-    /** The archive has just started and has yet to index a volume with a long history (rule G3). */
+    /** The archive has just started and has yet to index a volume with a long history. */
     ARCHIVE_INDEXING(false),
     ARCHIVE_DAMAGED(false),
-    /** Some points depend on damage that the scrub has found and nothing has healed (rule Q2). */
+    /** Some points depend on damage that the scrub has found and nothing has healed. */
     POINTS_DAMAGED(false),
-    /** An archive has not read all its data for too long (rule Q1). */
+    /** An archive has not read all its data for too long. */
     SCRUB_OVERDUE(false),
     /** There is no complete backup yet. */
     BACKUP_INCOMPLETE(false),
     EXPORT_FAILING(false),
     /** libvirt does not respond on a host with backed-up VMs, so their state is unknown. */
     LIBVIRT_UNREACHABLE(true),
-    /**
-     * The group backs up VMs, but a host has some that are neither backed up nor excluded (rule
-     * V14).
-     */
+    /** The group backs up VMs, but a host has some that are neither backed up nor excluded. */
     VM_UNPROTECTED(false),
-    /** A disk or another part of a VM is neither backed up nor excluded (rule V14). */
+    /** A disk or another part of a VM is neither backed up nor excluded. */
     VM_INCOMPLETE(false),
-    /** A VM's backups keep running out of scratch space (rule V11). */
+    /** A VM's backups keep running out of scratch space. */
     VM_SCRATCH_FULL(true),
-    /** The last rehearsal did not boot a VM, or a scheduled one is overdue (rule V17). */
+    /** The last rehearsal did not boot a VM, or a scheduled one is overdue. */
     VM_DRILL_FAILED(false),
-    /** Most of the volume was rewritten, as ransomware would do (rule U14). */
+    /** Most of the volume was rewritten, as ransomware would do. */
     VOLUME_REWRITTEN(true),
     SCHEDULE_LATE(false),
     /** The schedule does nothing for some of its volumes. */
     SCHEDULE_IDLE(false),
-    /** A copy has a retention policy, but no schedule applies it (rule G4). */
+    /** A copy has a retention policy, but no schedule applies it. */
     RETENTION_UNSCHEDULED(false),
     /** A run will not continue without intervention. */
     RUN_STUCK(false),
@@ -143,16 +140,14 @@ public record Problem(
     SOURCE_MOVED(true),
     /** All copies are in one place. */
     COPIES_NOT_SPREAD(false),
-    /**
-     * An archive is down, and its volumes get new copies elsewhere, or wait for them (rule Q12).
-     */
+    /** An archive is down, and its volumes get new copies elsewhere, or wait for them. */
     REPLICAS_REBUILDING(false),
     /** The disk is full: the server stores nothing new. */
     DISK_FULL(true),
     DISK_FILLING(false),
-    /** Too many disks of a pool are missing. Nothing is lost if they return (rule Q15). */
+    /** Too many disks of a pool are missing. Nothing is lost if they return. */
     POOL_UNAVAILABLE(true),
-    /** A pool has no redundancy left, so backups wait (rule Q15). */
+    /** A pool has no redundancy left, so backups wait. */
     POOL_RESTORE_ONLY(true),
     POOL_DISK_MISSING(false),
     /** A disk was given up, and no other disk can take its shards. */
@@ -163,22 +158,22 @@ public record Problem(
     POOL_REBUILDING(false),
     /** The repair of a pool, or its other background work, fails again and again. */
     POOL_REPAIR_FAILING(false),
-    /** Files in a pool have too few shards to be read (rule Q17). */
+    /** Files in a pool have too few shards to be read. */
     POOL_FILES_LOST(true),
-    /** An archive cannot upload to a bucket, or cannot check it (rule Q11). */
+    /** An archive cannot upload to a bucket, or cannot check it. */
     BUCKET_FAILING(false),
-    /** The group was restarted from a copy, so it does not write to a bucket (rule Q7). */
+    /** The group was restarted from a copy, so it does not write to a bucket. */
     BUCKET_READ_ONLY(false),
     /** Some points of a volume cannot be restored from a bucket. */
     BUCKET_DAMAGED(false),
-    /** Somebody has overwritten objects in a bucket, or tried to delete them (rule Q9). */
+    /** Somebody has overwritten objects in a bucket, or tried to delete them. */
     BUCKET_TAMPERED(true),
     /** A bucket's lifecycle rules expire or freeze objects that points need. */
     BUCKET_LIFECYCLE_UNSAFE(false),
     CERTIFICATE_EXPIRED(false),
     /** The certificate that a gateway shows to browsers expires soon, or has expired. */
     CONSOLE_CERTIFICATE_EXPIRING(false),
-    /** A host's invitation was used with a different key (rule N3). */
+    /** A host's invitation was used with a different key. */
     INVITATION_MISUSED(true),
     SIMULATED_FAILURE(false);
 
@@ -322,7 +317,7 @@ public record Problem(
   }
 
   /**
-   * This problem as shown on any host other than the catalog's (rule N7).
+   * This problem as shown on any host other than the catalog's.
    *
    * @param host the catalog's host
    */

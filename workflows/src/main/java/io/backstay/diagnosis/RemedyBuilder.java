@@ -29,9 +29,7 @@ import java.util.Optional;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 
-/**
- * Converts the {@link io.backstay.diagnosis.RemedyKind} of repairing a copy into steps (rule P6).
- */
+/** Converts the {@link io.backstay.diagnosis.RemedyKind} of repairing a copy into steps. */
 record RemedyBuilder(VolumeEvidence evidence, RemedyContext site) {
 
   Remedy build(VolumeCopy finding, RemedyChoice choice) {
@@ -110,8 +108,8 @@ record RemedyBuilder(VolumeEvidence evidence, RemedyContext site) {
   }
 
   /**
-   * Fetches the newest point from a bucket (rule Q7). A download takes long and may cost money, so
-   * this is tried only when neither the source nor an archive has the data.
+   * Fetches the newest point from a bucket. A download takes long and may cost money, so this is
+   * tried only when neither the source nor an archive has the data.
    */
   private Optional<Remedy> fetch() {
     if (record().allArchives().stream()

@@ -2,7 +2,7 @@ package io.backstay.diagnosis;
 
 import java.util.Locale;
 
-/** The possible remedies for a finding, in the order tried: lossless ones first (rule P6). */
+/** The possible remedies for a finding, in the order tried: lossless ones first. */
 public enum RemedyKind {
   /** Restore the catalog's directory. */
   RECOVER_CATALOG,
@@ -12,13 +12,13 @@ public enum RemedyKind {
   RESEND,
   /** Re-add the volume with its existing data and log. */
   ADOPT,
-  /** Make the standby the target; clients have written the same data to it (rule R8). */
+  /** Make the standby the target; clients have written the same data to it. */
   SWITCH_TARGET,
   /** Copy the points from another archive, or make that archive the primary. */
   REPLICATE,
   /** Repeat the interrupted operation. */
   FINISH,
-  /** Start a server that may have the missing data (rule P7). */
+  /** Start a server that may have the missing data. */
   WAIT,
   /** Compare an archive with the source and send the differences. */
   HASH_BACKUP,

@@ -9,7 +9,7 @@ import java.util.Set;
 
 /**
  * Chooses the remedy for a finding: the first {@link RemedyKind} that resolves the finding using
- * only healthy copies (rule P6). Data on an unreachable server does not count as lost (rule P7).
+ * only healthy copies. Data on an unreachable server does not count as lost.
  */
 public final class RemedySelector {
   private static final Set<CopyCondition> NOT_WHOLE =

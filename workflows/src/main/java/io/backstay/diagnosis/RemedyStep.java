@@ -42,10 +42,10 @@ public sealed interface RemedyStep {
    */
   record SignalProcess(String signal, long pid) implements RemedyStep {}
 
-  /** Terminates a run that cannot be cancelled. The next run resumes its work (rule K2). */
+  /** Terminates a run that cannot be cancelled. The next run resumes its work. */
   record TerminateRun(String workflowId) implements RemedyStep {}
 
-  /** Lets a server that has diverged from the group sync with the catalog again (rule J4). */
+  /** Lets a server that has diverged from the group sync with the catalog again. */
   record Rejoin(String server) implements RemedyStep {}
 
   /** Changes the disks of an archive's pool. */
@@ -65,7 +65,7 @@ public sealed interface RemedyStep {
   /** Ends simulated failures. */
   record EndSimulation() implements RemedyStep {}
 
-  /** A step on another host. An operator must run it; Backstay runs nothing remotely (rule N7). */
+  /** A step on another host. An operator must run it; Backstay runs nothing remotely. */
   record Remote(String host, RemedyStep step) implements RemedyStep {
     /** The shell on the other host parses the command a second time. */
     private String sshCommand() {

@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
 
-/** Finds problems with Temporal runs and with schedules (rules F3, S4). */
+/** Finds problems with Temporal runs and with schedules. */
 public final class RunDiagnoser {
   private RunDiagnoser() {}
 
@@ -60,7 +60,7 @@ public final class RunDiagnoser {
     return run.cause() == StuckRun.Cause.PAUSED;
   }
 
-  /** Terminating the run is safe: the volume's next run continues the work (rule K2). */
+  /** Terminating the run is safe: the volume's next run continues the work. */
   private static Optional<Problem> ofRuns(Kind kind, String worker, List<StuckRun> runs) {
     if (runs.isEmpty()) return Optional.empty();
     Remedy remedy =

@@ -32,7 +32,7 @@ public record UnknownVolume(String name, List<String> servers, boolean isServed)
       for (Reply.VolumeInfo info : reply.getValue().volumes()) {
         // Ignore proxies: their data is useless without an image.
         boolean isThere = info.recordVersion() > 0 && info.spool().isEmpty();
-        // Quarantined copies are known and are left unchanged (rule J4).
+        // Quarantined copies are known and are left unchanged.
         if (!isThere || known.contains(info.volume()) || Names.isQuarantined(info.volume()))
           continue;
         UnknownVolume found = new UnknownVolume(info.volume(), List.of(), false);

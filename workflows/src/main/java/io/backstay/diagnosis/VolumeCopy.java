@@ -10,7 +10,7 @@ public record VolumeCopy(Kind kind, String server) implements Comparable<VolumeC
     SOURCE("data"),
     /** The volume's metadata on the storage server and, for a logged volume, the log. */
     LOG("log"),
-    /** The volume's data on a second storage server (rule R8). */
+    /** The volume's data on a second storage server. */
     STANDBY("second copy of the data"),
     /** Diffs at a proxy that have not reached every archive yet. */
     SPOOL("diffs"),

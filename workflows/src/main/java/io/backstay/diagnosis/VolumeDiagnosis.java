@@ -33,7 +33,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** Finds the problems of one volume (rules P5 to P7). */
+/** Finds the problems of one volume. */
 public final class VolumeDiagnosis {
   private final VolumeEvidence evidence;
   private final VolumeRecord record;
@@ -465,7 +465,7 @@ public final class VolumeDiagnosis {
 
   /**
    * Only an operator may add the schedule, because it deletes points. While retention is paused
-   * after a volume rewrite, the command is not offered, because it would end the pause (rule U14).
+   * after a volume rewrite, the command is not offered, because it would end the pause.
    */
   private Optional<Problem> checkUnscheduled(String archive, List<ScheduleRecord> schedules) {
     return evidence

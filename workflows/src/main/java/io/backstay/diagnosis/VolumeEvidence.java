@@ -12,7 +12,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The known facts about one volume, with their times (rule P2).
+ * The known facts about one volume, with their times.
  *
  * @param catalog name of the catalog
  * @param recordCondition condition of the volume's record in the catalog
@@ -109,7 +109,7 @@ public record VolumeEvidence(
         .flatMap(volumes -> ActivityRpcClient.known(volumes, record.volume()));
   }
 
-  /** Describes volume data that other servers have but the storage server lacks (rule P3). */
+  /** Describes volume data that other servers have but the storage server lacks. */
   public Optional<String> describeRollback() {
     return infoAt(record.storage())
         .flatMap(info -> info.findProblem(ReportedProblem.Kind.ROLLED_BACK))

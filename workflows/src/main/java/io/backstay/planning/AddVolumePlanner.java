@@ -51,7 +51,7 @@ final class AddVolumePlanner {
       replies.forEach((server, info) -> {
         if (info.isPresent()) serversWithVolume.add(server);
       });
-      // If a finished run is reset, it receives its previous result again (rule K3).
+      // If a finished run is reset, it receives its previous result again.
       serversWithVolume.removeIf(server -> wasAddedByRun(run, server, input.volume()));
       // An unreachable archive gets the volume later, once the diagnosis finds the copy missing.
       for (ServerRecord archive : serverAssignment.archives())

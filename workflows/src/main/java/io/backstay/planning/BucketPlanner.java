@@ -32,7 +32,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
 
-/** Plans the runs that name a bucket in place of an archive (rule Q3). */
+/** Plans the runs that name a bucket in place of an archive. */
 final class BucketPlanner {
   private final ActivityRpcClient calls;
   private final Plan.Head head;

@@ -49,7 +49,7 @@ final class RecoveryPlanner {
 
   /**
    * A backup without a reservation belongs to a run that Temporal has lost, such as a child of this
-   * recovery (rule C1). The server would park it, so the recovery must not rely on it.
+   * recovery. The server would park it, so the recovery must not rely on it.
    */
   private static Reply.Volumes withoutBackups(Reply.Volumes reply) {
     return new Reply.Volumes(

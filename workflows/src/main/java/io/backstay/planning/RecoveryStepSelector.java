@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Chooses a recovery's next step, based on the diagnosis. Steps that can run now take priority over
- * steps that must wait for a server (rules P6, P7).
+ * steps that must wait for a server.
  *
  * @param hasWaited whether the run has waited long enough for unreachable servers
  */
@@ -102,7 +102,7 @@ record RecoveryStepSelector(Plan.Head head, VolumeDiagnosis diagnosis, boolean h
 
   /**
    * Whether the volume can currently operate without this copy. Other proxies and archives take
-   * over automatically (rule R4), and clients write to the other storage server (rule R8).
+   * over automatically, and clients write to the other storage server.
    */
   private boolean isDispensable(VolumeCopy copy, CopyCondition condition) {
     return switch (copy.kind()) {

@@ -71,8 +71,8 @@ final class ServerQueries {
   }
 
   /**
-   * Former archives that still have a copy of the volume (rule R9). A copy that predates the
-   * volume's first record belongs to an earlier volume (rule R0).
+   * Former archives that still have a copy of the volume. A copy that predates the volume's first
+   * record belongs to an earlier volume.
    */
   List<String> formerArchives(CatalogView view, VolumeRecord record) {
     List<String> others =

@@ -14,7 +14,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** Collects the facts for plans that involve a volume's standby (rule R8). */
+/** Collects the facts for plans that involve a volume's standby. */
 final class StandbyPlanner {
   private final ActivityRpcClient calls;
 

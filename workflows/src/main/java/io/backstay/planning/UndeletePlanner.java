@@ -82,7 +82,7 @@ final class UndeletePlanner {
         .next("to list everything that can be undeleted: backstay volume list --deleted");
   }
 
-  /** The run waits, because the volume may be on one of these archives (rule K4). */
+  /** The run waits, because the volume may be on one of these archives. */
   private static BackstayException unreachableError(
       UndeleteWorkflow.Input input, List<String> unreachable) {
     return ErrorCode.UNREACHABLE

@@ -18,8 +18,8 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * Chooses the archive that acts for a bucket. Users name a bucket like an archive (rule Q3), but
- * the catalog does not list buckets: the archives report the ones that they use.
+ * Chooses the archive that acts for a bucket. Users name a bucket like an archive, but the catalog
+ * does not list buckets: the archives report the ones that they use.
  *
  * @param replies the answers of the reachable archives
  */

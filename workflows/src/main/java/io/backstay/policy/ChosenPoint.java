@@ -32,7 +32,7 @@ public record ChosenPoint(Point point, Optional<Gap> gap) {
     return gap.map(missing -> ", " + missing.description()).orElse("");
   }
 
-  /** Why a point is also valid for a later requested time (rule M4). */
+  /** Why a point is also valid for a later requested time. */
   public enum GapEvidence {
     /** Nothing was written between the point and the requested time. */
     NOTHING_WRITTEN,

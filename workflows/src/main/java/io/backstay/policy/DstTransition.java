@@ -14,7 +14,7 @@ import java.util.Optional;
 
 /**
  * A day on which a clock change skips or repeats a given time of day. A daily run scheduled for
- * that time still starts exactly once (rule S2).
+ * that time still starts exactly once.
  *
  * @param instead the actual start time if the scheduled time is skipped; empty if it is repeated
  */

@@ -17,8 +17,8 @@ import java.util.stream.Collectors;
  * The child runs started by a multi-volume run.
  *
  * @param missing names that match no volume; null means none
- * @param changes runs that must come first, so that the volumes follow their virtual machines (rule
- *     V14); the run then plans again
+ * @param changes runs that must come first, so that the volumes follow their virtual machines; the
+ *     run then plans again
  * @param detached selected volumes that are left out, because they are retired, or their disk was
  *     detached or excluded
  */

@@ -14,8 +14,8 @@ import java.util.Set;
 import java.util.function.Predicate;
 
 /**
- * Why a schedule does nothing for some or all of its volumes, given the current servers and volumes
- * (rule S4).
+ * Why a schedule does nothing for some or all of its volumes, given the current servers and
+ * volumes.
  *
  * @param volumes affected volumes; empty if the reason does not depend on the volume
  * @param archive the archive that the schedule names; empty if it names none

@@ -25,8 +25,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Finds volumes that are behind schedule (rule S3). Lateness is based on the points at the archives
- * rather than the list of runs, so a late volume is detected even if no run was started.
+ * Finds volumes that are behind schedule. Lateness is based on the points at the archives rather
+ * than the list of runs, so a late volume is detected even if no run was started.
  *
  * @param verified last successful verification, by archive and volume
  * @param isKnown false if the schedules could not be read

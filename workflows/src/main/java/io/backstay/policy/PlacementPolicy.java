@@ -19,7 +19,7 @@ import java.util.stream.Collectors;
 
 /**
  * Chooses archives so that a single failure cannot destroy all copies of a volume, and finds
- * volumes that lack this protection (rule R7).
+ * volumes that lack this protection.
  *
  * <p>Two archives count as apart if they are on different hosts or have different values for a
  * label such as {@code rack}. Racks with the same name in two datacenters are different racks. An
@@ -108,7 +108,7 @@ public final class PlacementPolicy {
   }
 
   /**
-   * The archive for one more copy of a volume, by the criteria of {@link #choose} (rule Q12).
+   * The archive for one more copy of a volume, by the criteria of {@link #choose}.
    *
    * @param staying the copies that are reachable
    * @param planned number of copies that each archive is about to get

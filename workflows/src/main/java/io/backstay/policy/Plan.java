@@ -9,18 +9,18 @@ import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.Locale;
 
-/** The decisions for one run, recorded in its history (rule F1). */
+/** The decisions for one run, recorded in its history. */
 public interface Plan {
 
   /**
    * @param searchable whether the search attributes are registered, so that a run may set them:
-   *     setting an unregistered attribute would hang the run (rule F3)
+   *     setting an unregistered attribute would hang the run
    */
   record Head(boolean searchable) {}
 
   /**
-   * A plan that a run keeps if it is started again (rule C1), because it could not be made a second
-   * time: another point may be the newest by then, or the run has removed what it planned from.
+   * A plan that a run keeps if it is started again, because it could not be made a second time:
+   * another point may be the newest by then, or the run has removed what it planned from.
    */
   interface Persistent extends Plan {
     /**

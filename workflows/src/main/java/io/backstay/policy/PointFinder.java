@@ -16,8 +16,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Selects the point that a user asked for (rule M4). If there is no exact match, the refusal lists
- * the neighboring points.
+ * Selects the point that a user asked for. If there is no exact match, the refusal lists the
+ * neighboring points.
  */
 public final class PointFinder {
   /**
@@ -59,7 +59,7 @@ public final class PointFinder {
   }
 
   /**
-   * Selects the point at an archive, fetching only the points needed for the choice (rule G1).
+   * Selects the point at an archive, fetching only the points needed for the choice.
    *
    * @throws BackstayException {@code point-not-found}
    */

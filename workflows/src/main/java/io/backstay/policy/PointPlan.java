@@ -8,7 +8,7 @@ import java.util.Optional;
 /**
  * The archive and the point that a run reads or keeps.
  *
- * @param gap present if a time was requested (rule M4)
+ * @param gap present if a time was requested
  * @param bucket present if the archive reads the point from a bucket
  */
 public record PointPlan(

@@ -18,7 +18,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Finds the schedule that applies the retention policy of a copy (rule G4).
+ * Finds the schedule that applies the retention policy of a copy.
  *
  * <p>{@code retention set} adds one <em>automatic</em> schedule per archive. That schedule lists no
  * volumes; each run asks the archive which copies are due. The schedule therefore needs no update

@@ -16,9 +16,9 @@ import java.util.Objects;
 import java.util.Set;
 
 /**
- * Decides which volumes of a plan may start now (rule G7). Each server has its own limit, so a slow
- * server delays only its own volumes. Runs from an earlier round count toward the limit; waiting
- * runs do not.
+ * Decides which volumes of a plan may start now. Each server has its own limit, so a slow server
+ * delays only its own volumes. Runs from an earlier round count toward the limit; waiting runs do
+ * not.
  */
 public final class RunQueue {
   public static final int CONCURRENCY_DEFAULT = 4;
@@ -35,7 +35,7 @@ public final class RunQueue {
     WAITING
   }
 
-  /** The runs that start together and count as one: one volume, or all disks of a VM (rule V1). */
+  /** The runs that start together and count as one: one volume, or all disks of a VM. */
   public record RunGroup(List<ChildSpec> runs) {
     public List<String> volumes() {
       return runs.stream().map(ChildSpec::volume).toList();

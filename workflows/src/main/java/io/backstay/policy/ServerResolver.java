@@ -16,7 +16,7 @@ import java.util.stream.Collectors;
 
 /**
  * Finds servers and hosts of a group by name. The name may be omitted only if all suitable servers
- * are on one host (rules K1, K6).
+ * are on one host.
  */
 public record ServerResolver(CatalogView view) {
 

@@ -6,7 +6,7 @@ import java.util.Optional;
 
 /**
  * Decides whether a converted disk must be compared with its backups, because other programs may
- * have written to it while Backstay was not serving it (rule AT8).
+ * have written to it while Backstay was not serving it.
  */
 public final class SourceVerifyPolicy {
   private SourceVerifyPolicy() {}

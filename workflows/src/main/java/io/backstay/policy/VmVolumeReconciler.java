@@ -18,7 +18,7 @@ import java.util.TreeSet;
 import java.util.function.Predicate;
 
 /**
- * The changes that make a group's volumes follow its virtual machines (rule V14).
+ * The changes that make a group's volumes follow its virtual machines.
  *
  * @param replies the VMs of the storage servers that responded
  */

@@ -225,7 +225,7 @@ public final class BackstayWorker implements AutoCloseable {
 
   /**
    * Synchronizes the schedules in Temporal with the catalog, for example after Temporal lost its
-   * database (rule S1).
+   * database.
    */
   private void reconcileSchedules() throws BackstayException, IOException, InterruptedException {
     maintainNamespace();
@@ -318,7 +318,7 @@ public final class BackstayWorker implements AutoCloseable {
     return isSearchable;
   }
 
-  /** Stops polling and watching. Operations on the servers keep running (rule K3). */
+  /** Stops polling and watching. Operations on the servers keep running. */
   @Override
   public void close() {
     closed = true;

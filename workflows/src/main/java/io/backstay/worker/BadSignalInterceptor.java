@@ -8,8 +8,7 @@ import org.slf4j.Logger;
 
 /**
  * Drops signals that a run cannot handle. Anyone can send a signal from Temporal's web UI, even
- * without the required input, and an exception in the handler would stop the run permanently (rule
- * F3).
+ * without the required input, and an exception in the handler would stop the run permanently.
  */
 final class BadSignalInterceptor extends WorkerInterceptorBase {
   private static final Logger LOG = Workflow.getLogger(BadSignalInterceptor.class);

@@ -16,7 +16,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Accesses a group's schedules in the catalog, which is the authoritative source (rule S1). */
+/** Accesses a group's schedules in the catalog, which is the authoritative source. */
 public final class CatalogScheduleStore {
   private final ServerRpc servers;
 

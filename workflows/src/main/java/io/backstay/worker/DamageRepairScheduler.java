@@ -20,9 +20,7 @@ import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Starts a {@link RepairDamageWorkflow} for each damage that a scrub has found recently (rule Q2).
- */
+/** Starts a {@link RepairDamageWorkflow} for each damage that a scrub has found recently. */
 final class DamageRepairScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(DamageRepairScheduler.class);
 

@@ -16,7 +16,7 @@ import java.util.TreeMap;
 
 /**
  * How long servers have not answered this worker. A restarted worker counts from zero, so a group
- * that was switched off does not mistake a slowly starting archive for a lost one (rule Q12).
+ * that was switched off does not mistake a slowly starting archive for a lost one.
  */
 final class DowntimeTracker {
   private record LastContact(Role role, long nanos, Optional<Instant> seen) {}

@@ -16,7 +16,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The first step of a drain for a volume (rule R9).
+ * The first step of a drain for a volume.
  *
  * @param step description of the step; null if the volume cannot move
  * @param problem reason why it cannot move; null if it can

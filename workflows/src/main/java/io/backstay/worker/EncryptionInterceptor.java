@@ -34,8 +34,8 @@ import java.util.function.UnaryOperator;
 
 /**
  * Encrypts all payloads and failure messages in requests to Temporal, and decrypts those in the
- * responses (rule N10). This is transparent to the rest of Backstay. Search attributes stay
- * readable, because Temporal searches them.
+ * responses. This is transparent to the rest of Backstay. Search attributes stay readable, because
+ * Temporal searches them.
  */
 final class EncryptionInterceptor implements ClientInterceptor {
   /** Temporal passes these messages to workers in a field of type Any. */

@@ -13,7 +13,7 @@ import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Starts a {@link CloseGapWorkflow} for each gap in the log of a volume (rule H8). */
+/** Starts a {@link CloseGapWorkflow} for each gap in the log of a volume. */
 final class GapBackupScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(GapBackupScheduler.class);
 

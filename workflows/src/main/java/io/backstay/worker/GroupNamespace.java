@@ -20,8 +20,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The Temporal namespace of a group. The namespace stores the id of the group that owns it. Two
- * groups in one namespace would execute each other's runs and remove each other's schedules (rule
- * F6).
+ * groups in one namespace would execute each other's runs and remove each other's schedules.
  */
 final class GroupNamespace {
   /** The namespace data key that holds the group's id. */
@@ -30,7 +29,7 @@ final class GroupNamespace {
   /** Key for the time until which runs are blocked while moving to another Temporal server. */
   private static final String LEAVING = "backstay-leaving-until";
 
-  /** How long Temporal keeps the histories of completed runs (rule F4). */
+  /** How long Temporal keeps the histories of completed runs. */
   static final Duration RETENTION = Duration.ofDays(30);
 
   private static final Logger LOG = LoggerFactory.getLogger(GroupNamespace.class);
@@ -143,7 +142,7 @@ final class GroupNamespace {
                 .build());
   }
 
-  /** Whether the group is moving to another Temporal server (rule N10). */
+  /** Whether the group is moving to another Temporal server. */
   boolean isLeaving(Instant now) {
     try {
       String until = describe().getNamespaceInfo().getDataOrDefault(LEAVING, "");

@@ -25,8 +25,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The metric {@code backstay.schedule.late}: how many seconds each late volume is behind schedule
- * (rule S3).
+ * The metric {@code backstay.schedule.late}: how many seconds each late volume is behind schedule.
  */
 final class LateVolumeGauge {
   private static final Logger LOG = LoggerFactory.getLogger(LateVolumeGauge.class);

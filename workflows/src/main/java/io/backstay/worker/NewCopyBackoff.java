@@ -16,9 +16,9 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Keeps the automatic repair from looping (rule Q12). After each attempt, a volume is left alone
- * for twice as long as before. The last run's outcome is read from Temporal, so it also counts
- * after the worker restarts.
+ * Keeps the automatic repair from looping. After each attempt, a volume is left alone for twice as
+ * long as before. The last run's outcome is read from Temporal, so it also counts after the worker
+ * restarts.
  */
 final class NewCopyBackoff implements NewCopyPolicy.Permission {
   static final Duration DELAY_MIN = Duration.ofMinutes(2);

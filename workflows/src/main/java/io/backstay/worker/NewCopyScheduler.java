@@ -36,8 +36,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Watches the archives, and starts {@link NewCopiesWorkflow} when a policy's delay is over (rule
- * Q12). Also reports the progress of all new copies, whoever started them.
+ * Watches the archives, and starts {@link NewCopiesWorkflow} when a policy's delay is over. Also
+ * reports the progress of all new copies, whoever started them.
  */
 final class NewCopyScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(NewCopyScheduler.class);
@@ -177,7 +177,7 @@ final class NewCopyScheduler {
 
   /**
    * The open copies. Stalled ones are terminated, because a cancellation would wait for the silent
-   * archive. The volume's next run continues the work (rule K2).
+   * archive. The volume's next run continues the work.
    */
   private List<ActiveCopy> inFlight() throws UnreachableException {
     List<ActiveCopy> copies = new ArrayList<>();

@@ -41,9 +41,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Keeps the catalog's list of open runs in step with Temporal, and starts again what Temporal has
- * forgotten (rule C1). A restarted run has its original run id, so it finds its reservation, its
- * grant and its operations, as after a reset. Child runs are not listed: their parent starts them
- * anew, and they resume the work at the servers.
+ * forgotten. A restarted run has its original run id, so it finds its reservation, its grant and
+ * its operations, as after a reset. Child runs are not listed: their parent starts them anew, and
+ * they resume the work at the servers.
  *
  * <p>Workflows take no part in this, and never wait for it. A run is recorded before its first
  * activity, and forgotten once Temporal shows that it has ended. If Temporal is lost just in

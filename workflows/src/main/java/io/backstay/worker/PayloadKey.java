@@ -17,9 +17,8 @@ import javax.crypto.spec.GCMParameterSpec;
 import javax.crypto.spec.SecretKeySpec;
 
 /**
- * Encrypts individual payloads for a Temporal cluster (rule N10). An encrypted payload consists of
- * a 12-byte nonce and the AES-256-GCM ciphertext of the whole payload, as in Temporal's own
- * examples.
+ * Encrypts individual payloads for a Temporal cluster. An encrypted payload consists of a 12-byte
+ * nonce and the AES-256-GCM ciphertext of the whole payload, as in Temporal's own examples.
  */
 public final class PayloadKey {
   private static final String ENCODING = "encoding";

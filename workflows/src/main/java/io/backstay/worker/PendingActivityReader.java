@@ -22,7 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** Shows why a run is waiting: activities that failed and will be retried (rule K4). */
+/** Shows why a run is waiting: activities that failed and will be retried. */
 final class PendingActivityReader {
   /** Backstay runs have a few dozen events, so this limit affects only other workflows. */
   private static final int PAGES_MAX = 10;

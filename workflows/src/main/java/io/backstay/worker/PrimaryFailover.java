@@ -28,10 +28,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps backups running while a volume's primary archive is down (rule R6). A backup that has
- * waited for it is redirected to another copy, which becomes the primary. Replication brings the
- * new points to the former primary when it returns, and it then takes over again. No point is
- * deleted.
+ * Keeps backups running while a volume's primary archive is down. A backup that has waited for it
+ * is redirected to another copy, which becomes the primary. Replication brings the new points to
+ * the former primary when it returns, and it then takes over again. No point is deleted.
  *
  * <p>A volume is left alone until it needs a backup, because the other copy may be behind, and
  * restores use the primary by default. For one thread.

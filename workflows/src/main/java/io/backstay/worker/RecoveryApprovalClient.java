@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** Lists the recoveries that are waiting for an operator, and delivers the answers (rule P10). */
+/** Lists the recoveries that are waiting for an operator, and delivers the answers. */
 public final class RecoveryApprovalClient {
   private static final int LISTED_MAX = 1000;
 

@@ -12,11 +12,11 @@ import java.util.Optional;
  * The facts about a run for {@code run show}.
  *
  * @param originalRunId id of the run before any reset; the operation ids at the servers begin with
- *     it (rule K3)
+ *     it
  * @param input the input without its grant
  * @param status the run's current step; empty if no worker responds, or the run has ended
  * @param waiting one entry for each failed activity that will be retried, such as "waiting for a0
- *     since 02:13:07Z: connection refused (attempt 12)" (rule K4)
+ *     since 02:13:07Z: connection refused (attempt 12)"
  * @param outcome present if the run has finished
  */
 public record RunDescription(

@@ -38,7 +38,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** Lists runs, and marks those that cannot continue (rule F3). */
+/** Lists runs, and marks those that cannot continue. */
 final class RunLister {
   /** A crashed worker can explain one failed task, but not three in a row. */
   private static final int TASK_ATTEMPTS_FAILING = 3;

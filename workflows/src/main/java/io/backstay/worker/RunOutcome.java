@@ -64,7 +64,7 @@ public sealed interface RunOutcome {
 
   /**
    * Ended by {@code temporal workflow terminate}, or by a user-defined timeout. The servers are not
-   * notified; the next run of the volume supersedes this one (rule K2).
+   * notified; the next run of the volume supersedes this one.
    */
   record Terminated(RunKey run, String reason) implements RunOutcome {
     @Override

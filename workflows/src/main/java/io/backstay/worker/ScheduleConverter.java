@@ -24,7 +24,7 @@ import java.io.IOException;
 
 /**
  * Converts a schedule from the catalog to Temporal's format, and compares the two. A round starts
- * even if the previous one is still open, and skips the volumes that are busy (rules S2, G7).
+ * even if the previous one is still open, and skips the volumes that are busy.
  */
 final class ScheduleConverter {
   /** Name of the memo field with the group's id. It survives edits to the schedule in Temporal. */

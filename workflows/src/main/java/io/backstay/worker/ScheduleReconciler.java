@@ -16,8 +16,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the schedules in Temporal in sync with the catalog (rule S1), so they are restored if
- * Temporal loses its database.
+ * Keeps the schedules in Temporal in sync with the catalog, so they are restored if Temporal loses
+ * its database.
  */
 public final class ScheduleReconciler {
   private static final Logger LOG = LoggerFactory.getLogger(ScheduleReconciler.class);

@@ -21,7 +21,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 
-/** Converts the times of a schedule to Temporal's format (rule S2). */
+/** Converts the times of a schedule to Temporal's format. */
 final class ScheduleTimes {
   /** A missed run is started late if the outage was shorter than this. */
   private static final Duration CATCH_UP_WINDOW = Duration.ofDays(7);
@@ -90,8 +90,8 @@ final class ScheduleTimes {
   record BackfillPeriod(Instant from, Instant to) {}
 
   /**
-   * The period in which an empty Temporal server must make up a round (rule C2). It is at most one
-   * interval long, so one round replaces all that were missed.
+   * The period in which an empty Temporal server must make up a round. It is at most one interval
+   * long, so one round replaces all that were missed.
    *
    * @param began when the schedule last started a round
    * @return empty if nothing can have been missed

@@ -14,7 +14,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/** Registers the search attributes of a group if they do not exist (rule F3). */
+/** Registers the search attributes of a group if they do not exist. */
 final class SearchAttributeRegistrar {
   private static final Logger LOG = LoggerFactory.getLogger(SearchAttributeRegistrar.class);
 

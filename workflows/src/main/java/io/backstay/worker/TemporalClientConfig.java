@@ -31,7 +31,7 @@ import javax.net.ssl.SSLSession;
 
 /**
  * The address of Temporal, and the certificate for connections to it. All clients of Temporal are
- * created here (rule U1).
+ * created here.
  *
  * @param address host:port of Temporal's frontend
  * @param member certificate of this client; empty for an external Temporal server, which is called
@@ -41,7 +41,7 @@ import javax.net.ssl.SSLSession;
  */
 public record TemporalClientConfig(
     String address, Optional<TlsIdentity> member, String name, Optional<PayloadKey> payloadKey) {
-  /** A host name found only in the certificate of the group's own Temporal server (rule N9). */
+  /** A host name found only in the certificate of the group's own Temporal server. */
   public static final String SERVER_NAME = "temporal";
 
   /**

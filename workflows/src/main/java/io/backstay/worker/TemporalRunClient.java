@@ -45,9 +45,9 @@ import java.util.function.Supplier;
  *
  * <p>Inputs are the {@code Input} records of the workflows; an {@link IllegalArgumentException}
  * from their constructors is a usage error. For the progress in bytes, send {@code Command.Watch}
- * to the server and operation that {@link #status} returns (rule K4). Thread-safe. Every method
- * throws {@link UnreachableException} if Temporal does not respond within a few seconds. Unless the
- * method says otherwise, nothing has changed in that case. Existing runs continue.
+ * to the server and operation that {@link #status} returns. Thread-safe. Every method throws {@link
+ * UnreachableException} if Temporal does not respond within a few seconds. Unless the method says
+ * otherwise, nothing has changed in that case. Existing runs continue.
  */
 public final class TemporalRunClient implements AutoCloseable {
   /** The only task queue of a group's workers. */
@@ -201,9 +201,9 @@ public final class TemporalRunClient implements AutoCloseable {
   }
 
   /**
-   * Leaves an external Temporal server for good (rule N10): no run can start there any more, the
-   * schedules are removed, and the open runs are terminated. Call this only after the generation
-   * has changed. The workers of the new one start those runs again.
+   * Leaves an external Temporal server for good: no run can start there any more, the schedules are
+   * removed, and the open runs are terminated. Call this only after the generation has changed. The
+   * workers of the new one start those runs again.
    */
   public void leaveNamespace(ServerRpc servers)
       throws BackstayException, IOException, InterruptedException {
@@ -218,8 +218,7 @@ public final class TemporalRunClient implements AutoCloseable {
   }
 
   /**
-   * Records a run in the catalog, so that it outlives Temporal even if no worker has seen it yet
-   * (rule C1).
+   * Records a run in the catalog, so that it outlives Temporal even if no worker has seen it yet.
    */
   public void recordInCatalog(RunKey run, ServerRpc servers)
       throws BackstayException, IOException, InterruptedException {
@@ -255,7 +254,7 @@ public final class TemporalRunClient implements AutoCloseable {
 
   /**
    * Starts a run with the id {@link RunInput#workflowId}. If such a run is already open with the
-   * same input (ignoring the grant), attaches to it instead (rule K2).
+   * same input (ignoring the grant), attaches to it instead.
    *
    * @throws BackstayException {@code already-running} if the existing run has a different input
    */
@@ -388,7 +387,7 @@ public final class TemporalRunClient implements AutoCloseable {
   /**
    * Waits a limited time for the run to finish; empty if it is still running. After a reset, waits
    * for the run that continues the work. If the run ended with {@code already-running}, waits for
-   * the run that holds the volume, provided it has the same input (rule K2). {@link RunOutcome#run}
+   * the run that holds the volume, provided it has the same input. {@link RunOutcome#run}
    * identifies the run that produced the outcome.
    */
   public Optional<RunOutcome> await(StartResult started, Duration timeout)
@@ -509,7 +508,7 @@ public final class TemporalRunClient implements AutoCloseable {
   /**
    * A run that has not ended.
    *
-   * @param originalRunId the run id used in the run's operation ids (rule K3)
+   * @param originalRunId the run id used in the run's operation ids
    * @param input empty if the run is not a Backstay run
    */
   public record ActiveRun(RunKey run, String originalRunId, Optional<RunInput<?>> input) {}

@@ -21,9 +21,9 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import javax.net.ssl.SSLException;
 
-/** Checks that a Temporal server has everything a group's runs need (rule N10). Read-only. */
+/** Checks that a Temporal server has everything a group's runs need. Read-only. */
 public final class TemporalValidator implements AutoCloseable {
-  /** Older servers do not support the policy that Backstay uses to start runs (rule K2). */
+  /** Older servers do not support the policy that Backstay uses to start runs. */
   private static final int MINOR_MIN = 24;
 
   private static final Pattern VERSION = Pattern.compile("1\\.(\\d+)\\..*");

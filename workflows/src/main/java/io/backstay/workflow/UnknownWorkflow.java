@@ -7,7 +7,7 @@ import io.temporal.common.converter.EncodedValues;
 import io.temporal.workflow.DynamicWorkflow;
 import io.temporal.workflow.Workflow;
 
-/** Fails a run of unknown type so that it does not hang. Lists the known types (rule F3). */
+/** Fails a run of unknown type so that it does not hang. Lists the known types. */
 public final class UnknownWorkflow implements DynamicWorkflow {
   @Override
   public Object execute(EncodedValues args) {

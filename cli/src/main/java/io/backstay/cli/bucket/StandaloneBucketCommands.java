@@ -38,7 +38,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code bucket points | restore | delete}, which need no group (rule Q7). */
+/** {@code bucket points | restore | delete}, which need no group. */
 final class StandaloneBucketCommands {
   /** A damaged bucket can have thousands of unusable records. */
   private static final int WARNINGS_MAX = 5;

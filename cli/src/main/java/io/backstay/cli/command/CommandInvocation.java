@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
 
 /**
  * A command issued by a person or a script. Commands that can change the group are logged, whether
- * or not they succeed (rule N7).
+ * or not they succeed.
  */
 public final class CommandInvocation {
   /** Commands that are read-only or that work on files outside the group. */

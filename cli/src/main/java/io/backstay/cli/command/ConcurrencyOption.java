@@ -5,7 +5,7 @@ import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import java.util.Optional;
 import picocli.CommandLine.Option;
 
-/** The {@code --at-once} option, for commands that start runs on many volumes (rule G9). */
+/** The {@code --at-once} option, for commands that start runs on many volumes. */
 public final class ConcurrencyOption {
   @Option(
       names = "--at-once",

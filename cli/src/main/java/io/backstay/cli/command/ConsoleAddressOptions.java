@@ -4,7 +4,7 @@ import io.backstay.host.group.ConsoleOptions;
 import java.util.Optional;
 import picocli.CommandLine.Option;
 
-/** The options of {@code up} and {@code join} that say where the console is served (rule W1). */
+/** The options of {@code up} and {@code join} that say where the console is served. */
 public final class ConsoleAddressOptions {
   @Option(
       names = "--console-listen",

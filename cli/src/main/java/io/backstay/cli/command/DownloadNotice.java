@@ -5,9 +5,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.workflow.core.PointSelector;
 import java.io.IOException;
 
-/**
- * Says how much a run will download before it starts, since a store may charge for it (rule Q7).
- */
+/** Says how much a run will download before it starts, since a store may charge for it. */
 public final class DownloadNotice {
   private final Shell shell;
 

@@ -10,7 +10,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import picocli.CommandLine.Option;
 
-/** The options of {@code up} and {@code join} that give a new archive a pool (rule Q13). */
+/** The options of {@code up} and {@code join} that give a new archive a pool. */
 public final class PoolOptions {
   private static final Pattern NAMED = Pattern.compile("(\\w+)=(.*)");
 

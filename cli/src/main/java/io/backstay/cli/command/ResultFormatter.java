@@ -491,7 +491,7 @@ public final class ResultFormatter {
             r.formerCopy());
   }
 
-  /** Shows the gap if the point is older than the requested time (rule M4). */
+  /** Shows the gap if the point is older than the requested time. */
   private static String gap(Double seconds, ChosenPoint.GapEvidence evidence) {
     if (seconds == null || seconds == 0) return "";
     boolean wasQuiet = evidence == ChosenPoint.GapEvidence.NOTHING_WRITTEN;

@@ -13,7 +13,7 @@ import java.nio.charset.StandardCharsets;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** {@code console} (rule W2). */
+/** {@code console}. */
 @Command(
     name = "console",
     description = {

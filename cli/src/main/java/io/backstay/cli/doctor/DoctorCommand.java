@@ -10,7 +10,7 @@ import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** {@code doctor}: reports what is wrong and which command fixes it; changes nothing (rule P8). */
+/** {@code doctor}: reports what is wrong and which command fixes it; changes nothing. */
 @Command(
     name = "doctor",
     description = {

@@ -1,2 +1,2 @@
-/** {@code backstay doctor}: reports the group's problems and the commands to fix them (rule P8). */
+/** {@code backstay doctor}: reports the group's problems and the commands to fix them. */
 package io.backstay.cli.doctor;

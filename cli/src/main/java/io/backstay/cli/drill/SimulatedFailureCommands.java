@@ -26,7 +26,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code drill fail-server | fail-disk | partition | list | end} (rule P18). */
+/** {@code drill fail-server | fail-disk | partition | list | end}. */
 final class SimulatedFailureCommands {
   private static final Duration DURATION_MAX = Duration.ofDays(1);
   private static final String LEADER = "leader";

@@ -1,2 +1,2 @@
-/** Failure drills, run in a small separate group (rule P17). */
+/** Failure drills, run in a small separate group. */
 package io.backstay.cli.drill;

@@ -16,7 +16,7 @@ import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Shuts down the group on this host in an orderly way (rule K8). */
+/** Shuts down the group on this host in an orderly way. */
 @Command(
     name = "down",
     description =

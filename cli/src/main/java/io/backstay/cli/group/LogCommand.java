@@ -17,7 +17,7 @@ import java.util.Set;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code group log} (rule N7). */
+/** {@code group log}. */
 @Command(
     name = "log",
     description =

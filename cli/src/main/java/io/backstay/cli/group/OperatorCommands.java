@@ -32,7 +32,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code group operator add | list | remove} (rule N4). */
+/** {@code group operator add | list | remove}. */
 @Command(
     name = "operator",
     description = "List, add or remove the operators of the group.",
@@ -177,7 +177,7 @@ public final class OperatorCommands {
               HostNetworkConfig.forJoiningHost(
                   name, HostNetworkConfig.WILDCARD_ADDRESS, group.firstCatalogNode()))
           .write(theirs);
-      // The copy names all nodes of the catalog, in case the first host is down (rule C3).
+      // The copy names all nodes of the catalog, in case the first host is down.
       for (CatalogCopyFinder.StoredCopy newest :
           new CatalogCopyFinder(here, group.group()).newest().stream().toList())
         newest.copy().store(FileDirectory.openOrCreate(theirs.operatorDirectory()));

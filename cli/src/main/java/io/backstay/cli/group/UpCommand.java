@@ -18,7 +18,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code up}: starts the group on this host and leaves a supervisor running (rule K8). */
+/** {@code up}: starts the group on this host and leaves a supervisor running. */
 @Command(
     name = "up",
     description =

@@ -16,7 +16,7 @@ import java.io.IOException;
 /**
  * Runs the test server of Temporal's Java SDK in this process. It persists nothing and has no web
  * UI and no schedules, so it suits only a group that ends with this process. Only operators and
- * workers of the group can connect (rule U1).
+ * workers of the group can connect.
  */
 public final class TemporalTestServer implements Closeable {
   /** Uses real time; by default, the test server skips over waits. */

@@ -203,7 +203,7 @@ public final class InviteHostCommand extends ShellCommand {
         : shell.localGroup().controller().allocateServerNames(requested, shell::printProgress);
   }
 
-  /** The group needs workers on only two hosts (rule N9). */
+  /** The group needs workers on only two hosts. */
   private boolean hasOtherWorker() throws IOException, InterruptedException, BackstayException {
     GroupFile group = shell.group();
     return shell.client().servers().list().stream()

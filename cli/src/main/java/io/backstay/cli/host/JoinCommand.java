@@ -62,8 +62,8 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * {@code join}: adds servers on this host to a group that was created on another host (rule N3). If
- * the command is interrupted, run it again to resume.
+ * {@code join}: adds servers on this host to a group that was created on another host. If the
+ * command is interrupted, run it again to resume.
  */
 @Command(
     name = "join",
@@ -156,7 +156,7 @@ public final class JoinCommand extends ShellCommand {
       byte[] kit = Base64.getDecoder().decode(hostBootstrap.kit());
       for (ServerRecord server : hostBootstrap.own())
         if (server.role() == Role.ARCHIVE) KitCopyStore.store(layout, server.name(), kit);
-      // Register first: other servers accept only servers listed in the catalog (rule N4).
+      // Register first: other servers accept only servers listed in the catalog.
       Map<String, String> unreachedFromThere =
           sendRequest(invitation, request.asServing()).unreached();
       SortedMap<String, String> unreached =
@@ -261,7 +261,7 @@ public final class JoinCommand extends ShellCommand {
 
   /**
    * A node uses the first host's port if it can. A machine whose copy of the catalog predates the
-   * node then still finds it, by trying that port on every host (rule C3).
+   * node then still finds it, by trying that port on every host.
    */
   private static Optional<Integer> catalogPort(GroupFile group) {
     return Optional.of(GroupFile.parsePort(group.firstCatalogNode().address()))

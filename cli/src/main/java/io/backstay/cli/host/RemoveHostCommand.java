@@ -14,7 +14,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code host remove} (rule N4). */
+/** {@code host remove}. */
 @Command(
     name = "remove",
     description =

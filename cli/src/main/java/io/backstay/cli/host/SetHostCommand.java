@@ -15,7 +15,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code host set} (rule N6). */
+/** {@code host set}. */
 @Command(
     name = "set",
     description =

@@ -25,7 +25,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code host upgrade} (rule N12). */
+/** {@code host upgrade}. */
 @Command(
     name = "upgrade",
     description =
@@ -182,7 +182,7 @@ final class UpgradeHostCommand extends ShellCommand {
 
   /**
    * With several nodes, the followers come first, then the leader, then the hosts without a node. A
-   * node restarts only while all others are fine, so the catalog keeps its majority (rule C7).
+   * node restarts only while all others are fine, so the catalog keeps its majority.
    */
   static void requireNextNode(
       GroupFile group, List<StatusReport.Server> all, CatalogStatus nodes, ErrorInfo error)

@@ -283,7 +283,7 @@ public final class KitCommands {
       return String.join(System.lineSeparator(), lines);
     }
 
-    /** An older kit may contain obsolete files, such as those of a removed server (rule U11). */
+    /** An older kit may contain obsolete files, such as those of a removed server. */
     private int restoreFiles(RecoveryKit kit, boolean isNewPlace) throws IOException {
       Path group = shell.layout().directory();
       if (isNewPlace) return kit.restore(group).size();

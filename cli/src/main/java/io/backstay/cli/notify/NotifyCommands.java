@@ -156,7 +156,7 @@ public final class NotifyCommands {
       return 0;
     }
 
-    /** The active host notifies, and so does each host that reaches no leader (rules N7, C14). */
+    /** The active host notifies, and so does each host that reaches no leader. */
     private boolean isResponsible(GroupFile group) throws IOException, InterruptedException {
       return ActiveHostStatus.read(shell.layout(), group).isThisHostActive()
           || !shell.localGroup().client(group).servers().isCatalogReachable();

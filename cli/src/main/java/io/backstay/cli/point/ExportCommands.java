@@ -170,9 +170,7 @@ public final class ExportCommands {
 
     @Mixin private YesOption yes;
 
-    /**
-     * Retries, because an archive that keeps crashing on an export is up only briefly (rule G6).
-     */
+    /** Retries, because an archive that keeps crashing on an export is up only briefly. */
     @Override
     public Integer call() throws Exception {
       shell.client().volumes().record(volume);

@@ -22,7 +22,7 @@ import java.util.Optional;
 
 /**
  * A restore in which the command itself writes the file, and there is no run: on an operator's own
- * machine (rule W12), or on any host while Temporal is not available (rule C18).
+ * machine, or on any host while Temporal is not available.
  */
 final class LocalRestore {
   private final Shell shell;

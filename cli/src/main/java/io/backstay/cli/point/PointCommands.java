@@ -116,7 +116,7 @@ public final class PointCommands {
       return 0;
     }
 
-    /** Lists quarantined copies whose history diverged; each has its own points (rule J4). */
+    /** Lists quarantined copies whose history diverged; each has its own points. */
     private static String quarantineNote(String archive, List<String> quarantined) {
       return quarantined.stream()
           .map(name ->

@@ -147,7 +147,7 @@ public final class RestoreCommand extends VolumeCommand {
     }
   }
 
-  /** Restores straight from an archive (rule C18). */
+  /** Restores straight from an archive. */
   private int restoreDirectly(PointSelector which, String to)
       throws BackstayException, IOException, InterruptedException {
     GroupFile group = shell.group();

@@ -21,9 +21,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/**
- * {@code retention set NAME}: stores a policy and makes sure that a schedule applies it (rule G4).
- */
+/** {@code retention set NAME}: stores a policy and makes sure that a schedule applies it. */
 @Command(
     name = "set",
     description = {

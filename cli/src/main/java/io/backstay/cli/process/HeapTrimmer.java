@@ -5,9 +5,9 @@ import io.backstay.platform.PeriodicTask;
 import java.time.Duration;
 
 /**
- * Keeps the heap close to the size of its live objects, regardless of the heap limit (rule G5).
- * Without this class, the serial collector would delay its first full collection until garbage
- * reached the limit, which is gigabytes on a large host.
+ * Keeps the heap close to the size of its live objects, regardless of the heap limit. Without this
+ * class, the serial collector would delay its first full collection until garbage reached the
+ * limit, which is gigabytes on a large host.
  */
 final class HeapTrimmer {
   /** A heap smaller than this is left alone. */

@@ -130,7 +130,7 @@ public final class LogSetup extends ContextAwareBase implements Configurator {
     return text(context);
   }
 
-  /** Escapes messages, which may contain untrusted text such as run ids (rule U10). */
+  /** Escapes messages, which may contain untrusted text such as run ids. */
   private static final class EscapingConverter extends CompositeConverter<ILoggingEvent> {
     @Override
     protected String transform(ILoggingEvent event, String message) {

@@ -113,8 +113,8 @@ public final class ServerRunner {
 
   /**
    * Stops the server if its directory has been replaced, for example by a remount. The new
-   * directory is checked at the next startup (rule P1). A storage server keeps running, because
-   * clients are still writing to its open files.
+   * directory is checked at the next startup. A storage server keeps running, because clients are
+   * still writing to its open files.
    */
   private void stopIfReplaced(FileDirectory disk, ServerProcess process) {
     try {

@@ -40,7 +40,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The worker as a server of the group. It answers status queries, and reads and starts runs for the
- * gateways (rules W10, W11).
+ * gateways.
  */
 final class WorkerService implements RoleService {
   private static final Logger LOG = LoggerFactory.getLogger(WorkerService.class);
@@ -57,7 +57,7 @@ final class WorkerService implements RoleService {
   private volatile TemporalAssignment assignment;
 
   /**
-   * The Temporal server that this process works for (rule C13).
+   * The Temporal server that this process works for.
    *
    * @param mismatch set if this host's configuration names a different server than the catalog
    */

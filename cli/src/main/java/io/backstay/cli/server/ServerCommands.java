@@ -98,9 +98,7 @@ public final class ServerCommands {
       return 0;
     }
 
-    /**
-     * Refuses to start if the server's disk is not mounted and its directory is empty (rule P1).
-     */
+    /** Refuses to start if the server's disk is not mounted and its directory is empty. */
     private void requireFiles(ServerConfig server) throws IOException, BackstayException {
       if (!ServerDirectoryCheck.appliesTo(server.role())) return;
       Optional<GroupLayout> group =

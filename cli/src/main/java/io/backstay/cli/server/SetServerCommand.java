@@ -9,7 +9,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code server set} (rule R7). */
+/** {@code server set}. */
 @Command(
     name = "set",
     description =

@@ -55,7 +55,7 @@ public final class StatusCommand extends ShellCommand {
   /** Maximum number of lines for deleted volumes and points. */
   private static final int DELETED_MAX = 5;
 
-  /** Maximum number of volumes to list; above that, a summary is shown (rule G9). */
+  /** Maximum number of volumes to list; above that, a summary is shown. */
   private static final int ROWS_MAX = 20;
 
   @Option(

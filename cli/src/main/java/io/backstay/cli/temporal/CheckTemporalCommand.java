@@ -15,7 +15,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
-/** {@code temporal check} (rule N10). */
+/** {@code temporal check}. */
 @Command(
     name = "check",
     description =

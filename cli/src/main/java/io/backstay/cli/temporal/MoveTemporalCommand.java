@@ -31,8 +31,8 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /**
- * {@code temporal move} (rule N10). The move starts a new generation (rule C12). That fences the
- * workers of the old server, and the new ones start the open runs again.
+ * {@code temporal move}. The move starts a new generation. That fences the workers of the old
+ * server, and the new ones start the open runs again.
  */
 @Command(
     name = "move",

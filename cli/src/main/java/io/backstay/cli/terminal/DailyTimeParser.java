@@ -14,7 +14,7 @@ import java.util.Optional;
 
 /**
  * The time of day of a daily event. This time may be skipped or occur twice when daylight saving
- * starts or ends (rule S1).
+ * starts or ends.
  */
 public final class DailyTimeParser {
   private static final Duration A_YEAR = Duration.ofDays(366);

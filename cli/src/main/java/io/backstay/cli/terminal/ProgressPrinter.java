@@ -33,7 +33,7 @@ public final class ProgressPrinter {
   /** What is printed to stderr. */
   public record Report(JsonLine progress) {}
 
-  /** Where to show the progress, and how often to poll the server (rule K4). */
+  /** Where to show the progress, and how often to poll the server. */
   public enum Mode {
     TERMINAL(Duration.ofSeconds(1)),
     FILE(LINE_INTERVAL.dividedBy(2));

@@ -3,7 +3,7 @@ package io.backstay.cli.terminal;
 /**
  * Makes text safe for terminals and logs. Labels, names and run ids are untrusted, and control
  * characters in them could clear the screen or forge lines. So these characters are shown as {@code
- * \}{@code u001b} (rule U10).
+ * \}{@code u001b}.
  */
 public final class TerminalEscaper {
   private TerminalEscaper() {}

@@ -317,7 +317,7 @@ public final class AddVolumeCommand extends ShellCommand {
         spread);
   }
 
-  /** Prints each volume as soon as it is added, and returns the exit code (rule G9). */
+  /** Prints each volume as soon as it is added, and returns the exit code. */
   private int addAll(List<AddVolumeWorkflow.Input> inputs)
       throws BackstayException, IOException, InterruptedException {
     boolean isText = !shell.output().format().isMachineReadable();

@@ -26,9 +26,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/**
- * {@code volume certificate}: creates an NBD client certificate for the named volumes (rule K5).
- */
+/** {@code volume certificate}: creates an NBD client certificate for the named volumes. */
 @Command(
     name = "certificate",
     description =

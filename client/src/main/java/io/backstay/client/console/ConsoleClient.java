@@ -32,7 +32,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** Issues, lists and revokes the passes for the web console and the HTTP API (rule W2). */
+/** Issues, lists and revokes the passes for the web console and the HTTP API. */
 public final class ConsoleClient {
   private final ClientConnection connection;
 

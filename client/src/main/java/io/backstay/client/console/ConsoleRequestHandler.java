@@ -22,7 +22,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SequencedMap;
 
-/** A worker's answers to the gateways (rules W10, W11). {@link WorkerClient} is the other end. */
+/** A worker's answers to the gateways. {@link WorkerClient} is the other end. */
 public final class ConsoleRequestHandler {
   private static final Duration RUNS_TTL = Duration.ofSeconds(2);
 

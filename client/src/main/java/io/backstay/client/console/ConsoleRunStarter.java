@@ -46,8 +46,8 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Starts runs at a worker for the holder of a pass (rule W11). Nothing that the gateway says is
- * trusted: the worker verifies the pass and makes the run's input itself.
+ * Starts runs at a worker for the holder of a pass. Nothing that the gateway says is trusted: the
+ * worker verifies the pass and makes the run's input itself.
  *
  * <p>All runs of one action and volume have the same workflow id, such as {@code
  * console/vol0/backup}. Temporal knows when the latest of them started, so the limit holds across

@@ -4,7 +4,7 @@ import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Makes links into Temporal's web UI that contain no secret (rule W10). They lead to the page in
+ * Makes links into Temporal's web UI that contain no secret. They lead to the page in
  * deployment/temporal/link.go.
  *
  * @param origin such as "http://127.0.0.1:8233"

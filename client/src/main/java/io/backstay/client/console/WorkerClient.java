@@ -20,8 +20,8 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
- * Reads and starts runs through a worker, for a gateway (rules W10, W11). All methods refuse with
- * {@code unreachable} if no worker answers.
+ * Reads and starts runs through a worker, for a gateway. All methods refuse with {@code
+ * unreachable} if no worker answers.
  */
 public final class WorkerClient {
   /** A worker that takes longer to describe itself is skipped. */

@@ -28,9 +28,9 @@ import java.util.TreeMap;
 import java.util.function.LongConsumer;
 
 /**
- * The content of restore points. The archive reads the file systems, so this works on any host
- * (rule W12). Paths are in the guest's notation; see {@link GuestPaths#normalize}. If no partition
- * is given, all are searched.
+ * The content of restore points. The archive reads the file systems, so this works on any host.
+ * Paths are in the guest's notation; see {@link GuestPaths#normalize}. If no partition is given,
+ * all are searched.
  */
 public final class FileClient {
   /** The maximum number of points that {@link #versions} opens. */

@@ -17,8 +17,8 @@ import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
 
 /**
- * A directory as a ZIP file that is safe to unpack on any system (rule W13). Symbolic links are not
- * packed, but listed in a text file next to the directory.
+ * A directory as a ZIP file that is safe to unpack on any system. Symbolic links are not packed,
+ * but listed in a text file next to the directory.
  */
 final class ZipSink extends StreamSink implements Closeable {
   /** A ZIP file ends with an index, which is kept in memory until then. */

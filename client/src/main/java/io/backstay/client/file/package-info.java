@@ -1,2 +1,2 @@
-/** Lists and copies the files inside a point, and downloads whole points (rules W12, W13). */
+/** Lists and copies the files inside a point, and downloads whole points. */
 package io.backstay.client.file;

@@ -31,15 +31,15 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * A restore that needs neither Temporal nor the catalog (rule C18). The caller takes the place of
- * the run: it plans, starts the operation at the archive, and watches it. If the caller dies, the
- * archive carries on for a while and then parks the operation. Repeating the restore resumes it.
+ * A restore that needs neither Temporal nor the catalog. The caller takes the place of the run: it
+ * plans, starts the operation at the archive, and watches it. If the caller dies, the archive
+ * carries on for a while and then parks the operation. Repeating the restore resumes it.
  */
 public final class DirectRestore {
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
 
-  /** The same as a run's hold (rule X10). */
+  /** The same as a run's hold. */
   private static final Duration HOLD_DURATION = Duration.ofHours(24);
 
   /** How long the archive may be unreachable, for example while it restarts. */
@@ -56,7 +56,7 @@ public final class DirectRestore {
   }
 
   /**
-   * Restores to an empty target. Overwriting data needs the catalog's consent (rule K11).
+   * Restores to an empty target. Overwriting data needs the catalog's consent.
    *
    * @param progress receives each report of the archive
    */

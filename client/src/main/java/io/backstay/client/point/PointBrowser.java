@@ -169,7 +169,7 @@ public final class PointBrowser {
         .isEmpty();
   }
 
-  /** Names of the copies of this volume that the archive has quarantined (rule J4). */
+  /** Names of the copies of this volume that the archive has quarantined. */
   public List<String> quarantinedNames()
       throws BackstayException, IOException, InterruptedException {
     if (bucket.isPresent()) return List.of();

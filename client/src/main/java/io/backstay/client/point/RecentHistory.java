@@ -24,7 +24,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * An outline of the restore points of all volumes in the last 48 hours (rule W8).
+ * An outline of the restore points of all volumes in the last 48 hours.
  *
  * @param volumes for each volume, one character per half hour: '.' for no point, '|' for single
  *     points, '=' for continuous backup, 'x' for an interruption. A volume is omitted if none of

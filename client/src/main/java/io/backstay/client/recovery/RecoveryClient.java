@@ -184,7 +184,7 @@ public final class RecoveryClient {
 
   /**
    * Approves the question. Accepting the loss of the newest writes requires a direct operator
-   * command; a run that replaces data requires a grant (rule U3).
+   * command; a run that replaces data requires a grant.
    */
   public ApprovalResult approve(RecoverWorkflow.ApprovalRequest approvalRequest)
       throws BackstayException, IOException, InterruptedException {

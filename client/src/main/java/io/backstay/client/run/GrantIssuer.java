@@ -22,8 +22,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Signs the operator's permission for a run that destroys data (rule U3). The permission is sent to
- * the catalog rather than to Temporal, because many people can read Temporal's histories.
+ * Signs the operator's permission for a run that destroys data. The permission is sent to the
+ * catalog rather than to Temporal, because many people can read Temporal's histories.
  */
 public final class GrantIssuer {
   private static final int NONCE_BYTES = 16;
@@ -39,10 +39,7 @@ public final class GrantIssuer {
     return !RunInputPaths.from(input).paths().isEmpty();
   }
 
-  /**
-   * Lets the storage server use a run's paths for the volume, now and in later recoveries (rule
-   * U2).
-   */
+  /** Lets the storage server use a run's paths for the volume, now and in later recoveries. */
   public void permitPaths(RunInput<?> input)
       throws BackstayException, IOException, InterruptedException {
     RunInputPaths named = RunInputPaths.from(input);

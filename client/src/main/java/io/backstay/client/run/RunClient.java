@@ -81,8 +81,8 @@ public final class RunClient {
   }
 
   /**
-   * Waits while Temporal moves to another host (rule C12). That happens only if the catalog has
-   * several nodes and a leader.
+   * Waits while Temporal moves to another host. That happens only if the catalog has several nodes
+   * and a leader.
    *
    * @throws UnreachableException if Temporal is down and will not move, or if there is no key
    */
@@ -273,7 +273,7 @@ public final class RunClient {
    */
   public CancelResult cancel(String workflowId, Consumer<String> progressLog)
       throws BackstayException, UnreachableException, InterruptedException {
-    // The catalog first, so that the run stays cancelled if Temporal loses it (rule C1).
+    // The catalog first, so that the run stays cancelled if Temporal loses it.
     Optional<OpenRun> marked = markCancelled(workflowId, progressLog);
     try {
       RunKey run = connection.runs().find(workflowId);
@@ -378,7 +378,7 @@ public final class RunClient {
     }
   }
 
-  /** Whether the catalog has stored the cancellation for a server that is down (rule G6). */
+  /** Whether the catalog has stored the cancellation for a server that is down. */
   private static boolean isLeft(ServerRpc servers, String operation, RunKey run)
       throws InterruptedException {
     try {
@@ -398,7 +398,7 @@ public final class RunClient {
    * A run in a list.
    *
    * @param source "temporal", or "ledger" if Temporal does not respond. Ledger entries have an
-   *     operation and a server, but no workflow id or run id (rule F4)
+   *     operation and a server, but no workflow id or run id
    */
   public record RunSummary(
       String source,

@@ -28,8 +28,8 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 
 /**
- * Follows a run until it finishes. Progress comes from the server that executes the operation (rule
- * K4), so it can be shown even while Temporal or the worker is down.
+ * Follows a run until it finishes. Progress comes from the server that executes the operation, so
+ * it can be shown even while Temporal or the worker is down.
  */
 final class RunFollower {
   private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(5);
@@ -44,7 +44,7 @@ final class RunFollower {
   private final Duration pollInterval;
   private final Consumer<RunProgress> progress;
 
-  /** The run as Temporal knows it now. It changes if the run is started again (rule C1). */
+  /** The run as Temporal knows it now. It changes if the run is started again. */
   private volatile StartResult current;
 
   private Optional<String> original = Optional.empty();
@@ -92,7 +92,7 @@ final class RunFollower {
     }
   }
 
-  /** The connection learns from the catalog if Temporal has moved to another host (rule C12). */
+  /** The connection learns from the catalog if Temporal has moved to another host. */
   private void readCatalog() throws InterruptedException {
     try {
       servers.catalog();
@@ -251,7 +251,7 @@ final class RunFollower {
     return reported.map(RunStatus::operation).isPresent();
   }
 
-  /** Why an activity is waiting, for steps such as planning that have no operation (rule K4). */
+  /** Why an activity is waiting, for steps such as planning that have no operation. */
   static Optional<RunWaitReason> waitReason(
       Optional<RunStatus> reported, List<RunDescription.RetryingActivity> activities) {
     Optional<RunWaitReason> waiting = activities.stream().findFirst().map(RunWaitReason::of);

@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 
 /**
  * All paths named in a run's input: a volume's data and log, a restore target, a replica seed, or
- * the nodes of a dqlite cluster. Servers use them only with an operator's permission (rule U2).
+ * the nodes of a dqlite cluster. Servers use them only with an operator's permission.
  *
  * @param server the server that uses them; empty for the volume's storage
  * @param paths each path includes its host, if the input specifies one

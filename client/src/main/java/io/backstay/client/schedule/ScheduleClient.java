@@ -110,7 +110,7 @@ public final class ScheduleClient {
     return publish(record.name(), "added");
   }
 
-  /** A rehearsal reads a VM's points on its own host, which an operator must permit (rule V17). */
+  /** A rehearsal reads a VM's points on its own host, which an operator must permit. */
   private Map<String, Object> fields(ScheduleSpec schedule) throws IOException {
     if (schedule.kind() != ScheduledRunKind.DRILL_VM) return schedule.with();
     Map<String, Object> fields = new TreeMap<>(schedule.with());

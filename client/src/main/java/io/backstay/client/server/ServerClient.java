@@ -199,7 +199,7 @@ public final class ServerClient {
       } catch (IOException e) {
         missing.put(server.name(), String.valueOf(e.getMessage()));
       } catch (BackstayException e) {
-        // A compromised gateway must not keep the list from the remaining servers (rule W15).
+        // A compromised gateway must not keep the list from the remaining servers.
         if (server.role() != Role.GATEWAY) throw e;
         missing.put(server.name(), e.error().message());
       }
@@ -262,7 +262,7 @@ public final class ServerClient {
 
   /**
    * If the catalog has several nodes, logs a command on each of their hosts, so that the loss of
-   * one hides nothing (rule C14). Each such host has a worker, which keeps a log of its own.
+   * one hides nothing. Each such host has a worker, which keeps a log of its own.
    *
    * @return whether any other host has logged it
    */

@@ -22,8 +22,8 @@ import java.util.SortedMap;
 import java.util.stream.Stream;
 
 /**
- * The findings about buckets (rule Q11). Their subject names the bucket as its server, since a
- * bucket is named like an archive. Late uploads are found together with other late schedules.
+ * The findings about buckets. Their subject names the bucket as its server, since a bucket is named
+ * like an archive. Late uploads are found together with other late schedules.
  */
 record BucketDiagnoser(String bucket, SortedMap<String, BucketInfo> byArchive, Instant now) {
   /** The first check of a large bucket may take a while, and so may a daily one. */

@@ -22,8 +22,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Finds the problems of a catalog with several nodes, and what the loss of one host would stop
- * (rule C8). A node that does not answer is reported with the other servers of its host.
+ * Finds the problems of a catalog with several nodes, and what the loss of one host would stop. A
+ * node that does not answer is reported with the other servers of its host.
  *
  * @param info the answers of the nodes, by name
  */
@@ -183,7 +183,7 @@ record CatalogNodeDiagnoser(
         .toList();
   }
 
-  /** Certificates are renewed with half a year left, so there is no hurry (rule C16). */
+  /** Certificates are renewed with half a year left, so there is no hurry. */
   private Optional<Problem> checkFirstHost() {
     boolean replies =
         report.servers().stream()

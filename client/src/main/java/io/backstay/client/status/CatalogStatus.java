@@ -17,7 +17,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * The nodes of the catalog, as they describe themselves (rule C8).
+ * The nodes of the catalog, as they describe themselves.
  *
  * @param leader name of the node that answers for the catalog; empty if none does
  * @param term Raft's term; 0 for a single node

@@ -27,9 +27,9 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
- * Turns repeated crashes of a process into a single finding (rule G6). The finding is the same
- * whether or not the process is currently responding, and replaces any findings that are only
- * symptoms of the crashes.
+ * Turns repeated crashes of a process into a single finding. The finding is the same whether or not
+ * the process is currently responding, and replaces any findings that are only symptoms of the
+ * crashes.
  */
 final class CrashLoopDiagnoser {
   private static final int CRASHES_MIN = 3;

@@ -94,7 +94,7 @@ public record HostInfo(
    * @param isOld true for a catalog whose files are older than the copies on other servers
    */
   public record MissingFiles(ErrorInfo reason, boolean isElsewhere, boolean isOld) {
-    /** Whether this server is a duplicate of one that is running on another host (rule N6). */
+    /** Whether this server is a duplicate of one that is running on another host. */
     boolean isDuplicate() {
       return reason.code() == ErrorCode.ALREADY_RUNNING;
     }

@@ -9,8 +9,8 @@ import java.util.Map;
 import java.util.Objects;
 
 /**
- * What a supervisor tells the gateways about its host (rule W4). It contains only facts and never a
- * remedy, so that a compromised host cannot choose the commands that the console suggests.
+ * What a supervisor tells the gateways about its host. It contains only facts and never a remedy,
+ * so that a compromised host cannot choose the commands that the console suggests.
  *
  * @param host the host's name in the catalog
  * @param directory the group's directory on that host

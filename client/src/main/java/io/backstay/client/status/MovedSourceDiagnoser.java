@@ -20,9 +20,8 @@ import java.util.Optional;
 
 /**
  * Finds plain volumes that were restored on another host during a takeover, and whose original host
- * has since rejoined the group (rule N8). Backups of such a volume succeed, but they read the
- * restored copy, while applications may be writing to the original. Only the operator knows which
- * copy is in use.
+ * has since rejoined the group. Backups of such a volume succeed, but they read the restored copy,
+ * while applications may be writing to the original. Only the operator knows which copy is in use.
  */
 final class MovedSourceDiagnoser {
   private MovedSourceDiagnoser() {}

@@ -7,8 +7,8 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * The answers to three questions (rule W5): can everything be restored, up to which moment, and
- * what must be done now.
+ * The answers to three questions: can everything be restored, up to which moment, and what must be
+ * done now.
  *
  * @param time when the servers were surveyed
  * @param level the worst level of all rows and findings; UNKNOWN if the volume list is unavailable
@@ -79,7 +79,7 @@ public record Overview(
       long sizeBytes) {}
 
   /**
-   * A finding, with the place to fix it (rule W6).
+   * A finding, with the place to fix it.
    *
    * @param host the host on which to type {@code finding.next}; empty if the command uses ssh
    */

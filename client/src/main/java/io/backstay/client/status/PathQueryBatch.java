@@ -12,7 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Asks the storage servers to inspect the paths of volumes that have problems. Each server gets one
- * call, no matter how many of its volumes are affected (rule G9).
+ * call, no matter how many of its volumes are affected.
  */
 final class PathQueryBatch implements VolumeEvidence.StorageQuery {
   private record QueryKey(String server, Command command) {}

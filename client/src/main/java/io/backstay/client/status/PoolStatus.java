@@ -20,8 +20,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * One archive's pool of disks, and the problems of its disks (rules Q15 to Q17). Only an operator
- * gives up a disk, so every remedy that does so begins with a manual step.
+ * One archive's pool of disks, and the problems of its disks. Only an operator gives up a disk, so
+ * every remedy that does so begins with a manual step.
  */
 public record PoolStatus(String archive, @JsonProperty("pool") PoolInfo info) {
   /** The pools of those servers that have one. */

@@ -9,7 +9,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * All repairs that restore redundancy (rules Q12, Q17).
+ * All repairs that restore redundancy.
  *
  * @param newCopies the copies that replace those on lost archives; empty if no worker can tell
  * @param pools the archives that have a pool of disks

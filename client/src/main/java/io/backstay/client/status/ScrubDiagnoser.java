@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** Finds the archives that have not read all their data in time (rule Q1). */
+/** Finds the archives that have not read all their data in time. */
 final class ScrubDiagnoser {
   private ScrubDiagnoser() {}
 

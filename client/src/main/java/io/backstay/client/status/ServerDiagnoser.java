@@ -105,7 +105,7 @@ final class ServerDiagnoser {
         && (report.isReplicated() || !server.name().equals(local.catalog().name()));
   }
 
-  /** Whether the group's own Temporal server moves between hosts (rule C12). */
+  /** Whether the group's own Temporal server moves between hosts. */
   private boolean isTemporalMobile() {
     return report.isReplicated() && report.catalog().orElseThrow().externalTemporal().isEmpty();
   }
@@ -376,7 +376,7 @@ final class ServerDiagnoser {
   /**
    * A lone server that has diverged from the catalog may just have taken part in a rehearsal. The
    * catalog itself is stale if most servers have diverged from it, or if any server has a later
-   * state of the catalog's history (rule J5). Gateways have no say (rule W15).
+   * state of the catalog's history. Gateways have no say.
    */
   boolean isCatalogOld() {
     List<StatusReport.Server> others =
@@ -445,7 +445,7 @@ final class ServerDiagnoser {
         .formatted(server.name(), info.known(), info.other().orElseThrow());
   }
 
-  /** Outdated duplicates of a server that were found on another host and stopped (rule N6). */
+  /** Outdated duplicates of a server that were found on another host and stopped. */
   private List<Problem> checkDuplicates() {
     return report.servers().stream()
         .flatMap(server -> server.copies().stream())
@@ -471,7 +471,7 @@ final class ServerDiagnoser {
         .toList();
   }
 
-  /** Simulated failures, which expire automatically (rule P18). */
+  /** Simulated failures, which expire automatically. */
   private List<Problem> checkSimulatedFailures() {
     return report.simulated().stream()
         .map(failure ->
@@ -666,7 +666,7 @@ final class ServerDiagnoser {
         : "";
   }
 
-  /** Mentions the disk space used by deleted data that is still recoverable (rule U13). */
+  /** Mentions the disk space used by deleted data that is still recoverable. */
   private String recoverable(String archive) {
     long bytes =
         report.deleted().stream()
@@ -721,9 +721,7 @@ final class ServerDiagnoser {
             .formatted(server, days);
   }
 
-  /**
-   * The first host renews a certificate only if the server presents the old certificate (rule N5).
-   */
+  /** The first host renews a certificate only if the server presents the old certificate. */
   private Remedy renewRemedy(StatusReport.Server server) {
     if (local.isFirst() && local.hasServer(server.name()))
       return Remedy.lossless(RemedyKind.RESTART, UP);

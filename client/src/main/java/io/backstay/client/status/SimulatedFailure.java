@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A simulated failure (rule P18). It expires at a fixed time, regardless of which commands and
- * servers are still running.
+ * A simulated failure. It expires at a fixed time, regardless of which commands and servers are
+ * still running.
  *
  * @param servers one server, or the two that are partitioned from each other
  * @param disk the mount point, if only one disk of an archive's pool fails

@@ -286,7 +286,7 @@ public final class StatusCollector {
     }
   }
 
-  /** Drops what a compromised gateway could use against other servers (rule W15). */
+  /** Drops what a compromised gateway could use against other servers. */
   private static Reply sanitize(ServerRecord server, Reply reply) {
     if (server.role() != Role.GATEWAY || !(reply instanceof Reply.ServerInfo reported))
       return reply;
@@ -306,7 +306,7 @@ public final class StatusCollector {
         Optional.empty());
   }
 
-  /** Fetches the latest verifications, to detect overdue verification schedules (rule S3). */
+  /** Fetches the latest verifications, to detect overdue verification schedules. */
   private List<Runnable> verificationQueries() {
     if (!OverdueChecker.needsVerifications(schedules)) return List.of();
     Command list = new Command.ListOperations(Command.ListOperations.Filter.LAST_PROOFS);

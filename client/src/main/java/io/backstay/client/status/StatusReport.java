@@ -30,7 +30,7 @@ import java.util.stream.Stream;
  *     the catalog is available
  * @param catalog present if the catalog has several nodes
  * @param operations running and waiting operations
- * @param protocol the version that the group uses (rule N12)
+ * @param protocol the version that the group uses
  * @param simulated the simulated failures
  * @param deleted volumes and points that can be undeleted, newest first
  * @param buckets the buckets that reachable archives use
@@ -287,7 +287,7 @@ public record StatusReport(
   }
 
   /**
-   * A second storage server of a logged volume (rule R8).
+   * A second storage server of a logged volume.
    *
    * @param state from that server's state table; UNKNOWN if it is unreachable
    * @param nbdUri present while the volume is served there
@@ -325,7 +325,7 @@ public record StatusReport(
   /** Name prefix of all states in which a storage keeps the log for an archive. */
   private static final String FOLLOWED = "TARGET";
 
-  /** The state of a volume whose disk was detached from its VM, or excluded (rule V14). */
+  /** The state of a volume whose disk was detached from its VM, or excluded. */
   public static final String DETACHED = "DETACHED";
 
   /** The state of a volume that has released its source and keeps its points. */

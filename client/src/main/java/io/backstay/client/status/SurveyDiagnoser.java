@@ -23,7 +23,7 @@ import java.util.TreeSet;
 
 /**
  * Derives the group's problems from the responses to a {@link StatusCollector}. All commands and
- * notifications use this class (rule P8).
+ * notifications use this class.
  */
 final class SurveyDiagnoser {
   private final KnownHosts hosts;

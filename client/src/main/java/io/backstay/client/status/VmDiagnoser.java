@@ -26,7 +26,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The findings about virtual machines (rules V11, V14 and V17).
+ * The findings about virtual machines.
  *
  * @param replies the VMs of the storage servers; empty if the group backs up no VM
  */

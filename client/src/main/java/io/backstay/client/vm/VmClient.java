@@ -30,7 +30,7 @@ import java.util.stream.Stream;
 
 /**
  * The virtual machines of all hosts. Their storage servers call libvirt, so this works on any
- * machine with an operator's key (rule V13).
+ * machine with an operator's key.
  */
 public final class VmClient {
   /** Explains an empty list. */

@@ -74,7 +74,7 @@ public record ClearPreview(
       points.add(new PointCount(archive, count(new PointBrowser(servers, archive, volume))));
     for (ServerRecord other : servers.catalog().servers(Role.ARCHIVE)) {
       if (record.allArchives().contains(other.name())) continue;
-      // This archive is no longer assigned to the volume, but still has a copy of it (rule R9).
+      // This archive is no longer assigned to the volume, but still has a copy of it.
       Optional<Integer> left = count(new PointBrowser(servers, other.name(), volume));
       if (left.isPresent()) points.add(new PointCount(other.name(), left));
     }

@@ -185,7 +185,7 @@ public final class VolumeClient {
     return runs.start(input);
   }
 
-  /** The volume's paths. Clearing revoked their permission, so they need a new one (rule U2). */
+  /** The volume's paths. Clearing revoked their permission, so they need a new one. */
   private static List<String> places(ServerRpc servers, VolumeRecord record)
       throws IOException, InterruptedException {
     if (record.retired().isPresent()) return List.of();

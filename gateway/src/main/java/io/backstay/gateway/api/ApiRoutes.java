@@ -4,7 +4,7 @@ import io.backstay.gateway.http.Route;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** All routes of the HTTP API (rule W7). */
+/** All routes of the HTTP API. */
 public final class ApiRoutes {
   public static final List<Route> ROUTES =
       Stream.of(SessionRoutes.ALL, StatusRoutes.ALL, PointRoutes.ALL, RunRoutes.ALL, FileRoutes.ALL)

@@ -20,8 +20,8 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Streams the overview to one viewer (rule W4): first the event "overview", then a "change" after
- * each survey. If the pass ends or the surveys stop, the last event is an "error".
+ * Streams the overview to one viewer: first the event "overview", then a "change" after each
+ * survey. If the pass ends or the surveys stop, the last event is an "error".
  */
 public final class OverviewEventStream {
   /** Verifying the signatures for every event would dominate the cost of a viewer. */

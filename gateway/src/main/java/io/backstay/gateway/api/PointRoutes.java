@@ -13,7 +13,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 
-/** The restore points of volumes (rule W8). */
+/** The restore points of volumes. */
 final class PointRoutes {
   private static final int POINTS_DEFAULT = 100;
   private static final String ARCHIVE =

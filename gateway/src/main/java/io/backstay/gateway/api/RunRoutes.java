@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.Optional;
 import org.eclipse.jetty.http.HttpStatus;
 
-/** Runs and schedules, which a worker reads and starts for the gateway (rules W10, W11). */
+/** Runs and schedules, which a worker reads and starts for the gateway. */
 public final class RunRoutes {
   private static final int LIMIT_DEFAULT = 100;
 

@@ -11,7 +11,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
-/** Signing in and out (rule W2). */
+/** Signing in and out. */
 public final class SessionRoutes {
   static final List<Route> ALL =
       List.of(

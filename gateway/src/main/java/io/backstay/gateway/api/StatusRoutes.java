@@ -13,7 +13,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 
-/** The state of the group, from the latest survey (rules W4, W5). */
+/** The state of the group, from the latest survey. */
 final class StatusRoutes {
   static final List<Route> ALL =
       List.of(

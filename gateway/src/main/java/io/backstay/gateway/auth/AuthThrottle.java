@@ -9,7 +9,7 @@ import java.util.SequencedSet;
 import java.util.concurrent.Semaphore;
 
 /**
- * Keeps forged links and tokens from taking every processor (rule U6). Checking a signature takes
+ * Keeps forged links and tokens from taking every processor. Checking a signature takes
  * milliseconds, so strangers are checked one at a time. A token that was valid at its last use is
  * checked just as fully, but does not wait for them.
  */

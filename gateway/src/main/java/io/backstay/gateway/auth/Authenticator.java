@@ -28,8 +28,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Signs users in and out, and verifies their tokens (rule W2). Verification uses only the last
- * known records, so the console keeps working while the catalog is down.
+ * Signs users in and out, and verifies their tokens. Verification uses only the last known records,
+ * so the console keeps working while the catalog is down.
  */
 public final class Authenticator implements AutoCloseable {
   private static final int CERTIFICATES_MAX = 16;

@@ -170,9 +170,8 @@ public final class ApiCall {
   }
 
   /**
-   * Begins a download, which a browser saves and never displays (rule W13). Do not close the
-   * stream: it is completed only if the handler returns normally, so that a broken download never
-   * looks complete.
+   * Begins a download, which a browser saves and never displays. Do not close the stream: it is
+   * completed only if the handler returns normally, so that a broken download never looks complete.
    *
    * @param sizeBytes empty if unknown
    * @throws BackstayException if the client could not tell a broken download from a complete one

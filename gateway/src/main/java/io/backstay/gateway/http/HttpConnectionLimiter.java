@@ -15,8 +15,8 @@ import org.eclipse.jetty.http.HttpStatus;
 import org.eclipse.jetty.io.Connection;
 
 /**
- * Limits what clients can occupy (rule U6). A connection is idle unless it carries a request with a
- * valid pass. Idle connections are limited in number and in time, however slowly they send, and the
+ * Limits what clients can occupy. A connection is idle unless it carries a request with a valid
+ * pass. Idle connections are limited in number and in time, however slowly they send, and the
  * oldest is closed first. Strangers therefore cannot lock users out.
  */
 final class HttpConnectionLimiter implements Connection.Listener {

@@ -11,7 +11,7 @@ import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.http.HttpStatus;
 import org.eclipse.jetty.server.Request;
 
-/** Rejects requests that another web page has caused (rule W3). */
+/** Rejects requests that another web page has caused. */
 final class OriginValidator {
   private final String origin;
   private final Set<String> hosts;

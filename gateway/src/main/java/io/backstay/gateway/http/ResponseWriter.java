@@ -35,7 +35,7 @@ final class ResponseWriter {
     addSecurityHeaders(response);
   }
 
-  /** Sets the headers that every response has (rule W3). */
+  /** Sets the headers that every response has. */
   static void addSecurityHeaders(Response response) {
     response
         .getHeaders()

@@ -18,8 +18,8 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The latest report of each host (rule W4). A gateway inspects no host itself, not even its own, so
- * all gateways show the same findings.
+ * The latest report of each host. A gateway inspects no host itself, not even its own, so all
+ * gateways show the same findings.
  */
 public final class HostReportCache implements HostProbe {
   private final GatewayConnection connection;

@@ -24,8 +24,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Surveys the group periodically, and shares each result among all viewers (rule W4). The load on
- * the servers is therefore independent of the number of viewers.
+ * Surveys the group periodically, and shares each result among all viewers. The load on the servers
+ * is therefore independent of the number of viewers.
  */
 public final class SurveyPoller implements AutoCloseable {
   /** The shortest time between the starts of two surveys. */

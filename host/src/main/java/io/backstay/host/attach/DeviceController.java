@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs a {@link DeviceReconciler} in the storage server for each attached volume, each on its own
- * thread. Needs nothing but this host: no catalog, proxy, archive or Temporal (rule AT4).
+ * thread. Needs nothing but this host: no catalog, proxy, archive or Temporal.
  *
  * <p>The server itself never opens a device or a file on it. If it were killed during such a call,
  * it could not exit until its successor had answered the request.

@@ -21,9 +21,9 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The fallback for kernels without an NBD driver (rule AT3): qemu-storage-daemon shows the export
- * as a file, and a loop device turns the file into a disk. The daemon outlives the storage server,
- * and reconnects by itself when it next has a request.
+ * The fallback for kernels without an NBD driver: qemu-storage-daemon shows the export as a file,
+ * and a loop device turns the file into a disk. The daemon outlives the storage server, and
+ * reconnects by itself when it next has a request.
  */
 final class FuseDriver implements DeviceDriver {
   private static final String DAEMON = "qemu-storage-daemon";

@@ -10,8 +10,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 
 /**
- * Connects the kernel's NBD driver directly to the storage server (rule AT2). The kernel holds the
- * requests while it has no connection, but it never reconnects by itself.
+ * Connects the kernel's NBD driver directly to the storage server. The kernel holds the requests
+ * while it has no connection, but it never reconnects by itself.
  */
 final class KernelNbdDriver implements DeviceDriver {
   /**

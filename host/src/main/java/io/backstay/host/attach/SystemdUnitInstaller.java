@@ -17,7 +17,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Optional;
 
 /**
- * The units that order an attached volume at boot and shutdown (rule AT6):
+ * The units that order an attached volume at boot and shutdown:
  *
  * <pre>
  *   backstay.service --> device --> mount --> services with RequiresMountsFor=, and libvirt

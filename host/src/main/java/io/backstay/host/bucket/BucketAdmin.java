@@ -230,7 +230,7 @@ public final class BucketAdmin {
   }
 
   /**
-   * Lets the group write to a bucket again after it was restarted from a copy (rule Q7).
+   * Lets the group write to a bucket again after it was restarted from a copy.
    *
    * @return the archives that could not be told, with the reasons
    */

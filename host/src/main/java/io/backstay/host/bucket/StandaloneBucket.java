@@ -43,11 +43,11 @@ import java.util.stream.Stream;
 
 /**
  * A bucket that is read without a group, with only its address, the credentials and the recovery
- * kit's passphrase (rule Q7). The kit in the bucket supplies the key.
+ * kit's passphrase. The kit in the bucket supplies the key.
  */
 public final class StandaloneBucket implements Closeable {
   /**
-   * @param before ignore everything that the store received at this time or later (rule Q9)
+   * @param before ignore everything that the store received at this time or later
    */
   public record AccessOptions(
       BucketAddress address, Optional<BucketCredentials> credentials, Optional<Instant> before) {}

@@ -1,4 +1,2 @@
-/**
- * Buckets as the first host manages them, and reading a bucket without any group (rules Q6, Q7).
- */
+/** Buckets as the first host manages them, and reading a bucket without any group. */
 package io.backstay.host.bucket;

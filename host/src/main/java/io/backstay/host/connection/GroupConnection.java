@@ -282,8 +282,8 @@ public final class GroupConnection implements GroupController.Connector, Closeab
   }
 
   /**
-   * The group file with the present address of the group's own Temporal server (rule C3). The first
-   * call asks the catalog; later ones use the newest records that this connection has seen.
+   * The group file with the present address of the group's own Temporal server. The first call asks
+   * the catalog; later ones use the newest records that this connection has seen.
    */
   public synchronized GroupFile resolveTemporal(GroupFile group) throws UnreachableException {
     try {

@@ -27,8 +27,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells all gateways what only this host knows (rule W4). It runs on threads of its own, so that a
- * hung gateway or libvirt never delays the supervisor or the reports to other gateways. In a group
+ * Tells all gateways what only this host knows. It runs on threads of its own, so that a hung
+ * gateway or libvirt never delays the supervisor or the reports to other gateways. In a group
  * without gateways, it opens no connection and inspects nothing.
  */
 public final class HostReporter {

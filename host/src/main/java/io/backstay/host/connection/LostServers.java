@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** The servers on this host that no longer have their original directories (rule P1). */
+/** The servers on this host that no longer have their original directories. */
 public final class LostServers {
 
   private final String catalog;

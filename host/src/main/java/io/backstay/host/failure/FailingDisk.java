@@ -16,8 +16,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 
 /**
- * Simulates a failed disk for the directory of a server (rule P18). During the failure, every
- * method that declares IOException throws it, both on the directory and on files opened in it.
+ * Simulates a failed disk for the directory of a server. During the failure, every method that
+ * declares IOException throws it, both on the directory and on files opened in it.
  */
 public final class FailingDisk {
   private static final List<Class<?>> WRAPPED =

@@ -13,8 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Simulates the failures that 'backstay drill' requested for this server (rule P18). To simulate a
- * stopped server, the process exits; the restarted process then waits until the failure is over.
+ * Simulates the failures that 'backstay drill' requested for this server. To simulate a stopped
+ * server, the process exits; the restarted process then waits until the failure is over.
  */
 public final class FailureInjector {
   private static final Logger LOG = LoggerFactory.getLogger(FailureInjector.class);

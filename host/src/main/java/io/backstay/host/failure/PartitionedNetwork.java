@@ -11,8 +11,8 @@ import java.util.WeakHashMap;
 import java.util.function.Predicate;
 
 /**
- * A network in which some servers are temporarily unreachable (rule P18). Only one side needs to
- * close the connections.
+ * A network in which some servers are temporarily unreachable. Only one side needs to close the
+ * connections.
  */
 final class PartitionedNetwork implements Network {
   private final Network network;

@@ -15,8 +15,8 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * The simulated failures of a group (rule P18), one file each. Commands write the files, and each
- * server reads the ones that apply to it.
+ * The simulated failures of a group, one file each. Commands write the files, and each server reads
+ * the ones that apply to it.
  */
 public final class SimulatedFailureStore {
   /** Interval at which servers read the files. */

@@ -1,2 +1,2 @@
-/** Simulated failures: a server, its disk or its network fails for some time (rule P18). */
+/** Simulated failures: a server, its disk or its network fails for some time. */
 package io.backstay.host.failure;

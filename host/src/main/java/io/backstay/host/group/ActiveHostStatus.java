@@ -11,8 +11,8 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * Whether this is the active host, according to the file that its catalog node keeps (rule C12).
- * Without that file, the first host is active.
+ * Whether this is the active host, according to the file that its catalog node keeps. Without that
+ * file, the first host is active.
  */
 public record ActiveHostStatus(GroupFile group, Optional<ActiveHost> active) {
 

@@ -24,8 +24,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The copies of the catalog's records on this host. Each server has one, and so does the operator
- * (rule K1).
+ * The copies of the catalog's records on this host. Each server has one, and so does the operator.
  */
 public final class CatalogCopyFinder {
   private static final Logger LOG = LoggerFactory.getLogger(CatalogCopyFinder.class);
@@ -71,13 +70,13 @@ public final class CatalogCopyFinder {
 
   /**
    * The newest copy from the history that most servers share. A single server may have higher
-   * revision numbers just because it took part in a rehearsal (rule J5).
+   * revision numbers just because it took part in a rehearsal.
    */
   public Optional<StoredCopy> newest() throws IOException {
     return newest(all());
   }
 
-  /** Like {@link #newest()}, among the copies that a node of the catalog has signed (rule C4). */
+  /** Like {@link #newest()}, among the copies that a node of the catalog has signed. */
   public Optional<StoredCopy> newestVerified() throws IOException {
     return newestVerified(SignatureVerifier.load(group, layout.caDirectory().resolve("ca.crt")));
   }

@@ -15,8 +15,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Where this host's gateways serve the console (rule W1). Whatever is empty keeps its current
- * value.
+ * Where this host's gateways serve the console. Whatever is empty keeps its current value.
  *
  * @param gatewayByDefault whether a new group gets a gateway if no number was requested
  * @param listen host:port of the first gateway; further gateways use the following ports

@@ -15,9 +15,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Records recent crashes on this host, in one small file per process (rule G6). The supervisor
- * writes the files. All servers can read them, whichever user they run as, and report the crashes
- * to other hosts.
+ * Records recent crashes on this host, in one small file per process. The supervisor writes the
+ * files. All servers can read them, whichever user they run as, and report the crashes to other
+ * hosts.
  */
 public final class CrashLog {
   private final GroupLayout layout;

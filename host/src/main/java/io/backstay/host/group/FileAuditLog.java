@@ -21,8 +21,8 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * Records who ran which command on this host (rule N7), as one JSON line per command. Any server on
- * this host can serve the log to other hosts.
+ * Records who ran which command on this host, as one JSON line per command. Any server on this host
+ * can serve the log to other hosts.
  */
 public final class FileAuditLog implements AuditLog {
   /** Maximum number of commands in one reply. */
@@ -97,7 +97,7 @@ public final class FileAuditLog implements AuditLog {
     try (DirectoryStream<Path> entries = Files.newDirectoryStream(own.getParent())) {
       for (Path entry : entries) {
         String name = entry.getFileName().toString();
-        // A link leads to the directory of a gateway, which could forge entries (rule W15).
+        // A link leads to the directory of a gateway, which could forge entries.
         if (Files.isDirectory(entry, LinkOption.NOFOLLOW_LINKS))
           logs.add(ofServer(layout, name).file());
         else if (name.endsWith(SERVER_LOG + ".log")) logs.add(entry);

@@ -20,11 +20,10 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * The system user for the gateways of a packaged group (rule W1). A gateway faces the network, so
- * unlike {@link ServerUser}, this user cannot even enter the group's directory. Instead, the
- * supervisor keeps copies of the few files that a gateway needs in a second directory with the same
- * layout. The gateway's own directory and its log are there too; the group's directory links to
- * them.
+ * The system user for the gateways of a packaged group. A gateway faces the network, so unlike
+ * {@link ServerUser}, this user cannot even enter the group's directory. Instead, the supervisor
+ * keeps copies of the few files that a gateway needs in a second directory with the same layout.
+ * The gateway's own directory and its log are there too; the group's directory links to them.
  */
 final class GatewayUser {
   static final String NAME = "backstay-gateway";
@@ -44,7 +43,7 @@ final class GatewayUser {
     return isLink(layout.serverLogDirectory(server), copies().serverLogDirectory(server));
   }
 
-  /** Whether a gateway could have forged the files in this server's directory (rule W15). */
+  /** Whether a gateway could have forged the files in this server's directory. */
   boolean owns(Path serverDirectory) {
     String server = serverDirectory.getFileName().toString();
     return runsServer(server) || isLink(serverDirectory, copies().serverDirectory(server));
@@ -135,7 +134,7 @@ final class GatewayUser {
         Cbor.jsonMapper().writerWithDefaultPrettyPrinter().writeValueAsBytes(config));
   }
 
-  /** On a joined host, the gateway itself receives its renewed certificate (rule N5). */
+  /** On a joined host, the gateway itself receives its renewed certificate. */
   private static void importRenewed(Path copy, Path original, Path ca) throws IOException {
     byte[] renewed = content(copy);
     if (renewed.length == 0 || Arrays.equals(renewed, AtomicFiles.read(original))) return;

@@ -31,7 +31,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The file group.json: the choices that {@code up} made when it created the group (rule K8).
+ * The file group.json: the choices that {@code up} made when it created the group.
  *
  * @param format format version of the group's directory, including the files that have no version
  *     of their own
@@ -39,9 +39,9 @@ import java.util.stream.Stream;
  * @param host name of this host in the group
  * @param servers catalog, storages, proxies, archives, workers, gateways, in the order in which
  *     they are started
- * @param removed names of servers that left the group, or are about to leave it (rule R9). These
- *     names are never reused, because the old server's files may still exist
- * @param test whether failures may be simulated in the group (rule P18)
+ * @param removed names of servers that left the group, or are about to leave it. These names are
+ *     never reused, because the old server's files may still exist
+ * @param test whether failures may be simulated in the group
  * @param hosts how other hosts reach this one; empty in a single-host group
  * @param consoles where each of this host's gateways serves the console
  */
@@ -173,7 +173,7 @@ public record GroupFile(
     return servers(Role.CATALOG).stream().findFirst();
   }
 
-  /** Whether this is an operator's own host, which has keys but no servers (rule N4). */
+  /** Whether this is an operator's own host, which has keys but no servers. */
   public boolean isOperatorHost() {
     return servers.isEmpty();
   }
@@ -251,7 +251,7 @@ public record GroupFile(
         joined.consoles());
   }
 
-  /** This host's group file when the first host is that of this node (rules N6, C16). */
+  /** This host's group file when the first host is that of this node. */
   public GroupFile withFirstNode(ServerRecord firstNode) {
     return with(hosts.orElseThrow().withCatalog(firstNode));
   }

@@ -98,7 +98,7 @@ public record GroupLayout(Path directory) {
     return serverDirectory(node).resolve(Role.CATALOG.externalName());
   }
 
-  /** Restores may create files under this directory without an operator's signature (rule K5). */
+  /** Restores may create files under this directory without an operator's signature. */
   public Path restoresDirectory() {
     return directory.resolve("restores");
   }

@@ -10,8 +10,8 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * Detects that the directory of a group was copied or moved (rule P1). Configuration and volumes
- * contain absolute paths, so a copy would use the files of the original.
+ * Detects that the directory of a group was copied or moved. Configuration and volumes contain
+ * absolute paths, so a copy would use the files of the original.
  */
 public final class GroupRelocationCheck {
   private GroupRelocationCheck() {}

@@ -160,8 +160,8 @@ public final class GroupSetup implements Closeable {
   }
 
   /**
-   * Creates missing certificates and renews those that have reached half of their lifetime (rule
-   * K5). Processes pick up new certificates automatically.
+   * Creates missing certificates and renews those that have reached half of their lifetime.
+   * Processes pick up new certificates automatically.
    *
    * @return the group's CA certificate
    */
@@ -433,7 +433,7 @@ public final class GroupSetup implements Closeable {
 
   /**
    * Other users must not be able to listen on this port, because an open browser tab keeps sending
-   * the web UI's secret path, or the console's token, while the group is stopped (rules U1, W1).
+   * the web UI's secret path, or the console's token, while the group is stopped.
    */
   private Optional<Integer> rootPort(IntPredicate usable) {
     Optional<PortBlock> port = PortBlock.choosePrivileged(env.random(), usable);

@@ -14,7 +14,7 @@ import java.util.Optional;
 
 /**
  * The certificates of a joined host. If they expired while the host was offline, no server accepts
- * them, and a person must readmit the host (rules N5, N6).
+ * them, and a person must readmit the host.
  */
 public final class HostCertificates {
   private final GroupLayout layout;

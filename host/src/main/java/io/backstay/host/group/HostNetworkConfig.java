@@ -19,7 +19,7 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * How this host and the group's other hosts find each other (rule N2).
+ * How this host and the group's other hosts find each other.
  *
  * @param address name or IP address by which other hosts reach this one
  * @param listen IP address that this host's servers listen on. Separate from {@code address},
@@ -56,8 +56,7 @@ public record HostNetworkConfig(
 
   /**
    * Refuses the host name {@link TemporalClientConfig#SERVER_NAME}, which is reserved for the
-   * group's Temporal server. A server on a host with that name could impersonate Temporal (rule
-   * N9).
+   * group's Temporal server. A server on a host with that name could impersonate Temporal.
    */
   public static void requireValidName(String address) throws BackstayException {
     if (!address.equalsIgnoreCase(TemporalClientConfig.SERVER_NAME)) return;

@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Hosts whose invitation was used with a second key (rule N3). Reinviting clears the flag. */
+/** Hosts whose invitation was used with a second key. Reinviting clears the flag. */
 public final class InvitationMisuseStore {
   private static final String SUFFIX = ".misused";
 

@@ -23,9 +23,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a copy of the newest recovery kit in the directory of each archive (rule P15). An archive's
- * disk and the passphrase are therefore enough to restore the group. Files that are missing from
- * the group's directory are also restored from these copies.
+ * Keeps a copy of the newest recovery kit in the directory of each archive. An archive's disk and
+ * the passphrase are therefore enough to restore the group. Files that are missing from the group's
+ * directory are also restored from these copies.
  */
 public final class KitCopyStore {
   /** Changes to the group reach the kits within this time. */

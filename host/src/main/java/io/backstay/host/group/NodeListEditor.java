@@ -15,7 +15,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.function.UnaryOperator;
 
-/** Signs the catalog's list of nodes with the first host's operator key (rule C17). */
+/** Signs the catalog's list of nodes with the first host's operator key. */
 public final class NodeListEditor {
   private final GroupLayout layout;
   private final GroupFile group;

@@ -9,7 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 
-/** An invitation that an operator has handed to one of this host's servers (rule C7). */
+/** An invitation that an operator has handed to one of this host's servers. */
 public final class OfferedInvitation {
 
   private OfferedInvitation() {}

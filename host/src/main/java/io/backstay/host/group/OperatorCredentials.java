@@ -14,8 +14,8 @@ import java.security.cert.CertificateException;
 import java.util.Optional;
 
 /**
- * The operator's certificates: one for TLS and one for signing grants (rule K5). All keys have mode
- * 0600 in a directory of mode 0700.
+ * The operator's certificates: one for TLS and one for signing grants. All keys have mode 0600 in a
+ * directory of mode 0700.
  */
 public record OperatorCredentials(
     String name, Path certificate, Path key, Path ca, SigningFiles signing) {
@@ -94,7 +94,7 @@ public record OperatorCredentials(
         new SigningFiles(certificate, key));
   }
 
-  /** An operator on a host other than the first (rule N4), with their own certificate name. */
+  /** An operator on a host other than the first, with their own certificate name. */
   public static OperatorCredentials ofRemoteOperator(GroupLayout layout) throws IOException {
     OperatorCredentials files = of(layout);
     try {

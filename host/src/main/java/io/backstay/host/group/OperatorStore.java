@@ -15,7 +15,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/** The group's operators, as stored on the first host and in the recovery kit (rule N4). */
+/** The group's operators, as stored on the first host and in the recovery kit. */
 public final class OperatorStore {
   private final GroupLayout layout;
 

@@ -21,9 +21,9 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * The pools that {@code up} or {@code join} creates (rule Q16). A pool is created before its
- * archive's configuration is written, and never afterwards: an archive whose disks are gone waits
- * for them instead of starting empty.
+ * The pools that {@code up} or {@code join} creates. A pool is created before its archive's
+ * configuration is written, and never afterwards: an archive whose disks are gone waits for them
+ * instead of starting empty.
  */
 public final class PoolCreator {
   private final GroupLayout layout;

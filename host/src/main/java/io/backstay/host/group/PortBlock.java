@@ -12,10 +12,10 @@ import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 
 /**
- * Chooses the ports of a new group (rule K8). The ports form one random block below 32768, because
- * Linux uses higher ports for outgoing connections. The risk of colliding with a stopped group's
- * block is 1 in 635. Two groups that choose at the same time never get the same block: this class
- * reserves the block by listening on its last port until the group's servers are up.
+ * Chooses the ports of a new group. The ports form one random block below 32768, because Linux uses
+ * higher ports for outgoing connections. The risk of colliding with a stopped group's block is 1 in
+ * 635. Two groups that choose at the same time never get the same block: this class reserves the
+ * block by listening on its last port until the group's servers are up.
  */
 public final class PortBlock implements Closeable {
   static final int FIRST = 20_000;

@@ -27,8 +27,8 @@ import java.util.stream.Stream;
 
 /**
  * The servers and volumes removed from the group since a recovery kit was created. Restoring the
- * kit must not bring them back (rule U11). The servers on this host have copies of the catalog's
- * records, which may be newer than the kit's.
+ * kit must not bring them back. The servers on this host have copies of the catalog's records,
+ * which may be newer than the kit's.
  *
  * @param until time of the newest known records; later removals are undone by the restore
  * @param isKitNewest whether this host has no records newer than the kit's

@@ -32,8 +32,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Detects that a server no longer has its original directory, because its disk is not mounted or
- * its files are lost (rule P1). With an empty directory, an archive would report that it has no
- * volumes, and a storage server would create empty volumes.
+ * its files are lost. With an empty directory, an archive would report that it has no volumes, and
+ * a storage server would create empty volumes.
  *
  * <p>The server's identity is stored both in the directory and next to its configuration. A lost or
  * damaged copy is restored from the other one.

@@ -24,9 +24,9 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * The system user for all servers that do not need root privileges (rule N11). The Debian package
- * creates it. An attacker who compromises such a server gets neither the operator's key nor control
- * of the host.
+ * The system user for all servers that do not need root privileges. The Debian package creates it.
+ * An attacker who compromises such a server gets neither the operator's key nor control of the
+ * host.
  *
  * <p>These servers own their directories, certificates and logs, so root never follows a link in
  * those directories. Everything else in the group's directory belongs to root.
@@ -52,7 +52,7 @@ public final class ServerUser {
   private static final int READ_BY_ALL = 0644;
   private static final int READ_BY_GROUP = 0640;
 
-  /** The web UI and the console use ports that only root can open (rules U1, W1). */
+  /** The web UI and the console use ports that only root can open. */
   private static final String BIND_CAPABILITY = "net_bind_service";
 
   private static final int FIRST_OPEN_PORT = 1024;

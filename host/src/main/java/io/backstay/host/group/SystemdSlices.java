@@ -7,9 +7,9 @@ import java.util.List;
 
 /**
  * On hosts with systemd, each process of the group runs as its own unit, in a slice named after the
- * process (rule N11). If a process runs out of memory, systemd does not stop the others, and
- * logging out stops none of them. An administrator can limit a process with {@code systemctl
- * set-property backstay-a0.slice MemoryMax=4G}.
+ * process. If a process runs out of memory, systemd does not stop the others, and logging out stops
+ * none of them. An administrator can limit a process with {@code systemctl set-property
+ * backstay-a0.slice MemoryMax=4G}.
  *
  * @param enabled whether systemd manages this host and lets this user create units
  */

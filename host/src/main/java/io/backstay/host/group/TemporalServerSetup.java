@@ -22,15 +22,15 @@ import java.util.regex.Pattern;
 
 /**
  * Chooses the build of the group's own Temporal server (deployment/temporal), and configures it.
- * Only the group's operators and workers can use the server (rule U1). SQLite state files are never
- * migrated, so only a build that matches a state file's format may open it.
+ * Only the group's operators and workers can use the server. SQLite state files are never migrated,
+ * so only a build that matches a state file's format may open it.
  */
 public final class TemporalServerSetup {
   /** Matches only our build, because the official build cannot require client certificates. */
   private static final Pattern SERVER_VERSION =
       Pattern.compile("-backstay \\(Server ([0-9]+\\.[0-9]+)");
 
-  /** Search attributes for runs in the web UI. The worker also creates missing ones (rule F3). */
+  /** Search attributes for runs in the web UI. The worker also creates missing ones. */
   static final List<String> SEARCH_ATTRIBUTES = List.of("BackstayVolume", "BackstayServer");
 
   private static final int SECRET_DIGITS = 32;
@@ -155,7 +155,7 @@ public final class TemporalServerSetup {
     Path recorded = layout.temporalVersionFile();
     if (Files.exists(layout.temporalDatabaseFile()) && Files.exists(recorded)) {
       String owner = Files.readString(recorded).trim();
-      // After an upgrade, keep using the build that created the state file (rule N12).
+      // After an upgrade, keep using the build that created the state file.
       if (!hasFormat(owner, version)) {
         requireSavedBinary(owner, binary, version);
         return;

@@ -1,2 +1,2 @@
-/** The group on this host: its directory with configuration, keys and certificates (rule K8). */
+/** The group on this host: its directory with configuration, keys and certificates. */
 package io.backstay.host.group;

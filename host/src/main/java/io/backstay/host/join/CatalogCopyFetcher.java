@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
 /**
  * The copies of the catalog held by servers on other hosts. These copies may be newer than any
  * local copy if this host was rolled back to a snapshot, was offline, or has only a recovery kit.
- * An outdated catalog must not undo later removals (rules N1 and U11).
+ * An outdated catalog must not undo later removals.
  */
 public final class CatalogCopyFetcher {
   private static final Logger LOG = LoggerFactory.getLogger(CatalogCopyFetcher.class);
@@ -87,7 +87,7 @@ public final class CatalogCopyFetcher {
     return SignatureVerifier.load(group, keys.caDirectory().resolve("ca.crt"));
   }
 
-  /** A copy from another history, such as a rehearsal, may have higher revisions (rule J5). */
+  /** A copy from another history, such as a rehearsal, may have higher revisions. */
   private static void storeNewestOfSameHistory(
       List<CatalogCopy> copies, CatalogCopy here, GroupLayout into) throws IOException {
     storeNewest(copies.stream().filter(copy -> history(copy).equals(history(here))), here, into);
@@ -133,7 +133,7 @@ public final class CatalogCopyFetcher {
 
   /**
    * The unchecked copies of these servers, by name. Asks all in parallel, so that dead hosts cause
-   * little delay. Gateways are the most exposed servers, and are not asked (rule W15).
+   * little delay. Gateways are the most exposed servers, and are not asked.
    */
   Map<String, CatalogCopy> queryCopies(ServerRpc servers, List<ServerRecord> asked)
       throws InterruptedException {

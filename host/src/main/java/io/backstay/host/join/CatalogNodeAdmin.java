@@ -31,8 +31,8 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /**
- * Adds and removes catalog nodes while the group runs (rule C7). For the first host. Each step
- * first looks at what has been done, so an interrupted change is completed by repeating it.
+ * Adds and removes catalog nodes while the group runs. For the first host. Each step first looks at
+ * what has been done, so an interrupted change is completed by repeating it.
  */
 public final class CatalogNodeAdmin {
 

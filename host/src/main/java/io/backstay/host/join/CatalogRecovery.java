@@ -44,8 +44,8 @@ import java.util.stream.Stream;
 
 /**
  * Begins a new history with one node, on the first host, after the majority of the catalog's nodes
- * was lost (rule C15). Needs no Temporal. If it is interrupted, repeat it: the files that it
- * replaces are kept, and the state that it chose becomes the operator's copy first.
+ * was lost. Needs no Temporal. If it is interrupted, repeat it: the files that it replaces are
+ * kept, and the state that it chose becomes the operator's copy first.
  */
 public final class CatalogRecovery {
   private final LocalGroup local;
@@ -60,7 +60,7 @@ public final class CatalogRecovery {
 
   /**
    * @param lost hosts that do not answer and will not return with their nodes
-   * @param without hosts that are not trusted, even if they answer or lead (rule C17)
+   * @param without hosts that are not trusted, even if they answer or lead
    * @param export a file from 'catalog export'
    */
   public record Request(Set<String> lost, Set<String> without, Optional<Path> export) {}
@@ -113,7 +113,7 @@ public final class CatalogRecovery {
     if (request.export().isPresent())
       copies.put(request.export().get().toString(), read(request.export().get(), group));
     List<CatalogCopy> proven = CatalogCopyFinder.filterVerified(copies.values(), authority(group));
-    // A rehearsal has higher revisions than the group itself (rule J5).
+    // A rehearsal has higher revisions than the group itself.
     Optional<Map.Entry<String, CatalogCopy>> newest =
         copies.entrySet().stream()
             .filter(entry -> proven.contains(entry.getValue()))

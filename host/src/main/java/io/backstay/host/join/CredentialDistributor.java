@@ -29,10 +29,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Distributes files that only the first host can create (rule N5). Servers on other hosts get the
- * newest recovery kit, and a new certificate halfway through the old one's lifetime. All servers
- * also get the newest operator list, and archives the settings of their buckets. Unreachable
- * servers are retried in the next round.
+ * Distributes files that only the first host can create. Servers on other hosts get the newest
+ * recovery kit, and a new certificate halfway through the old one's lifetime. All servers also get
+ * the newest operator list, and archives the settings of their buckets. Unreachable servers are
+ * retried in the next round.
  */
 public final class CredentialDistributor {
   private static final Logger LOG = LoggerFactory.getLogger(CredentialDistributor.class);

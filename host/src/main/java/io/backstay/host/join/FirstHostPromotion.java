@@ -26,9 +26,9 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /**
- * Makes a host that has a catalog node the first host, after the previous one was lost (rule C16).
- * Only the keys move: the catalog keeps its history, and no server of the lost host starts here. If
- * the move is interrupted, repeat it.
+ * Makes a host that has a catalog node the first host, after the previous one was lost. Only the
+ * keys move: the catalog keeps its history, and no server of the lost host starts here. If the move
+ * is interrupted, repeat it.
  */
 public final class FirstHostPromotion {
   private final GroupLayout layout;

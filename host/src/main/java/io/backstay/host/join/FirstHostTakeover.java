@@ -31,9 +31,9 @@ import java.util.TreeSet;
 import java.util.function.Consumer;
 
 /**
- * Lets a joined host take over when the first host and its disks are lost (rule N8). This host
- * receives the lost servers' keys and configuration, and starts those servers without their data.
- * The catalog and volumes are recovered from their copies, as when a standalone host is lost.
+ * Lets a joined host take over when the first host and its disks are lost. This host receives the
+ * lost servers' keys and configuration, and starts those servers without their data. The catalog
+ * and volumes are recovered from their copies, as when a standalone host is lost.
  */
 public final class FirstHostTakeover {
   private static final String GROUP = "group.json";

@@ -28,7 +28,7 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * An invitation for a host (rule N3), stored in a file on the first host.
+ * An invitation for a host, stored in a file on the first host.
  *
  * @param address address for connections from other hosts
  * @param servers the servers that the host will run, by name

@@ -46,9 +46,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Admits invited hosts to the group (rule N3). A host first requests certificates for its servers.
- * Once the servers are running, it requests a connection test, and only then are they added to the
- * catalog. Both requests are idempotent.
+ * Admits invited hosts to the group. A host first requests certificates for its servers. Once the
+ * servers are running, it requests a connection test, and only then are they added to the catalog.
+ * Both requests are idempotent.
  */
 public final class JoinService {
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);

@@ -14,10 +14,10 @@ import java.util.Collection;
 import java.util.TreeSet;
 
 /**
- * Ensures that only one host takes over from a lost first host (rule N8). A candidate listens on a
- * port, then checks whether another host is listening on that port or running the catalog. It keeps
- * listening until its own catalog is running. So if two candidates can reach each other, at least
- * one sees the other. If each sees the other, the lower address wins.
+ * Ensures that only one host takes over from a lost first host. A candidate listens on a port, then
+ * checks whether another host is listening on that port or running the catalog. It keeps listening
+ * until its own catalog is running. So if two candidates can reach each other, at least one sees
+ * the other. If each sees the other, the lower address wins.
  */
 final class TakeoverLock implements Closeable {
   /** Long enough for a rival with a higher address to notice us and withdraw. */

@@ -22,7 +22,7 @@ import java.util.zip.CRC32C;
  *  off  size  file "recovery-kit.key"
  *    0     8  "BKKEY 2\n"
  *    8    16  salt; zeroes if nobody has chosen a passphrase yet (the key is then random)
- *   24    32  AES key: Argon2id of the passphrase (rule U11)
+ *   24    32  AES key: Argon2id of the passphrase
  *   56     4  CRC32C of the preceding bytes
  * </pre>
  */

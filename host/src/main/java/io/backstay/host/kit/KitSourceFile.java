@@ -11,7 +11,7 @@ import java.nio.file.Path;
 public final class KitSourceFile {
   private KitSourceFile() {}
 
-  /** The only directory in a kit that the server user can write to (rule N11). */
+  /** The only directory in a kit that the server user can write to. */
   static final String SHARED = "certs";
 
   /**

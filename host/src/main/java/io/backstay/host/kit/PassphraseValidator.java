@@ -5,8 +5,8 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * Rejects easily guessed passphrases: short ones, and long ones with little variety (rule U11). An
- * attacker with a copy of a kit can keep guessing for years.
+ * Rejects easily guessed passphrases: short ones, and long ones with little variety. An attacker
+ * with a copy of a kit can keep guessing for years.
  */
 public final class PassphraseValidator {
   private static final int CHARACTERS_MIN = 12;

@@ -1,2 +1,2 @@
-/** Keys and configuration of a group in one encrypted file (rule P15). */
+/** Keys and configuration of a group in one encrypted file. */
 package io.backstay.host.kit;

@@ -20,7 +20,7 @@ import java.util.stream.Collectors;
 
 /**
  * Sends one notification when a finding appears, and one when it is resolved. A failed notification
- * is retried in the next round (rule P16).
+ * is retried in the next round.
  */
 public final class Notifier {
   /** Long enough to ignore a server that is just restarting. */

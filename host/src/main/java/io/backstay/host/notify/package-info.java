@@ -1,2 +1,2 @@
-/** Sends notifications about findings (rule P16). */
+/** Sends notifications about findings. */
 package io.backstay.host.notify;

@@ -32,8 +32,8 @@ import java.util.Optional;
 
 /**
  * Detects missing or damaged catalog files. A catalog started without them would have no volumes
- * and would reuse epochs (rules K1, K2). Every other server has a copy of the catalog's data. One
- * of several nodes needs no copy: it starts empty, and the leader fills it (rule C11).
+ * and would reuse epochs. Every other server has a copy of the catalog's data. One of several nodes
+ * needs no copy: it starts empty, and the leader fills it.
  */
 public final class CatalogLossHandler {
 
@@ -134,7 +134,7 @@ public final class CatalogLossHandler {
     return new Loss(reason, false);
   }
 
-  /** A catalog with stale files would reuse epochs (rule J5). */
+  /** A catalog with stale files would reuse epochs. */
   private Optional<Loss> detectRollback(Optional<CatalogVersion> files) throws IOException {
     if (files.isEmpty()) return Optional.empty();
     Optional<CatalogVersion> newest = copies.newest().map(CatalogCopyFinder.StoredCopy::mark);
@@ -260,7 +260,7 @@ public final class CatalogLossHandler {
   /**
    * Used when a group is rebuilt from copies, possibly for a rehearsal while the original is still
    * running. Even if the catalog's own files were restored too, they are treated as a copy, so that
-   * the group gets a new history (rule J1).
+   * the group gets a new history.
    */
   public void forkHistory(Instant now) throws IOException, BackstayException {
     if (new ProcessRegistry(layout, ProcessTable.ofThisHost()).find(name).isPresent()) return;

@@ -12,8 +12,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Renews the certificates of the group after half of their lifetime (rule K5). No restart is
- * needed: each process reads the new files when it opens a connection.
+ * Renews the certificates of the group after half of their lifetime. No restart is needed: each
+ * process reads the new files when it opens a connection.
  */
 final class CertificateRenewer {
   /** Renewal starts half a year before expiry, so a day's delay does not matter. */

@@ -52,8 +52,8 @@ import java.util.TreeSet;
 import java.util.function.Consumer;
 
 /**
- * Starts and stops the group of one directory on this host (rule K8). Both operations are
- * idempotent: if they are interrupted, run them again.
+ * Starts and stops the group of one directory on this host. Both operations are idempotent: if they
+ * are interrupted, run them again.
  */
 public final class GroupController {
   private static final Duration CHANGE_LOCK_TIMEOUT = Duration.ofMinutes(10);
@@ -207,7 +207,7 @@ public final class GroupController {
 
   /**
    * While this host was offline, another host may have taken over. Starting here would leave the
-   * group with two active catalogs (rule N8).
+   * group with two active catalogs.
    */
   private void requireNotReplaced(GroupFile group, Connector connector)
       throws IOException, InterruptedException, BackstayException {
@@ -235,8 +235,8 @@ public final class GroupController {
   }
 
   /**
-   * Announces this host's new address while its servers are running (rule N6). Works only on the
-   * first host. The servers listen on all addresses.
+   * Announces this host's new address while its servers are running. Works only on the first host.
+   * The servers listen on all addresses.
    */
   public GroupFile announceAddress(String address, Connector connector, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
@@ -312,8 +312,7 @@ public final class GroupController {
   }
 
   /**
-   * Switches this host to another Temporal server (rule N10). {@link #up} then restarts the
-   * workers.
+   * Switches this host to another Temporal server. {@link #up} then restarts the workers.
    *
    * @param authority CA certificate of that server, in PEM
    */
@@ -333,8 +332,7 @@ public final class GroupController {
   }
 
   /**
-   * Stops this host's catalog node, and makes it begin a new history (rule C15). {@link #up} then
-   * starts it.
+   * Stops this host's catalog node, and makes it begin a new history. {@link #up} then starts it.
    */
   public void beginCatalogHistory(Optional<CatalogCopy> copy, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
@@ -359,7 +357,7 @@ public final class GroupController {
     return missing;
   }
 
-  /** Does not wait for a server that 'backstay drill' stopped (rule P18). */
+  /** Does not wait for a server that 'backstay drill' stopped. */
   private Set<String> stoppedByTest(Consumer<String> onProgress) throws IOException {
     Set<String> stopped = new TreeSet<>();
     for (SimulatedFailure failure : layout.simulatedFailures().activeAt(env.now())) {
@@ -490,7 +488,7 @@ public final class GroupController {
 
   /**
    * Adds new and changed servers to the catalog. The catalog's own record is written last, because
-   * once that record exists, only servers listed in the catalog belong to the group (rule N4).
+   * once that record exists, only servers listed in the catalog belong to the group.
    */
   private void seedCatalog(GroupFile group, ServerRpc servers)
       throws IOException, InterruptedException, BackstayException {
@@ -498,7 +496,7 @@ public final class GroupController {
     Reply.CatalogRecords records =
         servers.query(ServerRpc.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class);
     Optional<NodeList> nodes = records.membership().list();
-    // Another host has become the first one, and may have replaced this host's servers (rule C16).
+    // Another host has become the first one, and may have replaced this host's servers.
     if (nodes.filter(list -> !group.hasServer(list.authority())).isPresent()) return;
     for (Command permission : TakeoverPathApprover.signPermissions(layout, group, records))
       servers.send(ServerRpc.CATALOG, permission);
@@ -533,7 +531,7 @@ public final class GroupController {
   }
 
   /**
-   * Removes a server from the group (rule R9).
+   * Removes a server from the group.
    *
    * @return processes that are still running, such as "s0 (pid 4711)"
    * @throws BackstayException if something depends on the server

@@ -21,8 +21,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Updates this host's group file when the catalog shows that the host's part has changed: another
- * host has the keys or a new address (rules N6, C16), or this host's node was removed (rule C7).
- * Servers and commands find the catalog and Temporal without it.
+ * host has the keys or a new address, or this host's node was removed. Servers and commands find
+ * the catalog and Temporal without it.
  */
 final class GroupFileUpdater {
 

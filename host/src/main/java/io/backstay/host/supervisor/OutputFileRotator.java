@@ -14,7 +14,7 @@ import java.nio.file.StandardOpenOption;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Limits the size of the processes' output files, {@code logs/*.out} (rule G10). */
+/** Limits the size of the processes' output files, {@code logs/*.out}. */
 final class OutputFileRotator {
   /** A file is rotated at this size. One older file is kept. */
   static final long BYTES_MAX = 8L << 20;

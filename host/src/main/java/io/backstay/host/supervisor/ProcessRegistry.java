@@ -57,7 +57,7 @@ public final class ProcessRegistry {
         .allMatch(word -> table.hasArgument(process, word));
   }
 
-  /** Clears the crash history of a process that was stopped on purpose (rule G6). */
+  /** Clears the crash history of a process that was stopped on purpose. */
   void clearCrashes(String name) {
     new CrashLog(layout).clear(name);
   }

@@ -9,7 +9,7 @@ import java.util.function.Consumer;
 
 /**
  * Stops processes with SIGTERM and waits for them. Servers are never killed: a storage server that
- * is still busy is reported and left running (rule K8).
+ * is still busy is reported and left running.
  */
 final class ProcessStopper {
   /** Time for a server to bring its operations to a steady state before it exits. */

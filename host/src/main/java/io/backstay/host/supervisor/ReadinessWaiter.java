@@ -195,9 +195,7 @@ final class ReadinessWaiter {
     }
   }
 
-  /**
-   * The server may have exited because it is a stale copy of a server on another host (rule N6).
-   */
+  /** The server may have exited because it is a stale copy of a server on another host. */
   private void requireStartable(String server) throws BackstayException {
     try {
       Optional<ErrorInfo> reason = new ServerDirectoryCheck(layout, server).check();

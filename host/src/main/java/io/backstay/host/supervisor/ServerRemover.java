@@ -12,9 +12,9 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * Removes a server from the group (rule R9). The removal is first recorded in the group file, so
- * that {@code up} cannot add the server to the catalog again. Then the catalog accepts or refuses
- * the removal, and the server is stopped. Repeating the command completes an interrupted removal.
+ * Removes a server from the group. The removal is first recorded in the group file, so that {@code
+ * up} cannot add the server to the catalog again. Then the catalog accepts or refuses the removal,
+ * and the server is stopped. Repeating the command completes an interrupted removal.
  */
 final class ServerRemover {
   private final GroupLayout layout;

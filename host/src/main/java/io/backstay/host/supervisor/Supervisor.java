@@ -32,9 +32,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Keeps the processes of a group running until the supervisor itself is stopped. There is one
- * supervisor per directory (rule K8). If the supervisor dies, the processes keep running, and the
- * next supervisor finds and adopts them. A supervisor stops the processes only if the group's
- * lifetime is tied to another process and that process has exited.
+ * supervisor per directory. If the supervisor dies, the processes keep running, and the next
+ * supervisor finds and adopts them. A supervisor stops the processes only if the group's lifetime
+ * is tied to another process and that process has exited.
  */
 public final class Supervisor {
   private static final Logger LOG = LoggerFactory.getLogger(Supervisor.class);
@@ -175,7 +175,7 @@ public final class Supervisor {
             if (!isRemoved(watchdog.name(), group)) poll.run();
           });
     }
-    // A first host that returns may find that another one has taken its place (rule C16).
+    // A first host that returns may find that another one has taken its place.
     AtomicBoolean isFirst = new AtomicBoolean(group.isFirstHost());
     BiConsumer<String, PeriodicTask.Body> addIfFirst =
         (name, task) ->

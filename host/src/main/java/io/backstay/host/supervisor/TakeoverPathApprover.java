@@ -23,9 +23,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Lets a host that takes over from a lost host use the same volume paths (rules N8, U2). This is
- * safe because an operator approved these paths on the lost host, and the person who restored the
- * recovery kit here has the operator's key.
+ * Lets a host that takes over from a lost host use the same volume paths. This is safe because an
+ * operator approved these paths on the lost host, and the person who restored the recovery kit here
+ * has the operator's key.
  */
 final class TakeoverPathApprover {
   private static final Logger LOG = LoggerFactory.getLogger(TakeoverPathApprover.class);

@@ -15,8 +15,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the group's own Temporal server while this is the active host (rule C12). Each generation
- * starts with an empty database, because an older one would resume runs that have since ended.
+ * Runs the group's own Temporal server while this is the active host. Each generation starts with
+ * an empty database, because an older one would resume runs that have since ended.
  */
 final class TemporalController {
 

@@ -1,2 +1,2 @@
-/** Starts, watches and stops the processes of the group on this host (rule K8). */
+/** Starts, watches and stops the processes of the group on this host. */
 package io.backstay.host.supervisor;

@@ -22,8 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Adds a volume to this archive. If the volume was cleared earlier, its points are undeleted (rule
- * U13). If its metadata was lost, its existing images are reused.
+ * Adds a volume to this archive. If the volume was cleared earlier, its points are undeleted. If
+ * its metadata was lost, its existing images are reused.
  */
 final class AddVolumeWork implements OperationTask<ArchiveVolume, Work.AddVolume> {
   private static final Logger LOG = LoggerFactory.getLogger(AddVolumeWork.class);
@@ -84,7 +84,7 @@ final class AddVolumeWork implements OperationTask<ArchiveVolume, Work.AddVolume
                         () -> before.asSyncReady(add.record(), record).withMinNextGid(firstGid)));
   }
 
-  /** Finds the files of a volume that lost its metadata (rule X9). A new volume has none. */
+  /** Finds the files of a volume that lost its metadata. A new volume has none. */
   private Optional<ArchiveVolume> rebuildMetadata(
       ArchiveVolume volume, SignedContent signed, VolumeRecord record) throws IOException {
     if (!volume.isNew()) return Optional.empty();

@@ -259,7 +259,7 @@ public final class ArchiveService implements RoleService {
         });
   }
 
-  /** A point's age. It stops growing while the volume is known to have no writes (rule M4). */
+  /** A point's age. It stops growing while the volume is known to have no writes. */
   private double ageSeconds(Point point) {
     return secondsSince(point.unchangedUntil());
   }
@@ -325,7 +325,7 @@ public final class ArchiveService implements RoleService {
 
   /**
    * Another archive may release only its own holds, and a proxy may hold points only for
-   * replications (rule U9).
+   * replications.
    */
   private static String holder(Peer peer, String operation) throws BackstayException {
     if (peer.role() == Role.ARCHIVE) return peer.name() + "/" + operation;

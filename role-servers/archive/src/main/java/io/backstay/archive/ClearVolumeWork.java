@@ -22,8 +22,8 @@ import java.io.IOException;
 import java.util.Optional;
 
 /**
- * Removes a volume and all its points from this archive. The points stay recoverable for a few days
- * (rule U13). If the volume is already quarantined, its points are deleted permanently.
+ * Removes a volume and all its points from this archive. The points stay recoverable for a few
+ * days. If the volume is already quarantined, its points are deleted permanently.
  */
 final class ClearVolumeWork implements OperationTask<ArchiveVolume, Work.ClearVolume> {
   private final ServerContext context;

@@ -24,7 +24,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Reads intact blocks so that another archive can repair its damaged copies (rule P19). */
+/** Reads intact blocks so that another archive can repair its damaged copies. */
 final class HealReadService {
   private static final Bytes NONE = Bytes.of(new byte[0]);
 

@@ -18,7 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Finds the most recently written blocks as of a volume's newest point (rule P3). */
+/** Finds the most recently written blocks as of a volume's newest point. */
 final class LastWriteFinder {
   /** How many diffs to search; the newest ones may contain no writes. */
   private static final int DIFFS_MAX = 64;

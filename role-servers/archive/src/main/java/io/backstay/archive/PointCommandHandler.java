@@ -116,7 +116,7 @@ final class PointCommandHandler {
     throw ErrorCode.UNKNOWN_VOLUME.exception("no volume " + volume + " is kept here");
   }
 
-  /** The hold is durable when this returns (rule X10). */
+  /** The hold is durable when this returns. */
   void takeHold(Command.TakeHold hold, Role holder) throws BackstayException, IOException {
     // Cap the duration so that a hold cannot fill the disk. Longer holds must be renewed.
     Duration max = holder == Role.WORKER ? HOLD_OF_RUN_MAX : HOLD_MAX;
@@ -139,7 +139,7 @@ final class PointCommandHandler {
 
   /**
    * Limits the number of held points, so that a compromised worker cannot fill the disk by holding
-   * them all (rule U9).
+   * them all.
    */
   static void requireHoldQuota(ArchiveVolume volume, long gid) throws BackstayException {
     Set<Long> held =
@@ -159,7 +159,7 @@ final class PointCommandHandler {
 
   /**
    * Validates the holder: only retention may lock points, and each replica gets one hold. Otherwise
-   * a group member could hold every point and prevent space from being freed (rule U9).
+   * a group member could hold every point and prevent space from being freed.
    */
   private static void requireValidHolder(ArchiveVolume volume, String holder)
       throws BackstayException {
@@ -216,7 +216,7 @@ final class PointCommandHandler {
     }
   }
 
-  /** Lists what can be undeleted (rule U13): the volume, or its deleted points, newest first. */
+  /** Lists what can be undeleted: the volume, or its deleted points, newest first. */
   List<Reply.DeletedItem> listDeleted(ArchiveVolume volume) {
     if (volume.isDeleted()) {
       DeletionMarker deletion = volume.deletion().orElseThrow();

@@ -22,9 +22,8 @@ import io.backstay.wire.Reply;
 import java.io.IOException;
 
 /**
- * Sends a point to its volume's storage server for an in-place restore (rule P12). The hold is
- * taken before the reply is sent, and therefore before the storage server destroys any data (rule
- * P11).
+ * Sends a point to its volume's storage server for an in-place restore. The hold is taken before
+ * the reply is sent, and therefore before the storage server destroys any data.
  */
 final class PointSender {
   /** Does nothing: the storage server tracks progress, and cancels by closing the connection. */
@@ -55,8 +54,7 @@ final class PointSender {
       throws BackstayException, IOException, InterruptedException {
     String attempted = "restore %s to gid %d".formatted(open.volume(), open.gid());
     RoleCheck.require(channel.peer(), attempted, Role.STORAGE);
-    // Include the storage server's name, so that each server can release only its own holds (rule
-    // U9).
+    // Include the storage server's name, so that each server can release only its own holds.
     String holder = channel.peer().name() + "/" + open.operation();
     store.change(open.volume(), before -> withHold(before, channel, open, holder));
     try (PointImage image = points.open(open.volume(), open.gid())) {

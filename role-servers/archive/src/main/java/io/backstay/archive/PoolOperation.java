@@ -87,7 +87,7 @@ final class PoolOperation {
     }
   }
 
-  /** Whether the command repeats a failed operation for a run that was reset (rule K3). */
+  /** Whether the command repeats a failed operation for a run that was reset. */
   boolean isRetriedBy(Command.StartOperation again) {
     try (var _ = lock.acquire()) {
       return (state == State.REFUSED || state == State.CANCELLED)

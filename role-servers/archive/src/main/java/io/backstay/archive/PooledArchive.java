@@ -32,9 +32,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * An archive whose {@code volumes/} are in a {@link Pool} (rules Q13, Q15). It reports on its disks
- * at any time, and starts the {@link ArchiveService} as soon as enough of them are present. If too
- * many are lost later, the process stops, and its successor waits for them.
+ * An archive whose {@code volumes/} are in a {@link Pool}. It reports on its disks at any time, and
+ * starts the {@link ArchiveService} as soon as enough of them are present. If too many are lost
+ * later, the process stops, and its successor waits for them.
  */
 public final class PooledArchive implements RoleService {
   private static final Logger LOG = LoggerFactory.getLogger(PooledArchive.class);
@@ -103,7 +103,7 @@ public final class PooledArchive implements RoleService {
 
   /**
    * Refuses to start an archive whose configuration has gained or lost its pool: it would claim to
-   * have no volumes (rule P1).
+   * have no volumes.
    */
   public static void requireSameLayout(ServerContext context)
       throws BackstayException, IOException {

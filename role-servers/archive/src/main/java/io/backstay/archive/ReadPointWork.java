@@ -18,7 +18,7 @@ import java.util.function.ToLongFunction;
 
 /**
  * Reads a point. The point is protected by a hold from the time the ledger entry is written until
- * the operation finishes (rule X10).
+ * the operation finishes.
  */
 final class ReadPointWork<W extends Work> implements OperationTask<ArchiveVolume, W> {
   private final ServerContext context;

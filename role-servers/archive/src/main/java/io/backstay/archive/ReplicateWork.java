@@ -25,9 +25,9 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Copies the newest point of this archive to another archive (rule R1). The point is held as soon
- * as the ledger entry is written. The hold remains for several days after the operation, so that
- * the next replication finds a common point (rule R3).
+ * Copies the newest point of this archive to another archive. The point is held as soon as the
+ * ledger entry is written. The hold remains for several days after the operation, so that the next
+ * replication finds a common point.
  */
 final class ReplicateWork implements OperationTask<ArchiveVolume, Work.Replicate> {
   /** The shared point is released if the other archive stays unreachable this long. */
@@ -157,7 +157,7 @@ final class ReplicateWork implements OperationTask<ArchiveVolume, Work.Replicate
   /**
    * Places a hold on the point from which the next replication will start. The other archive has
    * this point or is about to receive it. That archive needs no hold, because an archive always
-   * keeps its newest point (rule T2).
+   * keeps its newest point.
    */
   void holdCommonPoint(String volume, String archive, long gid) throws IOException {
     store.update(volume, before -> withCommonPointHold(before, archive, gid));

@@ -45,8 +45,7 @@ import java.util.Set;
 import java.util.function.LongPredicate;
 
 /**
- * One attempt at a replication. It repeats these steps until the other archive has the point (rule
- * R1):
+ * One attempt at a replication. It repeats these steps until the other archive has the point:
  *
  * <pre>
  *   the other archive has no point                   send the oldest or the newest point in full
@@ -115,8 +114,7 @@ final class ReplicationAttempt {
    */
   private void step(RestorablePoints local, List<Point> remote, Optional<Point> shared, long gid)
       throws BackstayException, IOException, InterruptedException {
-    // Hold the shared point before sending anything, so that an interrupted attempt can be resumed
-    // (rule R3).
+    // Hold the shared point before sending anything, so that an interrupted attempt can be resumed.
     if (shared.isPresent()) owner.holdCommonPoint(volume, work.archive(), shared.get().gid());
     if (remote.isEmpty()) {
       Point first = next(local, -1, gid).orElseThrow();
@@ -252,7 +250,7 @@ final class ReplicationAttempt {
     }
   }
 
-  /** Selects the points to send. The diffs between these points are merged (rule R2). */
+  /** Selects the points to send. The diffs between these points are merged. */
   private LongPredicate retainedGids() throws IOException {
     return work.merge()
         ? owner.mergeWork().retainedGids(owner.locks().applyLocks(owner.store().get(volume)))

@@ -17,9 +17,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Removes the volumes and points that an operator deleted 7 days ago (rule U13). Points are removed
- * by an ordinary {@link Work.Retain}, so removal never overlaps other changes to the volume. No
- * schedule is needed.
+ * Removes the volumes and points that an operator deleted 7 days ago. Points are removed by an
+ * ordinary {@link Work.Retain}, so removal never overlaps other changes to the volume. No schedule
+ * is needed.
  */
 final class TrashPurger {
   private static final Logger LOG = LoggerFactory.getLogger(TrashPurger.class);

@@ -15,7 +15,7 @@ import java.util.function.Function;
 
 /**
  * Applies a newer record to a volume. If the volume was resized, the archive now accepts images of
- * the new size. Existing points keep their size (rule L9).
+ * the new size. Existing points keep their size.
  */
 final class UpdateVolumeWork<W extends Work.RecordUpdate>
     implements OperationTask<ArchiveVolume, W> {

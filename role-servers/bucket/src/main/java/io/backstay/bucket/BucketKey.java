@@ -21,9 +21,9 @@ import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 
 /**
- * The secret of one bucket (rule Q6). Its first half encrypts objects with Tink's streaming
- * AES256-GCM-HKDF in segments of 64 KiB. The object's name is the associated data, so one object
- * cannot be passed off as another. The second half turns names into pseudonyms with HMAC-SHA256.
+ * The secret of one bucket. Its first half encrypts objects with Tink's streaming AES256-GCM-HKDF
+ * in segments of 64 KiB. The object's name is the associated data, so one object cannot be passed
+ * off as another. The second half turns names into pseudonyms with HMAC-SHA256.
  */
 public final class BucketKey {
   private static final int HALF_BYTES = 32;

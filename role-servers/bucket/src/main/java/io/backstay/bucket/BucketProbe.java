@@ -67,7 +67,7 @@ public final class BucketProbe {
         .delete(bucket.write(EncryptedBucket.PROBES, MARKER_TEXT, Optional.empty()));
   }
 
-  /** Some stores accept a lock and then ignore it, so only a failed deletion is proof (rule Q8). */
+  /** Some stores accept a lock and then ignore it, so only a failed deletion is proof. */
   private void verifyLocks(Instant until) throws IOException {
     ObjectRef locked;
     try {

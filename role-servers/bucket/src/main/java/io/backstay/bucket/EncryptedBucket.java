@@ -199,7 +199,7 @@ public final class EncryptedBucket {
   /**
    * The first version of each name with this prefix, oldest first. Delete markers and later
    * versions are ignored: no name is used twice, so they can only be an attempt to hide the
-   * original (rule Q9).
+   * original.
    */
   public static List<ObjectStore.Entry> listFirstVersions(ObjectStore store, String prefix)
       throws IOException {

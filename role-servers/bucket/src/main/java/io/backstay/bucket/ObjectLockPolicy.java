@@ -10,9 +10,9 @@ import java.time.temporal.ChronoUnit;
 import java.util.Optional;
 
 /**
- * Decides until when objects are locked (rule Q8). Whatever is kept stays locked for at least the
- * configured time. A lock reaches one step further than that, so that it has to be extended only
- * once per step: each extension is a paid request for every object.
+ * Decides until when objects are locked. Whatever is kept stays locked for at least the configured
+ * time. A lock reaches one step further than that, so that it has to be extended only once per
+ * step: each extension is a paid request for every object.
  *
  * <p>A lock cannot be shortened, so a wrong clock could lock data for decades. The wall clock is
  * therefore read once and compared with the store's. After that, only elapsed time is added.

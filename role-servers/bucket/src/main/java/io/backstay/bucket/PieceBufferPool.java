@@ -8,8 +8,8 @@ import java.util.function.IntFunction;
 
 /**
  * The memory for the pieces that one process is uploading or downloading: four at a time, outside
- * the heap, however many transfers are running (rule Q5). A transfer gives its memory back after
- * each piece and queues again, so a full image that takes a day does not hold up the hourly diffs.
+ * the heap, however many transfers are running. A transfer gives its memory back after each piece
+ * and queues again, so a full image that takes a day does not hold up the hourly diffs.
  */
 public final class PieceBufferPool {
   public static final int CONCURRENCY = 4;

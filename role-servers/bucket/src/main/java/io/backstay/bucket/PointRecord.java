@@ -8,10 +8,10 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The object that makes a point. It is uploaded after all of the point's data (rule Q5).
+ * The object that makes a point. It is uploaded after all of the point's data.
  *
  * @param id random; the pieces of this upload have it in their names
- * @param createdVersion distinguishes volumes that had the same name (rule R0)
+ * @param createdVersion distinguishes volumes that had the same name
  * @param archive the archive that uploaded the point
  * @param history the group's history at that time
  * @param origin the point's position in the volume's log, which an archive needs to store it again

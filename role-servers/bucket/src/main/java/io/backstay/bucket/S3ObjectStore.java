@@ -52,7 +52,7 @@ import software.amazon.awssdk.services.s3.model.S3Object;
 /**
  * Objects in an S3 bucket, through the AWS SDK. The SDK's trailing checksums and chunked encoding
  * are turned off, because some stores keep them as part of the data. Each upload carries a
- * Content-MD5 instead (rule Q5).
+ * Content-MD5 instead.
  */
 final class S3ObjectStore implements ObjectStore {
   /** For requests that transfer no object. A store could otherwise send one byte at a time. */

@@ -63,24 +63,24 @@ sealed interface CatalogChange {
   record ReservationReleased(String volume, long epoch) implements CatalogChange {}
 
   /**
-   * Permanently ends a run that was allowed to destroy data, and revokes its grant (rule K11).
-   * Since format version 2.
+   * Permanently ends a run that was allowed to destroy data, and revokes its grant. Since format
+   * version 2.
    */
   record RunEnded(String originalRunId, Instant at) implements CatalogChange {}
 
-  /** Replaces the grant of the run it names (rule U3). Since format version 4. */
+  /** Replaces the grant of the run it names. Since format version 4. */
   record GrantDeposited(SignedContent grant, Instant at) implements CatalogChange {}
 
-  /** Permits paths for the volume named in the signed content (rule U2). Since format version 4. */
+  /** Permits paths for the volume named in the signed content. Since format version 4. */
   record PathsPermitted(SignedContent permission) implements CatalogChange {}
 
-  /** Replaces the schedule with this name (rule S1). Since format version 3. */
+  /** Replaces the schedule with this name. Since format version 3. */
   record ScheduleWritten(ScheduleRecord schedule) implements CatalogChange {}
 
   /** Since format version 3. */
   record ScheduleRemoved(String name) implements CatalogChange {}
 
-  /** Changes to the passes of the console (rule W2). Since format version 4. */
+  /** Changes to the passes of the console. Since format version 4. */
   sealed interface TokenChange extends CatalogChange {}
 
   record TokenRecorded(AccessToken token, Instant at) implements TokenChange {}
@@ -89,13 +89,13 @@ sealed interface CatalogChange {
 
   record AllTokensRevoked(Instant at) implements TokenChange {}
 
-  /** Replaces the operator's list of nodes (rule C17). Since format version 4. */
+  /** Replaces the operator's list of nodes. Since format version 4. */
   record NodesChanged(SignedContent nodes) implements CatalogChange {}
 
-  /** Names the active host (rule C12). Since format version 4. */
+  /** Names the active host. Since format version 4. */
   record HostActivated(ActiveHost active) implements CatalogChange {}
 
-  /** Replaces the open run with the same original run id (rule C1). Since format version 4. */
+  /** Replaces the open run with the same original run id. Since format version 4. */
   record RunRecorded(OpenRun run) implements CatalogChange {}
 
   /** Since format version 4. */

@@ -20,9 +20,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Uses another server's copy to start a catalog that has lost its files (rule P9). {@code backstay
- * up --replace} places the copy in the directory. The group gets a new history (rule J1), because
- * the original catalog may still be running somewhere, for example during a rehearsal.
+ * Uses another server's copy to start a catalog that has lost its files. {@code backstay up
+ * --replace} places the copy in the directory. The group gets a new history, because the original
+ * catalog may still be running somewhere, for example during a rehearsal.
  */
 final class CatalogCopyImporter {
   /** The file next to the copy that holds the new history's list of nodes, if it needs one. */

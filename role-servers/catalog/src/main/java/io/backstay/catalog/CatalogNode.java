@@ -40,7 +40,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * One node of the catalog. {@link CatalogService} answers the commands; this class decides which
- * store it uses, and looks after the node's part in the Raft group (rules C5 to C13).
+ * store it uses, and looks after the node's part in the Raft group.
  *
  * <pre>
  *   single ---- the list has three voters ----&gt; founder of a Raft group
@@ -52,7 +52,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A node gives up its log only while a leader answers, because that leader has every committed
  * entry. It never takes part under its former id again, since it may have forgotten a vote or an
- * entry that others rely on (rule C11).
+ * entry that others rely on.
  */
 public final class CatalogNode implements RoleService {
 
@@ -205,7 +205,7 @@ public final class CatalogNode implements RoleService {
 
   /**
    * Whether an operator has since signed a list for a catalog that does not use this log: after a
-   * recovery, or after a return to one node that this node missed (rule C15).
+   * recovery, or after a return to one node that this node missed.
    */
   private boolean isSuperseded(RaftCatalogStore store) {
     long own =

@@ -12,8 +12,8 @@ import java.util.concurrent.ConcurrentHashMap;
 /**
  * Detects that the catalog's files were rolled back to an older copy. The symptom is a server that
  * reports a state of this history that is newer than the catalog's. To avoid reissuing epochs and
- * versions, the catalog then makes no changes until an operator decides what to do (rule J5).
- * Servers in other histories are ignored.
+ * versions, the catalog then makes no changes until an operator decides what to do. Servers in
+ * other histories are ignored.
  */
 final class CatalogRollbackDetector {
   /** The state of each server's copy. Servers report it every few seconds. */

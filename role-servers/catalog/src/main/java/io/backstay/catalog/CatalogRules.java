@@ -27,8 +27,8 @@ import java.util.Optional;
 
 /**
  * Computes the catalog's reply to a command and the resulting changes, as a pure function of state,
- * command and time (rules K1, K2, M3). A command may arrive twice if a reply was lost. The
- * duplicate gets the same reply and changes nothing.
+ * command and time. A command may arrive twice if a reply was lost. The duplicate gets the same
+ * reply and changes nothing.
  */
 final class CatalogRules {
   /** Maximum number of characters in the workflow id, run id and input hash of a reservation. */
@@ -48,7 +48,7 @@ final class CatalogRules {
 
   /**
    * Higher epochs are rejected: no volume gets that far, and adopting the maximum would leave no
-   * epoch for the next run (rule U9).
+   * epoch for the next run.
    */
   static final long ADOPTED_EPOCH_MAX = 1L << 48;
 
@@ -168,7 +168,7 @@ final class CatalogRules {
    * The first record of a volume gets its reservation's epoch as its version, and each reservation
    * writes at most one version. Versions therefore never exceed the epoch. Epochs never decrease,
    * so a cleared volume's record is never newer than the record of a later volume with the same
-   * name (rule M3). The first version also identifies the volume permanently (rule R0).
+   * name. The first version also identifies the volume permanently.
    */
   private static VolumeRecord withAssignedVersion(
       Command.WriteVolumeRecord write, Optional<VolumeEntry> stored) {
@@ -181,7 +181,7 @@ final class CatalogRules {
 
   /**
    * Like a new record, the adopted record gets its reservation's epoch as its version. The servers
-   * therefore accept the record, and it still belongs to the same volume (rule R0).
+   * therefore accept the record, and it still belongs to the same volume.
    */
   private static Decision adopt(
       CatalogState state, Command.AdoptVolume adopt, Instant now, RecordSigner signer) {
@@ -356,7 +356,7 @@ final class CatalogRules {
         : changed(state, changes, new Reply.Done());
   }
 
-  // ---- permission to destroy (rule K11)
+  // ---- permission to destroy
 
   private static Decision endRun(CatalogState state, Command.EndRun end, Instant now) {
     String run = end.originalRunId();

@@ -28,8 +28,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The catalog of a group (rule K1): servers, protection records, reservations. All of these change
- * only by compare-and-set. Each reply is sent only when the state that it reflects is durable.
+ * The catalog of a group: servers, protection records, reservations. All of these change only by
+ * compare-and-set. Each reply is sent only when the state that it reflects is durable.
  *
  * <p>The steps of a command: {@link #handle} checks the permission of the peer, {@code
  * CatalogRules} evaluates the command against the latest state, and a {@code CatalogStore} makes
@@ -136,7 +136,7 @@ public final class CatalogService implements RoleService {
     return store.flatMap(CatalogStore::newestState);
   }
 
-  /** Whether a server knows a later state than this one (rule J5). */
+  /** Whether a server knows a later state than this one. */
   boolean isRolledBack(CatalogState state) {
     return rollbacks.rollbackError(state).isPresent();
   }
@@ -237,7 +237,7 @@ public final class CatalogService implements RoleService {
                 .orElseGet(() -> CatalogRules.decide(state, command, env.now(), signer)));
   }
 
-  /** Reporting a state newer than ours blocks all changes, so it requires proof (rule U9). */
+  /** Reporting a state newer than ours blocks all changes, so it requires proof. */
   private void recordPeerMark(Peer peer, Command.ReadCatalog read) throws BackstayException {
     if (read.known().isEmpty()) return;
     CatalogVersion known = read.known().get();

@@ -32,16 +32,16 @@ import java.util.stream.Stream;
  * The whole content of the catalog at one revision. Immutable.
  *
  * @param revision number of changes in this history and its ancestors
- * @param history current history of the group (rule J1)
+ * @param history current history of the group
  * @param volumes by volume
  * @param reservations of all volumes, in the order they were issued
  * @param epochs the last issued epoch, by volume; kept when the volume's record is removed, so that
- *     a command from an old reservation never looks current (rule K2)
+ *     a command from an old reservation never looks current
  * @param loss the lost changes, if the catalog was started from a copy
- * @param ended end times of runs that could destroy data, by original run id (rule K11)
- * @param paths the paths that operators have permitted, by volume (rule U2)
- * @param grants the grants of open runs, by original run id (rule U3)
- * @param schedules by name (rule S1)
+ * @param ended end times of runs that could destroy data, by original run id
+ * @param paths the paths that operators have permitted, by volume
+ * @param grants the grants of open runs, by original run id
+ * @param schedules by name
  */
 record CatalogState(
     long revision,
@@ -210,7 +210,7 @@ record CatalogState(
     return Math.max(epochs.getOrDefault(volume, 0L), loss.epochs());
   }
 
-  /** Identifies this state among all others (rule J3). */
+  /** Identifies this state among all others. */
   CatalogVersion mark() {
     return new CatalogVersion(history, revision);
   }

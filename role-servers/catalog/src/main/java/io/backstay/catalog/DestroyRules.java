@@ -11,15 +11,15 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Decides which runs may destroy data (rule K11). Such a run ends permanently when its reservation
- * ends, and the catalog remembers this. Otherwise, restoring an older copy of Temporal's database
- * would resume the run, and the run would reserve the volume again.
+ * Decides which runs may destroy data. Such a run ends permanently when its reservation ends, and
+ * the catalog remembers this. Otherwise, restoring an older copy of Temporal's database would
+ * resume the run, and the run would reserve the volume again.
  */
 final class DestroyRules {
   /** Maximum number of remembered runs: enough for one run every 17 seconds for two days. */
   static final int ENDED_RUNS_MAX = 10_000;
 
-  /** Maximum clock skew, so that a wrong clock cannot remove locked points (rule T3). */
+  /** Maximum clock skew, so that a wrong clock cannot remove locked points. */
   private static final Duration CLOCK_SKEW_MAX = Duration.ofMinutes(5);
 
   private DestroyRules() {}
@@ -31,7 +31,7 @@ final class DestroyRules {
             >= ENDED_RUNS_MAX;
   }
 
-  /** The key under which a cancelled operation is recorded as an ended run (rule G6). */
+  /** The key under which a cancelled operation is recorded as an ended run. */
   static String cancellationKey(String operation, String runId) {
     return operation + "@" + runId;
   }

@@ -19,8 +19,8 @@ import org.slf4j.LoggerFactory;
  * The state of a catalog with one node, and the log that makes it durable.
  *
  * <p><b>One rule.</b> A reply, even to a read, is sent only when all changes that it depends on are
- * durable, so no server ever acts on a state that a crash could undo. This is enough for rule K2:
- * no epoch is issued twice.
+ * durable, so no server ever acts on a state that a crash could undo. This ensures that no epoch is
+ * issued twice.
  *
  * <p><b>Group commit.</b> A thread evaluates its command against the latest state under {@code
  * stateLock}, adds its changes to {@code pending}, and then waits for {@code logLock}. The first

@@ -13,9 +13,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Manages the permissions that operators have granted. A grant for a run (rule U3) lasts until the
- * run is over. Permitted paths (rule U2) last until the volume is cleared or, for a dqlite cluster,
- * until its recovery is over. The servers verify the signatures.
+ * Manages the permissions that operators have granted. A grant for a run lasts until the run is
+ * over. Permitted paths last until the volume is cleared or, for a dqlite cluster, until its
+ * recovery is over. The servers verify the signatures.
  */
 final class GrantRules {
 

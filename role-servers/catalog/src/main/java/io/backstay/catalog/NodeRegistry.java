@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The catalog's nodes and the active host (rules C7, C12). Both are empty in a group that has never
- * had a second node.
+ * The catalog's nodes and the active host. Both are empty in a group that has never had a second
+ * node.
  *
  * @param signed {@code list}, as the operator signed it
  */

@@ -16,8 +16,8 @@ import java.util.TreeMap;
 import java.util.function.BinaryOperator;
 
 /**
- * The open runs, and when each schedule last started one (rules C1, C2). With these, an empty
- * Temporal server can carry on. Copies of the catalog omit them, so a rehearsal starts no run.
+ * The open runs, and when each schedule last started one. With these, an empty Temporal server can
+ * carry on. Copies of the catalog omit them, so a rehearsal starts no run.
  *
  * @param open oldest first
  * @param began by schedule

@@ -61,7 +61,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The state of a catalog with several nodes, replicated by Apache Ratis (rules C5, C6).
+ * The state of a catalog with several nodes, replicated by Apache Ratis.
  *
  * <p><b>Rounds.</b> The leader works in rounds, one at a time. A round decides all waiting commands
  * on the committed state, appends their changes as one entry, and replies once that entry has been

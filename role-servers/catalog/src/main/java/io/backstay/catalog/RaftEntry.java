@@ -7,8 +7,8 @@ import java.util.Optional;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 
 /**
- * One entry of the Raft log, in CBOR (rule C6). It carries the leader's decisions with their
- * signatures, so every node reaches the same state without deciding anything itself.
+ * One entry of the Raft log, in CBOR. It carries the leader's decisions with their signatures, so
+ * every node reaches the same state without deciding anything itself.
  *
  * @param revision of the state that the changes were decided on
  */

@@ -65,8 +65,8 @@ public final class RaftFiles {
   }
 
   /**
-   * What a node's files contain (rule C15). The newest node has the highest {@code lastTerm}, and
-   * among those the highest {@code lastIndex}.
+   * What a node's files contain. The newest node has the highest {@code lastTerm}, and among those
+   * the highest {@code lastIndex}.
    *
    * @param id the Raft id; empty for a single node, or one that has no log
    * @param lastTerm term of the newest entry; 0 for a single node

@@ -16,8 +16,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A Raft configuration, and the choice of the next one (rule C7). The operator decides which nodes
- * exist and how many vote. The leader decides which ones.
+ * A Raft configuration, and the choice of the next one. The operator decides which nodes exist and
+ * how many vote. The leader decides which ones.
  *
  * @param voters Raft ids
  * @param standbys Raft ids of the nodes that follow the log without voting

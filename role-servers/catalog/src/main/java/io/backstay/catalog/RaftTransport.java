@@ -32,9 +32,9 @@ import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.util.IOUtils;
 
 /**
- * Carries the calls of Ratis over the group's own connections (rule C5). They therefore need no
- * port, and are subject to the usual certificates, membership and limits. Public only because Ratis
- * creates it by name.
+ * Carries the calls of Ratis over the group's own connections. They therefore need no port, and are
+ * subject to the usual certificates, membership and limits. Public only because Ratis creates it by
+ * name.
  */
 public final class RaftTransport implements RpcType {
 

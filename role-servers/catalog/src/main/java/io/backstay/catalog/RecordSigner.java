@@ -11,7 +11,7 @@ import io.backstay.wire.Cbor;
 import io.backstay.wire.MalformedFrameException;
 import io.backstay.wire.Reply;
 
-/** Signs with the catalog's own key (rule M3). */
+/** Signs with the catalog's own key. */
 @FunctionalInterface
 public interface RecordSigner {
   SignedContent sign(byte[] content);
@@ -21,7 +21,7 @@ public interface RecordSigner {
     return claimed.equals(sign(content));
   }
 
-  /** Whether the catalog has handed out a state with this mark (rule U9). */
+  /** Whether the catalog has handed out a state with this mark. */
   default boolean hasIssued(CatalogVersion mark, SignedContent proof) {
     try {
       byte[] content = proof.content().toArray();
@@ -33,7 +33,7 @@ public interface RecordSigner {
   }
 
   /**
-   * Checks that a node of the group has signed exactly these records (rule C4).
+   * Checks that a node of the group has signed exactly these records.
    *
    * @throws BackstayException {@code not-authorised}
    */

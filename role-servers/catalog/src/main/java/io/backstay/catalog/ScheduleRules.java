@@ -9,7 +9,7 @@ import io.backstay.wire.Reply;
 import java.util.List;
 import java.util.Optional;
 
-/** Handles schedule commands (rule S1). A schedule is allowed to name unknown volumes. */
+/** Handles schedule commands. A schedule is allowed to name unknown volumes. */
 final class ScheduleRules {
   /** All schedules must fit into the frame of one reply. */
   private static final int BYTES_MAX = FrameCodec.HEAD_BYTES_MAX / 4 * 3;

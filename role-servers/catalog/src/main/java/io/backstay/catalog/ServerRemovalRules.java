@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
-/** Removes a server from the group if nothing depends on it (rule R9). */
+/** Removes a server from the group if nothing depends on it. */
 final class ServerRemovalRules {
   /** Maximum number of volumes named in a refusal: a group may have hundreds. */
   private static final int NAMED_MAX = 5;
@@ -29,7 +29,7 @@ final class ServerRemovalRules {
     if (error.isPresent()) return CatalogRules.refused(state, error.get());
     List<CatalogChange> changes =
         new ArrayList<>(List.of(new CatalogChange.ServerRemoved(remove.name())));
-    // A compromised gateway may have seen any pass (rule W15).
+    // A compromised gateway may have seen any pass.
     if (server.record().role() == Role.GATEWAY)
       changes.add(new CatalogChange.AllTokensRevoked(now));
     return CatalogRules.changed(state, changes, new Reply.Done());

@@ -18,8 +18,8 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Decides, on the leader, when another host becomes the active one (rule C12). The decision does
- * not depend on who leads, so elections alone never discard Temporal's database. For one thread.
+ * Decides, on the leader, when another host becomes the active one. The decision does not depend on
+ * who leads, so elections alone never discard Temporal's database. For one thread.
  */
 final class TemporalFailover {
 

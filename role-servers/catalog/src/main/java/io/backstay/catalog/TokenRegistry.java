@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The catalog's knowledge of console passes (rule W2).
+ * The catalog's knowledge of console passes.
  *
  * @param recorded passes in use, in the order of recording; at most {@link #RECORDED_MAX}
  */

@@ -12,7 +12,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
-/** Records and revokes console passes (rule W2). */
+/** Records and revokes console passes. */
 final class TokenRules {
   private TokenRules() {}
 

@@ -28,15 +28,15 @@ import org.slf4j.LoggerFactory;
  * <p><b>Reading.</b> The socket is read only on request. If the queue is full or there is no memory
  * for a payload, received bytes wait in {@code unread}. That buffer holds the data of at most one
  * read. A frame must complete within a timeout, and one member's frames may use only part of the
- * memory (rule U9).
+ * memory.
  *
  * <p>Frames that are read ahead never use up all the memory. Some memory is reserved for
  * connections whose receiver is waiting, because other receivers may depend on that receiver's
- * progress (rule G7).
+ * progress.
  *
  * <p><b>Closing.</b> Invalid data closes this connection and affects nothing else. One line in the
- * log names the peer and the reason (rule K7). When the peer closes the connection, all frames that
- * have arrived are still delivered.
+ * log names the peer and the reason. When the peer closes the connection, all frames that have
+ * arrived are still delivered.
  */
 final class ConnectionHandler extends ChannelInboundHandlerAdapter implements NettyChannel.Backend {
   private static final Logger LOG = LoggerFactory.getLogger(ConnectionHandler.class);

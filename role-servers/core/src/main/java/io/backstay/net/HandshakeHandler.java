@@ -12,9 +12,9 @@ import java.util.function.BiFunction;
 import javax.net.ssl.SSLPeerUnverifiedException;
 
 /**
- * Checks the peer's certificate after the TLS handshake (rule K5): the certificate must be issued
- * by the group's CA and name the group. If so, a {@link ConnectionHandler} replaces this handler;
- * if not, the socket is closed.
+ * Checks the peer's certificate after the TLS handshake: the certificate must be issued by the
+ * group's CA and name the group. If so, a {@link ConnectionHandler} replaces this handler; if not,
+ * the socket is closed.
  */
 final class HandshakeHandler extends ChannelInboundHandlerAdapter {
   private final String group;

@@ -19,8 +19,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Serves a few pages over HTTP to any client that can reach the port. Because the port is open to
- * all, the server limits request size, connection duration and the number of connections (rule U6).
- * Each connection is closed after one request.
+ * all, the server limits request size, connection duration and the number of connections. Each
+ * connection is closed after one request.
  */
 public final class HttpPageServer implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(HttpPageServer.class);

@@ -26,9 +26,8 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * Connects the processes of one group over TCP with mutual TLS 1.3 (rule K5). If a peer uses
- * another protocol or has no certificate from the group's CA, it is disconnected and one line is
- * logged.
+ * Connects the processes of one group over TCP with mutual TLS 1.3. If a peer uses another protocol
+ * or has no certificate from the group's CA, it is disconnected and one line is logged.
  */
 public final class NettyNetwork implements Network, AutoCloseable {
   private final String group;

@@ -10,7 +10,7 @@ import java.util.Optional;
 
 /**
  * The connections from group members to one listener. If there are too many, the member with the
- * most connections loses one, so no member can lock others out (rule U9). Thread-safe.
+ * most connections loses one, so no member can lock others out. Thread-safe.
  */
 final class PeerConnectionLimiter<T> {
   private final int max;

@@ -7,7 +7,7 @@ import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
 
-/** Limits one member's share of a memory pool across all its connections (rule U9). Thread-safe. */
+/** Limits one member's share of a memory pool across all its connections. Thread-safe. */
 final class PeerMemoryQuota {
   private final long bytesMax;
   private final CloseableLock lock = new CloseableLock();

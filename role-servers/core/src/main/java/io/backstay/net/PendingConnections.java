@@ -10,7 +10,7 @@ import org.slf4j.Logger;
 
 /**
  * Connections from peers that have not authenticated yet. If there are too many, the oldest one is
- * closed, so idle peers cannot lock others out (rule U6). Thread-safe.
+ * closed, so idle peers cannot lock others out. Thread-safe.
  */
 public final class PendingConnections<T> {
   private final int max;

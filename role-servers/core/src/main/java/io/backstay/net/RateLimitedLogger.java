@@ -5,7 +5,7 @@ import io.backstay.platform.Env;
 import java.time.Duration;
 import org.slf4j.Logger;
 
-/** Rate-limits a port's warnings per minute, so that peers cannot flood the log (rule U6). */
+/** Rate-limits a port's warnings per minute, so that peers cannot flood the log. */
 public final class RateLimitedLogger {
   /** The limit for warnings that name a single peer. */
   public static final int LINES = 100;

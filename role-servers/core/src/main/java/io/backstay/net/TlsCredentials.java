@@ -11,8 +11,8 @@ import java.security.cert.X509Certificate;
 import java.util.Objects;
 
 /**
- * The certificate of a process, and the CA that it uses to verify peers (rule K5). Changed files
- * are reloaded, so a renewed certificate needs no restart.
+ * The certificate of a process, and the CA that it uses to verify peers. Changed files are
+ * reloaded, so a renewed certificate needs no restart.
  *
  * @param certificate PEM
  * @param key PEM, PKCS#8

@@ -23,9 +23,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The TLS settings: version 1.3 only, and both sides need a certificate from the group's CA (rule
- * K5). The contexts are rebuilt when the files change. If the files are unreadable or do not match
- * each other, the last good contexts stay in use and one line is logged.
+ * The TLS settings: version 1.3 only, and both sides need a certificate from the group's CA. The
+ * contexts are rebuilt when the files change. If the files are unreadable or do not match each
+ * other, the last good contexts stay in use and one line is logged.
  */
 public final class TlsHandlerFactory implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(TlsHandlerFactory.class);
@@ -89,7 +89,7 @@ public final class TlsHandlerFactory implements AutoCloseable {
   }
 
   /**
-   * Identifies the group member at the other end after the handshake (rule K5).
+   * Identifies the group member at the other end after the handshake.
    *
    * @throws CertificateException if the peer's certificate names no member
    */
@@ -105,7 +105,7 @@ public final class TlsHandlerFactory implements AutoCloseable {
 
   /**
    * The peer at the other end, after the handshake: a member of the group, or an NBD client
-   * restricted to certain volumes (rule K5).
+   * restricted to certain volumes.
    *
    * @throws CertificateException if its certificate names neither a member nor a client
    */

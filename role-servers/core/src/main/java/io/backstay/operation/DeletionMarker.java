@@ -5,9 +5,9 @@ import java.time.Instant;
 import java.util.Objects;
 
 /**
- * Marks data that an operator deleted. The data is kept for a few days so that it can be recovered
- * (rule U13). Both times come from the archive's hold clock, which is not affected by changes to
- * the system clock.
+ * Marks data that an operator deleted. The data is kept for a few days so that it can be recovered.
+ * Both times come from the archive's hold clock, which is not affected by changes to the system
+ * clock.
  *
  * @param operation the operation that deleted the data
  */

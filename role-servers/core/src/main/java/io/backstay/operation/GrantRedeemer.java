@@ -12,7 +12,7 @@ import java.util.Optional;
 
 /**
  * Checks the operator's grant, which every destructive step requires. A grant allows one step of
- * one run, once (rules K5, U3).
+ * one run, once.
  */
 public final class GrantRedeemer {
   private final ServerContext context;

@@ -16,7 +16,7 @@ import java.util.Optional;
 
 /**
  * One operation in the ledger of a volume, with its state and result. The entry is committed in the
- * same metadata write as the operation's effect (rule K3).
+ * same metadata write as the operation's effect.
  *
  * @param operation original run id + "/" + step
  * @param work the original request; its grant is checked once, and is ignored when requests are
@@ -124,7 +124,7 @@ public record LedgerEntry(
         Optional.of(reason));
   }
 
-  /** A number that increases with durable progress, even across restarts (rule G6). */
+  /** A number that increases with durable progress, even across restarts. */
   long progressPosition() {
     return countsFromZero() ? changed.toEpochMilli() : progress.bytesDone();
   }

@@ -34,11 +34,11 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs the operations of one server, such as a backup or a restore: start, watch, cancel, park and
- * resume (rule K3).
+ * resume.
  *
  * <p><b>Start.</b> All operations begin with {@link #start}. For a known id, that method attaches
- * to the operation or returns its result. A new operation must pass the fence (rule K2), the state
- * table and the role's own checks. It is durable in the ledger before its first step.
+ * to the operation or returns its result. A new operation must pass the fence, the state table and
+ * the role's own checks. It is durable in the ledger before its first step.
  *
  * <p><b>The thread of an operation</b> ({@link OperationRetryLoop}) repeats attempts until there is
  * a result, a final refusal, or a request to stop. If nobody is watching, the operation continues
@@ -46,10 +46,10 @@ import org.slf4j.LoggerFactory;
  *
  * <p><b>A restart</b> resumes each entry that is RUNNING ({@link #resume}), from its durable
  * progress, unless its run was cancelled meanwhile. If the server keeps crashing, {@link
- * CrashLoopBreaker} delays the operation (rule G6).
+ * CrashLoopBreaker} delays the operation.
  */
 public final class OperationExecutor<M extends VolumeMetadata<M>> {
-  /** An operation is parked after going unwatched for this long (rule K3). */
+  /** An operation is parked after going unwatched for this long. */
   static final Duration PARK_AFTER = Duration.ofMinutes(30);
 
   private static final Logger LOG = LoggerFactory.getLogger(OperationExecutor.class);
@@ -183,7 +183,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
     return watch(start.volume(), start.operation());
   }
 
-  /** Refuses a command with a lower epoch than the highest one so far (rule K2). */
+  /** Refuses a command with a lower epoch than the highest one so far. */
   private void fence(Command.StartOperation start) throws BackstayException {
     // A quarantined volume has diverged, so its epochs are not comparable.
     if (Names.isQuarantined(start.volume())) return;
@@ -198,7 +198,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
 
   /**
    * Records the epoch, if the catalog issued it, so that no older operation can start. Then stops
-   * operations with a lower epoch and waits for them to finish (rule K2).
+   * operations with a lower epoch and waits for them to finish.
    */
   private void supersede(Command.StartOperation start)
       throws BackstayException, IOException, InterruptedException {
@@ -230,8 +230,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
 
   /**
    * Asks the operation to stop and waits until it has stopped. A finished operation is unaffected.
-   * An unknown operation is blocked from ever starting, because its start command may still arrive
-   * (rule K3).
+   * An unknown operation is blocked from ever starting, because its start command may still arrive.
    */
   public OperationReport cancel(String volume, String operation)
       throws BackstayException, IOException, InterruptedException {

@@ -15,14 +15,14 @@ import java.util.stream.Stream;
 /**
  * A server's operations on one volume, newest first.
  *
- * @param epoch the highest epoch so far; commands with a lower epoch are fenced (rule K2)
- * @param nonces nonces of used grants (rule K5), each with the time after which it may be forgotten
+ * @param epoch the highest epoch so far; commands with a lower epoch are fenced
+ * @param nonces nonces of used grants, each with the time after which it may be forgotten
  * @param neverStarted operations that were cancelled before their start command arrived, newest
  *     first
  */
 public record OperationLedger(
     long epoch, List<LedgerEntry> entries, List<UsedGrant> nonces, List<Tombstone> neverStarted) {
-  /** How long results are kept, so that a repeated start command can return them (rule K3). */
+  /** How long results are kept, so that a repeated start command can return them. */
   static final Duration RETENTION = Duration.ofDays(30);
 
   /**
@@ -33,7 +33,7 @@ public record OperationLedger(
 
   /**
    * Maximum number of entries for full and hash backups; 30 days of hourly backups would need 720.
-   * If a dropped backup's start command is repeated, it is fenced by its old epoch (rule K2).
+   * If a dropped backup's start command is repeated, it is fenced by its old epoch.
    */
   static final int BACKUPS_MAX = 50;
 
@@ -46,7 +46,7 @@ public record OperationLedger(
   /** Minimum number of entries to keep regardless of age, in case the clock was changed. */
   static final int RETAINED_MIN = 50;
 
-  /** Number of restore drills kept regardless of age: over a year of weekly drills (rule P17). */
+  /** Number of restore drills kept regardless of age: over a year of weekly drills. */
   static final int DRILLS_MAX = 60;
 
   /** More cancellations of unknown operations than this within 30 days indicates a bug. */
@@ -74,7 +74,7 @@ public record OperationLedger(
   /**
    * Replaces the entry, or adds it as the newest one. Removes entries that ended more than 30 days
    * ago, as well as excess backups and repeatable operations. The last successful verification is
-   * always kept, because it shows whether a schedule is late (rule S3).
+   * always kept, because it shows whether a schedule is late.
    */
   OperationLedger withEntry(LedgerEntry entry, Instant now) {
     List<LedgerEntry> next = new ArrayList<>();

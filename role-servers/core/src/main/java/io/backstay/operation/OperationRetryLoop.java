@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs one operation from its ledger entry to completion. Retries with increasing delays while
- * there is no progress, and commits the outcome together with its effect (rule K3).
+ * there is no progress, and commits the outcome together with its effect.
  */
 final class OperationRetryLoop<M extends VolumeMetadata<M>> {
   private static final Duration RETRY_MIN = Duration.ofMillis(250);
@@ -122,7 +122,7 @@ final class OperationRetryLoop<M extends VolumeMetadata<M>> {
     }
   }
 
-  /** Waits if the server has crashed repeatedly during this operation (rule G6). */
+  /** Waits if the server has crashed repeatedly during this operation. */
   private void awaitTurn(RunningOperation live) throws BackstayException, InterruptedException {
     live.throwIfStopped();
     for (Optional<CrashLoopBreaker.RunDelay> wait;
@@ -155,7 +155,7 @@ final class OperationRetryLoop<M extends VolumeMetadata<M>> {
         });
   }
 
-  /** The reason to display. Includes the approval command if an operator must approve (rule U2). */
+  /** The reason to display. Includes the approval command if an operator must approve. */
   private static String reason(RunningOperation live, ErrorInfo error) {
     String run = live.entry().requester().workflowId();
     return error.code() == ErrorCode.PATH_NOT_APPROVED && !run.isEmpty()

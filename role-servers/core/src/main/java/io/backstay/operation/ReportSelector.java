@@ -8,7 +8,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Selects reports for one reply. The limit is the same for any number of volumes (rule G9). */
+/** Selects reports for one reply. The limit is the same for any number of volumes. */
 final class ReportSelector {
   private static final int NEWEST_MAX = 1000;
 

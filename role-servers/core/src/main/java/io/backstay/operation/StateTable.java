@@ -55,8 +55,7 @@ public record StateTable<S extends Enum<S>>(String role, List<Transition<S>> tra
         running.stream()
             .filter(kind -> !ConcurrencyRules.canRunConcurrently(operation, kind))
             .findFirst();
-    // Retention runs unattended every day, so conflicts that involve it wait instead of failing
-    // (rule G4).
+    // Retention runs unattended every day, so conflicts that involve it wait instead of failing.
     if (other.isPresent()
         && (operation == OperationKind.RETAIN || other.get() == OperationKind.RETAIN))
       throw ErrorCode.BUSY

@@ -7,7 +7,7 @@ import java.util.Optional;
 
 /**
  * A server's durable metadata for one volume. It is replaced as a whole, so the effect of an
- * operation and its ledger entry are committed together (rule K3).
+ * operation and its ledger entry are committed together.
  *
  * @param <M> the role's own type
  */
@@ -29,7 +29,7 @@ public interface VolumeMetadata<M extends VolumeMetadata<M>> {
 
   /**
    * Records that an operation has finished. A role overrides this to keep information for longer
-   * than the ledger does (rule G11).
+   * than the ledger does.
    */
   default M withFinished(LedgerEntry entry, Instant now) {
     return withLedger(ledger().withEntry(entry, now));

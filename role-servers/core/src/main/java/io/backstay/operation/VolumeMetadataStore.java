@@ -283,8 +283,8 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
   }
 
   /**
-   * A directory for the volume's indexes, outside the pool (rule Q13). It is deleted when the
-   * volume's directory is renamed or deleted.
+   * A directory for the volume's indexes, outside the pool. It is deleted when the volume's
+   * directory is renamed or deleted.
    *
    * @return empty if such files belong in the volume's directory
    */

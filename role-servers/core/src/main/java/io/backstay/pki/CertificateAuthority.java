@@ -42,10 +42,10 @@ import org.bouncycastle.asn1.x500.X500Name;
 import org.bouncycastle.asn1.x509.SubjectPublicKeyInfo;
 
 /**
- * The private CA of one group (rule K5): one self-signed EC P-256 certificate, whose key never
- * leaves its directory. It issues three kinds of certificates: for TLS between members of the group
- * (EC P-256), for NBD clients (also EC P-256, but not valid for members), and for signing
- * protection records and grants (Ed25519).
+ * The private CA of one group: one self-signed EC P-256 certificate, whose key never leaves its
+ * directory. It issues three kinds of certificates: for TLS between members of the group (EC
+ * P-256), for NBD clients (also EC P-256, but not valid for members), and for signing protection
+ * records and grants (Ed25519).
  */
 public final class CertificateAuthority {
   static final Period CA_VALIDITY = Period.ofYears(10);
@@ -227,8 +227,8 @@ public final class CertificateAuthority {
 
   /**
    * Renews the certificate for a year if half of its lifetime has passed or if it does not list
-   * these hosts (rule K5). The key stays the same, so only one file is replaced, and a server that
-   * reads both files at any moment gets a matching pair.
+   * these hosts. The key stays the same, so only one file is replaced, and a server that reads both
+   * files at any moment gets a matching pair.
    *
    * @param hosts host names and addresses that others use to reach the server, in addition to those
    *     in the certificate
@@ -245,7 +245,7 @@ public final class CertificateAuthority {
 
   /**
    * Issues the certificate that replaces this one, as in {@link #renewIfDue}. Also used when a
-   * server on another host presents its certificate (rule N5).
+   * server on another host presents its certificate.
    *
    * @return empty if less than half of the old certificate's lifetime has passed
    */

@@ -45,8 +45,8 @@ public record CertificateFiles(Path certificate, Path key) {
   }
 
   /**
-   * Replaces a server's certificate with one that a CA on another host has renewed for the same key
-   * (rule N5).
+   * Replaces a server's certificate with one that a CA on another host has renewed for the same
+   * key.
    *
    * @param ca certificate of that CA
    * @param renewed PEM

@@ -65,7 +65,7 @@ public final class CertificateRequest {
 
   /**
    * Whether this process's user owns the request. The servers' account can create files in the same
-   * directory, so an attacker with that account could plant a known key (rule N11).
+   * directory, so an attacker with that account could plant a known key.
    */
   private static boolean isOwnedByUser(Path request) throws IOException {
     return Files.isRegularFile(request, LinkOption.NOFOLLOW_LINKS)

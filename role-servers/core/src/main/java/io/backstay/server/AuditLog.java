@@ -4,7 +4,7 @@ import io.backstay.model.AuditEntry;
 import java.io.IOException;
 import java.util.List;
 
-/** The commands that users ran on a server's host (rule N7). */
+/** The commands that users ran on a server's host. */
 public interface AuditLog {
   /** For a server that is not in a group's directory. */
   AuditLog NONE =

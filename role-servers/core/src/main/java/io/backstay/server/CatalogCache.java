@@ -29,12 +29,12 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Provides the catalog's records to this process: from the catalog server if it is reachable,
- * otherwise from the last durable copy (rule K1). Each record's signature is checked in both cases.
+ * otherwise from the last durable copy. Each record's signature is checked in both cases.
  * Thread-safe: one thread queries at a time, and the others share its result.
  *
- * <p>The copy is replaced only by a state that descends from it (rule J3). Any other state suggests
- * that the catalog was rolled back or started empty, or that this server was part of a rehearsal.
- * In that case, the copy stays in use until an operator decides.
+ * <p>The copy is replaced only by a state that descends from it. Any other state suggests that the
+ * catalog was rolled back or started empty, or that this server was part of a rehearsal. In that
+ * case, the copy stays in use until an operator decides.
  */
 final class CatalogCache {
   private static final Logger LOG = LoggerFactory.getLogger(CatalogCache.class);

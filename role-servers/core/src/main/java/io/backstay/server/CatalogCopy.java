@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A server's copy of the catalog in the file {@code catalog-copy}. With this copy, the server can
- * work while the catalog is unreachable (rule K1). Integers are little-endian.
+ * work while the catalog is unreachable. Integers are little-endian.
  *
  * <pre>
  *  off  size  field

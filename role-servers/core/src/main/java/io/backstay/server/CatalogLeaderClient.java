@@ -23,11 +23,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends commands to the catalog's leader, so that no caller has to choose a node (rule C3).
+ * Sends commands to the catalog's leader, so that no caller has to choose a node.
  *
  * <p><b>One node.</b> The last known address is tried first. If the host is lost, another host
- * takes over on the same port (rule N8). If its address changes, the catalog connects from the new
- * one (rule N6).
+ * takes over on the same port. If its address changes, the catalog connects from the new one.
  *
  * <p><b>Several nodes.</b> A node that does not lead names the one that does. A frozen host does
  * not even refuse a connection, so the next node is also asked after a second of silence. That is
@@ -49,7 +48,7 @@ final class CatalogLeaderClient {
 
   /**
    * A recovery begins on the first host. A compromised leader would never refer anyone to it, so it
-   * is asked first this often (rule C17).
+   * is asked first this often.
    */
   private static final Duration FIRST_NODE_INTERVAL = Duration.ofSeconds(30);
 
@@ -227,7 +226,7 @@ final class CatalogLeaderClient {
       }
     }
 
-    /** If all nodes are lost, another host takes over on the first node's port (rule N8). */
+    /** If all nodes are lost, another host takes over on the first node's port. */
     private void addSuccessors() {
       addresses.add(current);
       known
@@ -235,7 +234,7 @@ final class CatalogLeaderClient {
           .ifPresent(first -> addresses.addAll(otherAddresses(known, first.address())));
     }
 
-    /** A node in another history may be one that was lost and has returned (rule C15). */
+    /** A node in another history may be one that was lost and has returned. */
     private static boolean isFinal(Reply reply) {
       return !(reply instanceof Reply.NotLeader) && !ConnectionPool.closesConnection(reply);
     }

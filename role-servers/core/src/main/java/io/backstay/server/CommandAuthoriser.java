@@ -25,15 +25,15 @@ import java.util.Set;
 import java.util.function.Function;
 
 /**
- * Decides who may send which command (rules K5, U9). The role in the peer's certificate must allow
- * the command. Storage servers, proxies and archives may query only the volumes assigned to them.
+ * Decides who may send which command. The role in the peer's certificate must allow the command.
+ * Storage servers, proxies and archives may query only the volumes assigned to them.
  */
 public final class CommandAuthoriser {
   /** Listed explicitly, so that a new role inherits no rights. */
   private static final Set<Role> MEMBERS =
       EnumSet.of(Role.CATALOG, Role.STORAGE, Role.PROXY, Role.ARCHIVE, Role.WORKER, Role.OPERATOR);
 
-  /** A gateway faces the network, so it may send only what the console needs (rule W1). */
+  /** A gateway faces the network, so it may send only what the console needs. */
   private static final Set<Role> VIEWERS = with(MEMBERS, Role.GATEWAY);
 
   private static final Set<Role> OPERATOR = EnumSet.of(Role.OPERATOR);
@@ -77,8 +77,8 @@ public final class CommandAuthoriser {
 
   /**
    * The content of a point is for operators, and for gateways with a pass, which the caller must
-   * check (rule W12). An archive also accepts its own certificate, which commands on its host use:
-   * whoever has that key can read the archive's files anyway.
+   * check. An archive also accepts its own certificate, which commands on its host use: whoever has
+   * that key can read the archive's files anyway.
    */
   public static void requireReader(Peer peer, Message.OpenFiles open, String archive)
       throws BackstayException {
@@ -203,7 +203,7 @@ public final class CommandAuthoriser {
       case Command.ListPoints _ -> VIEWERS;
       // Each listing costs money at the store, so servers may not ask for it.
       case BucketCommand.ListBucketPoints _ -> RUNS;
-      // A proxy takes a hold on the point where another archive will resume (rule R4). An archive
+      // A proxy takes a hold on the point where another archive will resume. An archive
       // takes a hold on the point it uses to heal its own data.
       case Command.TakeHold _ -> EnumSet.of(Role.OPERATOR, Role.WORKER, Role.PROXY, Role.ARCHIVE);
       case Command.ReleaseHold _ -> EnumSet.of(Role.OPERATOR, Role.WORKER, Role.ARCHIVE);

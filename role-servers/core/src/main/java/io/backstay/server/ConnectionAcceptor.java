@@ -65,7 +65,7 @@ public final class ConnectionAcceptor implements AutoCloseable {
     return listener.address();
   }
 
-  /** Closes connections from servers that have been removed from the group (rule N4). */
+  /** Closes connections from servers that have been removed from the group. */
   void closeRemovedPeers() {
     for (Channel channel : open) {
       if (hello.isMember(channel)) continue;

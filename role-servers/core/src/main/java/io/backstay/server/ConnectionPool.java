@@ -58,7 +58,7 @@ final class ConnectionPool implements AutoCloseable {
 
   /**
    * Whether the other side closes the connection after this reply, because the two sides are in
-   * different histories (rule J3).
+   * different histories.
    */
   static boolean closesConnection(Reply reply) {
     return reply instanceof Reply.Refused refused

@@ -19,8 +19,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Breaks crash loops caused by resuming an operation or reopening an export (rule G6). Such work is
- * never abandoned, because the crashes may have another cause.
+ * Breaks crash loops caused by resuming an operation or reopening an export. Such work is never
+ * abandoned, because the crashes may have another cause.
  *
  * <p><b>Counting.</b> A crashing process cannot record anything, so a crash is counted in advance,
  * before the work is resumed. Durable progress resets the count. Nothing is written for new work:

@@ -12,8 +12,8 @@ import java.util.Set;
 import java.util.function.Supplier;
 
 /**
- * Checks records, and keeps a removed catalog node from issuing new ones (rule C4). What it signed
- * while it was a node stays valid, because the signed copy of the catalog vouches for that.
+ * Checks records, and keeps a removed catalog node from issuing new ones. What it signed while it
+ * was a node stays valid, because the signed copy of the catalog vouches for that.
  */
 final class CurrentSignerVerifier implements RecordVerifier {
   private final RecordVerifier signatures;

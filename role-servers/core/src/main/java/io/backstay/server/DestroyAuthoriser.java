@@ -14,9 +14,9 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * Immediately before a server destroys data, asks the catalog whether the run still has permission
- * (rule K11). Checking the server's or Temporal's state is not enough: restoring an older copy of
- * Temporal's database may have revived a cancelled run.
+ * Immediately before a server destroys data, asks the catalog whether the run still has permission.
+ * Checking the server's or Temporal's state is not enough: restoring an older copy of Temporal's
+ * database may have revived a cancelled run.
  */
 public final class DestroyAuthoriser {
   private final ServerRpc servers;
@@ -42,7 +42,7 @@ public final class DestroyAuthoriser {
       String volume, OperationKind kind, String operation, long epoch, Optional<Instant> granted)
       throws BackstayException, IOException, InterruptedException {
     String run = Command.StartOperation.runIdOf(operation);
-    // A quarantined copy has no reservations of its own (rule J4).
+    // A quarantined copy has no reservations of its own.
     String reserved = Names.originalVolume(volume);
     authorise(new Command.CheckDestroyAllowed(reserved, kind, run, epoch, granted.orElse(null)));
   }
@@ -57,7 +57,7 @@ public final class DestroyAuthoriser {
     authorise(new Command.CheckDestroyAllowed(volume, kind, "", 0, null));
   }
 
-  /** Checks that expired points may be deleted. The catalog also checks our clock (rule T3). */
+  /** Checks that expired points may be deleted. The catalog also checks our clock. */
   public void authoriseExpiry(String volume, String operation, Instant clock)
       throws BackstayException, IOException, InterruptedException {
     String run = Command.StartOperation.runIdOf(operation);
@@ -65,8 +65,8 @@ public final class DestroyAuthoriser {
   }
 
   /**
-   * Whether the run cancelled this operation while the server was down (rule G6). False if the
-   * catalog is unavailable.
+   * Whether the run cancelled this operation while the server was down. False if the catalog is
+   * unavailable.
    */
   public boolean isCancelled(String operation, RequestingRun requester)
       throws InterruptedException {

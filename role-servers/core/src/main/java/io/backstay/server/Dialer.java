@@ -6,7 +6,7 @@ import java.io.IOException;
 /** Opens a conversation with another server of the group. */
 public interface Dialer {
   /**
-   * Connects, exchanges Hello and checks that the expected server answers (rule K1).
+   * Connects, exchanges Hello and checks that the expected server answers.
    *
    * @param server expected name
    * @param address host:port

@@ -10,8 +10,8 @@ import io.backstay.wire.UnreachableException;
 import java.io.IOException;
 
 /**
- * Once a server accepts an epoch, every run with a lower epoch is fenced (rule K2). A server
- * therefore accepts a new epoch only if the catalog issued it to the requesting run (rule U9).
+ * Once a server accepts an epoch, every run with a lower epoch is fenced. A server therefore
+ * accepts a new epoch only if the catalog issued it to the requesting run.
  */
 public final class EpochValidator {
   private final ServerRpc servers;
@@ -23,7 +23,7 @@ public final class EpochValidator {
   /**
    * Returns normally if the epoch is already known to this server or was issued by the catalog.
    * While the catalog is unreachable, the last copy of its records is used, so existing runs
-   * continue (rule K1) and nobody can lock a volume with a forged epoch.
+   * continue and nobody can lock a volume with a forged epoch.
    *
    * @param operation original run id + "/" + step
    * @param seen the highest epoch so far
@@ -33,7 +33,7 @@ public final class EpochValidator {
   public void requireIssued(String volume, String operation, long epoch, long seen)
       throws BackstayException, IOException, InterruptedException {
     if (epoch <= seen) return;
-    // A quarantined copy has no reservations of its own (rule J4).
+    // A quarantined copy has no reservations of its own.
     String reserved = Names.originalVolume(volume);
     String run = Command.StartOperation.runIdOf(operation);
     try {

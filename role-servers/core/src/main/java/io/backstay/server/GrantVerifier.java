@@ -8,11 +8,11 @@ import io.backstay.model.RetentionPolicy;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VmReadPermission;
 
-/** Checks that an operator allowed one destructive step (rule K5). */
+/** Checks that an operator allowed one destructive step. */
 public interface GrantVerifier {
   /**
    * Checks the signature, group and expiry, and that the grant is for this run, this server and
-   * exactly this step (rule U3).
+   * exactly this step.
    *
    * @param operation original run id, or an id with that prefix
    * @throws BackstayException {@code not-authorised}, describing the mismatch
@@ -21,7 +21,7 @@ public interface GrantVerifier {
       throws BackstayException;
 
   /**
-   * Checks that an operator has approved this path on this host for the volume (rule U2).
+   * Checks that an operator has approved this path on this host for the volume.
    *
    * @throws BackstayException {@code not-authorised}, describing the mismatch
    */
@@ -41,9 +41,8 @@ public interface GrantVerifier {
   }
 
   /**
-   * Checks the signature of a console pass (rule W2). See {@link
-   * AccessToken#requireAccess(AccessToken.Right, String, io.backstay.model.RevocationList,
-   * java.time.Instant)} for the remaining checks.
+   * Checks the signature of a console pass. See {@link AccessToken#requireAccess(AccessToken.Right,
+   * String, io.backstay.model.RevocationList, java.time.Instant)} for the remaining checks.
    *
    * @throws BackstayException {@code not-authorised}
    */
@@ -52,7 +51,7 @@ public interface GrantVerifier {
   }
 
   /**
-   * Checks the signature of a permission to read virtual machines (rule V12).
+   * Checks the signature of a permission to read virtual machines.
    *
    * @throws BackstayException {@code not-authorised}
    */

@@ -10,9 +10,9 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * The members of the group (rule N4): the servers in the catalog, each with its key. A certificate
- * from the group's CA does not by itself grant membership, so a removed host is locked out without
- * a revocation list.
+ * The members of the group: the servers in the catalog, each with its key. A certificate from the
+ * group's CA does not by itself grant membership, so a removed host is locked out without a
+ * revocation list.
  *
  * @param servers from the newest known state of the catalog
  * @param operators tests whether a key belongs to an operator

@@ -19,7 +19,7 @@ import io.backstay.wire.Reply;
 import java.util.Optional;
 import java.util.function.Supplier;
 
-/** Checks signatures against the CA of the group (rules M3, K5). */
+/** Checks signatures against the CA of the group. */
 public final class GroupVerifier implements RecordVerifier, GrantVerifier {
   private final SignatureVerifier signatureVerifier;
   private final String server;

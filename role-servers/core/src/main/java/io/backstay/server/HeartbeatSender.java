@@ -22,11 +22,11 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Sends a heartbeat (sign of life) to other hosts every few seconds. The recipients refuse the
- * heartbeat if this host is a clone and the original is still running (rule N6); see {@link
+ * heartbeat if this host is a clone and the original is still running; see {@link
  * HeartbeatTracker}.
  *
  * <p>A refusal is valid only if it includes a heartbeat that another process sealed with this
- * server's key. Otherwise, one compromised server could stop all the others (rule U9).
+ * server's key. Otherwise, one compromised server could stop all the others.
  */
 public final class HeartbeatSender {
   /** Stores the number of the last heartbeat. */

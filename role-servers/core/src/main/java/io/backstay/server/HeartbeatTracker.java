@@ -12,9 +12,9 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Tracks the heartbeats (signs of life) of servers on other hosts (rule N6). A cloned virtual
- * machine has the same keys as the original, but the original has continued to send heartbeats
- * since the clone was made. The server with the lower count is therefore the older copy.
+ * Tracks the heartbeats (signs of life) of servers on other hosts. A cloned virtual machine has the
+ * same keys as the original, but the original has continued to send heartbeats since the clone was
+ * made. The server with the lower count is therefore the older copy.
  */
 final class HeartbeatTracker {
   /** A server is considered stopped after this long without a heartbeat. */
@@ -37,7 +37,7 @@ final class HeartbeatTracker {
     this.env = env;
   }
 
-  /** A refusal includes the other instance's heartbeat as proof for the sender (rule U9). */
+  /** A refusal includes the other instance's heartbeat as proof for the sender. */
   synchronized Reply handleHeartbeat(
       String server, Command.HostHeartbeat heartbeat, String address) {
     try {

@@ -17,9 +17,9 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * The first messages on a connection: both sides send name, group, protocol versions and history
- * (rules K1, K7, J3). The connecting side sends first. The accepting side answers with its own
- * Hello, or sends a refusal and closes the connection.
+ * The first messages on a connection: both sides send name, group, protocol versions and history.
+ * The connecting side sends first. The accepting side answers with its own Hello, or sends a
+ * refusal and closes the connection.
  *
  * <pre>
  *   connecting side                     accepting side
@@ -40,12 +40,12 @@ public final class HelloHandshake {
     /** The group history that this side belongs to. */
     Optional<String> history();
 
-    /** Whether the other end of the channel belongs to the group (rule N4). */
+    /** Whether the other end of the channel belongs to the group. */
     default boolean hasMember(Channel other) {
       return true;
     }
 
-    /** The generation of the group's Temporal server (rule C13). */
+    /** The generation of the group's Temporal server. */
     default long generation() {
       return 0;
     }
@@ -55,7 +55,7 @@ public final class HelloHandshake {
       return Optional.empty();
     }
 
-    /** The group's protocol version. Servers that do not support it are rejected (rule N12). */
+    /** The group's protocol version. Servers that do not support it are rejected. */
     default int protocol() {
       return ProtocolVersion.VERSION_MIN;
     }

@@ -12,10 +12,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The operators that a server accepts (rule N4). Except on the CA's host, a server receives the
- * operators' keys when its host joins the group. Later lists must be signed by one of those
- * operators. The CA's key alone is therefore not enough to destroy that server's backups. On the
- * CA's host, every operator that the CA has certified is accepted unless removed.
+ * The operators that a server accepts. Except on the CA's host, a server receives the operators'
+ * keys when its host joins the group. Later lists must be signed by one of those operators. The
+ * CA's key alone is therefore not enough to destroy that server's backups. On the CA's host, every
+ * operator that the CA has certified is accepted unless removed.
  */
 public final class OperatorKeyStore implements Predicate<String> {
   private static final Logger LOG = LoggerFactory.getLogger(OperatorKeyStore.class);

@@ -13,8 +13,8 @@ import java.util.function.Predicate;
 
 /**
  * Decides which paths on this host a volume may use: its existing paths, paths that the
- * configuration allows, and paths that an operator has approved by signature (rule U2). The
- * catalog's signature is not enough, because workers can write records.
+ * configuration allows, and paths that an operator has approved by signature. The catalog's
+ * signature is not enough, because workers can write records.
  */
 public final class PathAuthoriser {
   private final ServerContext context;

@@ -23,9 +23,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks the users of files and block devices on this host, so that each path has only one user
- * (rule K9). A second use is refused before any write, even if that use refers to the file by
- * another name or comes from another group.
+ * Tracks the users of files and block devices on this host, so that each path has only one user. A
+ * second use is refused before any write, even if that use refers to the file by another name or
+ * comes from another group.
  *
  * <p>Each server has its own file in a directory shared by all servers on the host. A server writes
  * its intended use to that file first, and only then reads the other servers' files. If two servers

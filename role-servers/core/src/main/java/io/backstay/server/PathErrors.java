@@ -12,8 +12,8 @@ import java.util.Optional;
 
 /**
  * Converts an I/O error on a user-supplied path into a refusal. A retry would not help, so the run
- * fails at once with the reason (rule K4). On Backstay's own files, the same errors can mean
- * something else, such as a disk that is not mounted yet.
+ * fails at once with the reason. On Backstay's own files, the same errors can mean something else,
+ * such as a disk that is not mounted yet.
  */
 public final class PathErrors {
   private PathErrors() {}

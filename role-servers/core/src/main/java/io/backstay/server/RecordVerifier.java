@@ -9,7 +9,7 @@ import io.backstay.wire.Reply;
 import java.util.Optional;
 import java.util.function.Supplier;
 
-/** Checks that the catalog of this group has signed a protection record (rule M3). */
+/** Checks that the catalog of this group has signed a protection record. */
 public interface RecordVerifier {
   /**
    * @throws BackstayException {@code not-authorised} or {@code wrong-group}, describing the

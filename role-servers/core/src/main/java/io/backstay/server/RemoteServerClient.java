@@ -21,7 +21,7 @@ import java.util.function.Supplier;
 
 /**
  * Reaches the group's servers over any network, using the names and addresses in the catalog. A
- * call to an unreachable server fails at once (rule K4); the caller decides whether to retry.
+ * call to an unreachable server fails at once; the caller decides whether to retry.
  */
 public final class RemoteServerClient implements ServerRpc, AutoCloseable {
   /**
@@ -86,7 +86,7 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
     return dialer.open(server, addressOf(server));
   }
 
-  /** Whether the catalog has started a new history that this side did not know about (rule J3). */
+  /** Whether the catalog has started a new history that this side did not know about. */
   private boolean refreshHistory() throws UnreachableException, InterruptedException {
     Optional<String> before = history();
     catalog.read();

@@ -30,8 +30,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Answers the requests on one connection in sequence, or hands the connection to the role for a
- * transfer. If a request fails, the error is sent as the reply and the connection stays open (rule
- * K7). If a transfer fails, the error is sent to the peer and the connection is closed.
+ * transfer. If a request fails, the error is sent as the reply and the connection stays open. If a
+ * transfer fails, the error is sent to the peer and the connection is closed.
  */
 final class RequestDispatcher {
   private static final Logger LOG = LoggerFactory.getLogger(RequestDispatcher.class);
@@ -83,7 +83,7 @@ final class RequestDispatcher {
   private boolean handleMessage() throws IOException, InterruptedException {
     Frame frame = channel.receive();
     frame.payload().close();
-    // Only operators send large requests, such as a recovery kit (rule U9).
+    // Only operators send large requests, such as a recovery kit.
     Message message =
         frame.message() instanceof Message.Fragment first && channel.peer().role() == Role.OPERATOR
             ? MultipartMessages.reassemble(channel, first)
@@ -121,7 +121,7 @@ final class RequestDispatcher {
 
   /**
    * Numbers and data from different histories must never be mixed, so a peer in another history may
-   * only ask about the server itself (rule J3).
+   * only ask about the server itself.
    */
   private void requireSameHistory(String attempted) throws BackstayException {
     Optional<String> otherHistory = handshake.otherHistory();
@@ -134,8 +134,8 @@ final class RequestDispatcher {
   }
 
   /**
-   * Keeps a Temporal server that has been replaced from starting or cancelling anything (rule C13).
-   * Checked for each command, because the connection may be older than the move.
+   * Keeps a Temporal server that has been replaced from starting or cancelling anything. Checked
+   * for each command, because the connection may be older than the move.
    */
   private void requireGeneration(String attempted) throws BackstayException {
     if (handshake.generation().isEmpty()) return;

@@ -7,7 +7,7 @@ import io.backstay.wire.Peer;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** Checks a peer's role (rule K5). For commands, see {@link CommandAuthoriser}. */
+/** Checks a peer's role. For commands, see {@link CommandAuthoriser}. */
 public final class RoleCheck {
   private RoleCheck() {}
 

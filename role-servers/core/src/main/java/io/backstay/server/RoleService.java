@@ -37,7 +37,7 @@ public interface RoleService {
    * the connection stays open.
    *
    * @param peer the sender; if its certificate does not allow the command, the role refuses with
-   *     {@code not-authorised} (rule K5)
+   *     {@code not-authorised}
    */
   Reply handle(Peer peer, Command command)
       throws BackstayException, IOException, InterruptedException;
@@ -75,7 +75,7 @@ public interface RoleService {
 
   /**
    * Called before the server switches to another history of the group. The role durably quarantines
-   * all data from histories that are not ancestors of the new one (rule J4).
+   * all data from histories that are not ancestors of the new one.
    */
   default void beforeHistorySwitch(CatalogView view)
       throws BackstayException, IOException, InterruptedException {
@@ -85,7 +85,7 @@ public interface RoleService {
         .next("move this server's directory elsewhere, then run: backstay up --replace SERVER");
   }
 
-  /** Work that is delayed because the server crashed repeatedly (rule G6). */
+  /** Work that is delayed because the server crashed repeatedly. */
   default List<StabilityInfo.DelayedWork> delayedWork() {
     return List.of();
   }

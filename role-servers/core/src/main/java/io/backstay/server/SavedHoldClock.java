@@ -9,7 +9,7 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * The clock for holds and locks, stored so that it survives a restart (rules T1 and X10).
+ * The clock for holds and locks, stored so that it survives a restart.
  *
  * @param boot identifies the boot of the host
  * @param zero {@link HoldClock#origin} during that boot

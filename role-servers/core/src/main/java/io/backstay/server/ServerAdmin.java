@@ -13,7 +13,7 @@ public interface ServerAdmin {
   Reply.ServerInfo info();
 
   /**
-   * Installs a renewed certificate for the same key (rule N5).
+   * Installs a renewed certificate for the same key.
    *
    * @param certificate PEM
    */
@@ -21,7 +21,7 @@ public interface ServerAdmin {
     throw ErrorCode.UNSUPPORTED.exception("this server has no certificate");
   }
 
-  /** Stores the newest recovery kit of the group (rule N5). */
+  /** Stores the newest recovery kit of the group. */
   default void storeKit(byte[] kit) throws BackstayException, IOException {
     throw ErrorCode.UNSUPPORTED.exception("this server does not store a recovery kit");
   }
@@ -32,7 +32,7 @@ public interface ServerAdmin {
   }
 
   /**
-   * Replaces the list of accepted operators (rule N4).
+   * Replaces the list of accepted operators.
    *
    * @param list an {@link io.backstay.model.OperatorList}
    * @throws BackstayException if no current operator has signed the list
@@ -41,18 +41,18 @@ public interface ServerAdmin {
     throw ErrorCode.UNSUPPORTED.exception("this server has no list of operators");
   }
 
-  /** Stores an invitation for this host's supervisor (rule C7). */
+  /** Stores an invitation for this host's supervisor. */
   default void offerInvitation(String line) throws BackstayException, IOException {
     throw ErrorCode.UNSUPPORTED.exception("this server has no supervisor");
   }
 
-  /** The commands that users ran (rule N7). */
+  /** The commands that users ran. */
   default AuditLog auditLog() {
     return AuditLog.NONE;
   }
 
   /**
-   * Handles a heartbeat from a server on another host (rule N6).
+   * Handles a heartbeat from a server on another host.
    *
    * @param address the address of that host
    */
@@ -61,7 +61,7 @@ public interface ServerAdmin {
   }
 
   /**
-   * Switches to the catalog's current group history (rule J4).
+   * Switches to the catalog's current group history.
    *
    * @param history the catalog's current history
    */

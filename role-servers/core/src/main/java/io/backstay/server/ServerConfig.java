@@ -25,9 +25,9 @@ import java.util.Optional;
  * @param certificateFile PEM, this server's certificate chain
  * @param keyFile PEM, PKCS#8, mode 0600
  * @param caFile PEM of the group's CA
- * @param restoreRoots directories in which a restore may create new files without a grant (rule K5)
+ * @param restoreRoots directories in which a restore may create new files without a grant
  * @param volumeRoots directories in which volumes may keep data and logs without an operator's
- *     permission (rule U2)
+ *     permission
  * @param temporal only for a worker
  * @param nbdListen storage servers and archives only: host:port for NBD clients with a certificate,
  *     in addition to the Unix sockets; empty for none
@@ -110,7 +110,7 @@ public record ServerConfig(
   }
 
   /**
-   * The disks of an archive's pool (rule Q13).
+   * The disks of an archive's pool.
    *
    * @param paths the mount points that the pool was created with; the pool remembers later changes
    */

@@ -128,7 +128,7 @@ public record ServerContext(
   }
 
   /**
-   * For large writes that must also work on a full disk, because they free space (rule Q15).
+   * For large writes that must also work on a full disk, because they free space.
    *
    * @throws NoRedundancyException if the pool could not protect new data
    */

@@ -87,20 +87,20 @@ public final class ServerProcess implements AutoCloseable {
 
   /**
    * A file in the catalog's directory, read by the Temporal server on the same host. See
-   * deployment/temporal/roster.go (rule N4).
+   * deployment/temporal/roster.go.
    */
   public static final String TEMPORAL_MEMBERS = "temporal-members";
 
   /**
    * A file in a catalog node's directory with the {@link ActiveHost} in JSON. The supervisor starts
-   * and stops Temporal accordingly (rule C12).
+   * and stops Temporal accordingly.
    */
   public static final String ACTIVE_HOST = "active-host";
 
-  /** A file in a server's directory with an invitation for the supervisor (rule C7). */
+  /** A file in a server's directory with an invitation for the supervisor. */
   public static final String INVITATION = "invitation";
 
-  /** The newest recovery kit of the group, in the directory of a server (rule N5). */
+  /** The newest recovery kit of the group, in the directory of a server. */
   public static final String KIT_FILE = "recovery.kit";
 
   private static final int DELAYED_MAX = 10;
@@ -239,12 +239,12 @@ public final class ServerProcess implements AutoCloseable {
         Path.of(config.caFile()));
   }
 
-  /** Lets other servers see the commands that were run on this host (rule N7). */
+  /** Lets other servers see the commands that were run on this host. */
   public void setAuditLog(AuditLog log) {
     auditLog = log;
   }
 
-  /** Makes this server report crashes of the processes on its host (rule G6). */
+  /** Makes this server report crashes of the processes on its host. */
   public void setCrashSource(Supplier<List<CrashSeries>> onHost) {
     crashes = onHost;
     Gauge.builder("backstay.server.crashes", this::countCrashes)
@@ -285,7 +285,7 @@ public final class ServerProcess implements AutoCloseable {
     return new CurrentSignerVerifier(verifier, servers::cachedCatalog);
   }
 
-  /** Makes a worker name its generation of Temporal in each Hello (rule C13). */
+  /** Makes a worker name its generation of Temporal in each Hello. */
   public void setWorkerGeneration(long itsGeneration) {
     generation = Optional.of(itsGeneration);
   }
@@ -299,7 +299,7 @@ public final class ServerProcess implements AutoCloseable {
     return metrics.registry();
   }
 
-  /** Tests whether a key belongs to a current operator. Used by all listeners (rule N4). */
+  /** Tests whether a key belongs to a current operator. Used by all listeners. */
   public Predicate<String> operators() {
     return operators;
   }
@@ -353,8 +353,8 @@ public final class ServerProcess implements AutoCloseable {
 
   /**
    * Keeps the copy of the catalog up to date, so that the group knows the catalog's newest state
-   * and detects a rollback to an older copy (rule K11). Disconnects servers that were removed from
-   * the catalog (rule N4).
+   * and detects a rollback to an older copy. Disconnects servers that were removed from the
+   * catalog.
    */
   private void refreshCatalog(ConnectionAcceptor taking) throws IOException, InterruptedException {
     try {
@@ -388,9 +388,9 @@ public final class ServerProcess implements AutoCloseable {
   }
 
   /**
-   * Sends a heartbeat, to detect whether this server is a clone (rule N6). A clone would send
-   * different data under the same numbers and delete data that the original needs. A clone of a
-   * stateless server is harmless.
+   * Sends a heartbeat, to detect whether this server is a clone. A clone would send different data
+   * under the same numbers and delete data that the original needs. A clone of a stateless server
+   * is harmless.
    */
   private void sendHeartbeat() throws IOException, InterruptedException, BackstayException {
     if (config.role().isStateless()) return;

@@ -6,7 +6,7 @@ import java.util.Deque;
 import java.util.Optional;
 
 /**
- * Predicts when a store will be full, based on the last few minutes (rule P16). Thread-safe.
+ * Predicts when a store will be full, based on the last few minutes. Thread-safe.
  *
  * <p>The forecast adapts as soon as an outage starts or ends. While nothing can be drained, only
  * the inflow counts. Once the store stops filling, earlier growth is ignored.

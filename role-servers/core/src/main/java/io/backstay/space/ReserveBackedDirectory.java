@@ -14,7 +14,7 @@ import java.util.function.BooleanSupplier;
 
 /**
  * A server's directory, with a {@link SpaceReserve} and an {@link InodeReserve} for all files below
- * it (rule X11).
+ * it.
  *
  * <p>Metadata (names and small files) may use the whole reserve. Half of the reserve is available
  * to readers' indexes and to work that ultimately frees space (apply, merge, deleting a point): see

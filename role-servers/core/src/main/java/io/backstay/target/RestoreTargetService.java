@@ -34,7 +34,7 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The restore targets on one host (rule K6).
+ * The restore targets on one host.
  *
  * <p><b>Before the first write</b>, the server verifies that the path is unused ({@link
  * io.backstay.server.PathClaimRegistry}), then durably records the operation, path and identity. An
@@ -298,7 +298,7 @@ public final class RestoreTargetService {
 
   /**
    * Refuses a file that another user created under our temporary name, because that user could read
-   * the restored data (rule U5).
+   * the restored data.
    */
   private void requireNoForeignFile(TargetRequest request, TargetRecord record)
       throws BackstayException, IOException {

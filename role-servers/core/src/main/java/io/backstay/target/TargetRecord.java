@@ -7,7 +7,7 @@ import java.util.Optional;
 
 /**
  * The durable record of one restore, kept on the target's host. It is created before the first
- * write (rule K6).
+ * write.
  *
  * @param path final path of the restored volume
  * @param mode how the path is written
@@ -16,8 +16,7 @@ import java.util.Optional;
  * @param before previous content of the target
  * @param wasEmpty whether the target was initially empty
  * @param durable all data before this offset is durable
- * @param nonce the nonce of the grant that allowed the restore; a grant is valid only once (rule
- *     K5)
+ * @param nonce the nonce of the grant that allowed the restore; a grant is valid only once
  */
 record TargetRecord(
     String operation,

@@ -1,2 +1,2 @@
-/** Writes a restored image to a user-chosen path on an archive or storage host (rule K6). */
+/** Writes a restored image to a user-chosen path on an archive or storage host. */
 package io.backstay.target;

@@ -6,7 +6,7 @@ import io.backstay.wire.Message;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Supplies only the ranges of a volume that may differ from a given point (rule V3). */
+/** Supplies only the ranges of a volume that may differ from a given point. */
 public final class ChangedRangeSource implements RangeSource {
   /** Maximum number of unchanged bytes that one message covers; a multiple of the range length. */
   private static final long UNCHANGED_BYTES_MAX = 1 << 30;

@@ -37,7 +37,7 @@ public sealed interface ImageRange {
   /** A range of zeroes. */
   record Zeroes(long offset, long lengthBytes) implements ImageRange {}
 
-  /** A range that the receiver already has (rule X5). */
+  /** A range that the receiver already has. */
   record Unchanged(long offset, long lengthBytes) implements ImageRange {}
 
   /**

@@ -54,7 +54,7 @@ public final class ImageSender {
 
   /**
    * Sends the ranges from the {@code resume} position onward, skipping those that the receiver
-   * already has (rule X5). Waits until the receiver has committed the image.
+   * already has. Waits until the receiver has committed the image.
    *
    * @throws BackstayException if the receiver refuses or the operation is stopped
    */

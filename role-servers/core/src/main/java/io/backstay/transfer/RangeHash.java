@@ -10,9 +10,9 @@ import java.util.zip.CRC32C;
 import net.openhft.hashing.LongTupleHashFunction;
 
 /**
- * The XXH3-128 of a range, as {@code xxhsum -H2} prints it, computed at the source (rule L10). It
- * detects all accidental changes and needs a third of the time of SHA-256. It does not need to
- * detect forged data, because certificates decide who may send (rule K5).
+ * The XXH3-128 of a range, as {@code xxhsum -H2} prints it, computed at the source. It detects all
+ * accidental changes and needs a third of the time of SHA-256. It does not need to detect forged
+ * data, because certificates decide who may send.
  */
 public final class RangeHash {
   private static final LongTupleHashFunction XXH3 = LongTupleHashFunction.xx128();

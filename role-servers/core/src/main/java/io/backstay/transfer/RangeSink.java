@@ -15,7 +15,7 @@ public interface RangeSink {
    */
   void write(Message.ImageChunk chunk, int[] checksums, ByteBuffer data) throws IOException;
 
-  /** Whether the sink already has the unchanged blocks omitted from a chunk (rule H4). */
+  /** Whether the sink already has the unchanged blocks omitted from a chunk. */
   default boolean hasUnchangedBlocks() {
     return false;
   }
@@ -24,8 +24,8 @@ public interface RangeSink {
   void zero(long offset, long lengthBytes) throws IOException;
 
   /**
-   * Keeps a range's data from an earlier pass, because it matches the source (rule X5). Called in
-   * address order.
+   * Keeps a range's data from an earlier pass, because it matches the source. Called in address
+   * order.
    */
   default void keepUnchanged(long offset, long lengthBytes) throws IOException {
     throw new IOException(

@@ -18,8 +18,8 @@ import java.util.function.LongConsumer;
  *
  * <p>The durable part always begins at the first byte: a range counts as complete when it and all
  * ranges before it are written. A second thread regularly flushes the complete part and records the
- * position (rule K3). Only then does it report the position. The sender may therefore discard
- * everything below a reported position.
+ * position. Only then does it report the position. The sender may therefore discard everything
+ * below a reported position.
  */
 public final class RangeWriter {
   /** Number of ranges that are written in parallel. */
@@ -191,8 +191,8 @@ public final class RangeWriter {
   }
 
   /**
-   * A failed flush is never retried: the retry would succeed even though data was lost (rule L3).
-   * Data that was not yet durable is sent again.
+   * A failed flush is never retried: the retry would succeed even though data was lost. Data that
+   * was not yet durable is sent again.
    */
   private void flushUntilFinished() {
     try {

@@ -11,7 +11,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.locks.Condition;
 
-/** The hashes and checksums that the receiver sends for ranges it already has (rules X5, H4). */
+/** The hashes and checksums that the receiver sends for ranges it already has. */
 final class ReceiverHashes {
   private static final int CHECKSUMS_BYTES =
       ImageChunk.RANGE_BYTES / Payload.CHECKSUM_BLOCK * Integer.BYTES;

@@ -12,7 +12,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 
 /**
  * Writes an image to a device and reads it back. Data counts as durable only if the device returns
- * it unchanged (rule P12).
+ * it unchanged.
  */
 public final class VerifyingSink implements RangeSink {
   private static final int[] ALL_ZERO = {};

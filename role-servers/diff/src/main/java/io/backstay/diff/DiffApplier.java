@@ -7,8 +7,8 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * Writes a wdiff onto an image: data extents are copied, and zero and discard extents are zeroed
- * (rule L7). This is idempotent, so an interrupted apply simply starts over. Not thread-safe.
+ * Writes a wdiff onto an image: data extents are copied, and zero and discard extents are zeroed.
+ * This is idempotent, so an interrupted apply simply starts over. Not thread-safe.
  *
  * <p>A wdiff addresses sectors, but a device may require larger blocks. The blocks at both ends of
  * an extent are then updated by read-modify-write.

@@ -11,11 +11,11 @@ import java.util.TreeMap;
 
 /**
  * Builds a wdiff from part of the log, with the newest data of each sector. A write of zeroes needs
- * no payload, and a discarded range reads as zeroes (rule L7).
+ * no payload, and a discarded range reads as zeroes.
  *
  * <p>The builder references the packs' data without copying it, so it needs as much memory as the
- * log: at most 32 MiB plus one pack between two cuts (rule M1). For longer logs, make several
- * wdiffs and merge them. Not thread-safe.
+ * log: at most 32 MiB plus one pack between two cuts. For longer logs, make several wdiffs and
+ * merge them. Not thread-safe.
  */
 public final class DiffBuilder {
   private static final ByteBuffer NO_DATA = ByteBuffer.allocateDirect(0);

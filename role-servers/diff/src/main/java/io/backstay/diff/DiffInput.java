@@ -42,7 +42,7 @@ public final class DiffInput implements Closeable {
 
   /**
    * Reads a wdiff stored on an archive or proxy. Each block is verified against its stored checksum
-   * before it is used (rule X3).
+   * before it is used.
    *
    * @param name for messages
    * @param device closed when this object is closed, or if this call fails

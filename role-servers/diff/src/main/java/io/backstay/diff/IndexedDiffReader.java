@@ -33,7 +33,7 @@ public final class IndexedDiffReader implements DiffSource {
 
   /**
    * No codec exceeds this compression ratio, even for constant data. Without the limit, a short
-   * file whose index alternates between large payloads could take hours to decompress (rule U10).
+   * file whose index alternates between large payloads could take hours to decompress.
    */
   private static final long UNPACKED_PER_BYTE_MAX = 32 << 10;
 

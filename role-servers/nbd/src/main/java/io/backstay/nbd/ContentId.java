@@ -5,9 +5,9 @@ import java.util.Optional;
 import java.util.random.RandomGenerator;
 
 /**
- * Identifies the content of a volume as its clients know it (rule AT5). The id changes whenever the
- * data is replaced by anything other than a client's write. It is part of the export name, so a
- * client that reconnects with cached data can never resume on different content.
+ * Identifies the content of a volume as its clients know it. The id changes whenever the data is
+ * replaced by anything other than a client's write. It is part of the export name, so a client that
+ * reconnects with cached data can never resume on different content.
  *
  * @param value 12 random hexadecimal digits
  * @param lastChange what replaced the content, such as "an in-place restore at 2026-12-30T08:00Z";

@@ -15,7 +15,7 @@ public final class Errno {
   /**
    * The export cannot execute the request now, but may later. This is never sent, because clients
    * would pass it on to applications as an I/O error. The server closes the connection instead, and
-   * a client that reconnects sends the request again (rule AT4).
+   * a client that reconnects sends the request again.
    */
   public static final int ESHUTDOWN = 108;
 }

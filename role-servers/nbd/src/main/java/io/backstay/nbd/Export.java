@@ -5,10 +5,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A volume as the NBD server sees it. The server calls it only on the export's event loop (rule
- * L8), in the order in which the requests were read from their connections. Ranges are never empty,
- * lie inside the volume and are multiples of {@link #blockBytesMin()}. Other threads may read its
- * properties (name, size and so on). No method blocks.
+ * A volume as the NBD server sees it. The server calls it only on the export's event loop, in the
+ * order in which the requests were read from their connections. Ranges are never empty, lie inside
+ * the volume and are multiples of {@link #blockBytesMin()}. Other threads may read its properties
+ * (name, size and so on). No method blocks.
  *
  * <p>If a request can be answered immediately, the method returns {@link #DONE} or an NBD errno.
  * Otherwise, it returns {@link #DEFERRED} and calls {@code answer} exactly once, from any thread.
@@ -41,8 +41,8 @@ public interface Export {
   String name();
 
   /**
-   * Distinguishes the volume from others with the same name. Client certificates contain this value
-   * (rule U8). Empty if the export is not a volume; only operators may use such an export.
+   * Distinguishes the volume from others with the same name. Client certificates contain this
+   * value. Empty if the export is not a volume; only operators may use such an export.
    */
   default Optional<Long> createdVersion() {
     return Optional.empty();
@@ -51,7 +51,7 @@ public interface Export {
   /** A human-readable description. */
   String description();
 
-  /** A multiple of {@link #blockBytesMin()}. It may grow while clients are connected (rule L9). */
+  /** A multiple of {@link #blockBytesMin()}. It may grow while clients are connected. */
   long sizeBytes();
 
   boolean isReadOnly();
@@ -64,8 +64,7 @@ public interface Export {
 
   /**
    * Writes the remaining bytes of the buffers, in order. On completion, all later reads return the
-   * data, and it survives a process crash (rule L1). With {@code durable}, it also survives a power
-   * loss.
+   * data, and it survives a process crash. With {@code durable}, it also survives a power loss.
    */
   int write(
       long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Callback callback);
@@ -73,7 +72,7 @@ public interface Export {
   /** Makes all previously completed requests durable, on all connections. */
   int flush(Callback callback);
 
-  /** From now on, the range reads as zeroes. Its space may be freed (rule L7). */
+  /** From now on, the range reads as zeroes. Its space may be freed. */
   int trim(long offset, long lengthBytes, boolean durable, Callback callback);
 
   /**

@@ -203,7 +203,7 @@ final class FlowControl {
 
   // ---- waiting connections
 
-  /** Runs the task when the client stalls or all data received so far is processed (rule L8). */
+  /** Runs the task when the client stalls or all data received so far is processed. */
   void whenDrained(Runnable task) {
     barrier.whenDrained(task);
     if (stalledNanos() >= OVERTAKE_AFTER_NANOS) barrier.releaseWaiters();

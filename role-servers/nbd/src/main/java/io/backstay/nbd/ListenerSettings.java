@@ -20,7 +20,7 @@ record ListenerSettings(
   /**
    * TLS with the group's certificates, which determine a client's permissions.
    *
-   * @param operators tests whether a key belongs to a current operator (rule N4)
+   * @param operators tests whether a key belongs to a current operator
    */
   record Tls(TlsHandlerFactory contexts, String group, Predicate<String> operators) {}
 
@@ -34,7 +34,7 @@ record ListenerSettings(
     return tlsRequired && nbdPeer.subject().isEmpty();
   }
 
-  /** The exports that this client may use (rule K5). All others appear not to exist. */
+  /** The exports that this client may use. All others appear not to exist. */
   Predicate<Export> visibleTo(NbdPeer nbdPeer) {
     return export ->
         visible.test(export.name())

@@ -13,9 +13,9 @@ import java.util.List;
  * metadata context, one request at a time. Demos, drills and the training of the AOT cache send
  * bursts of requests.
  *
- * <p><b>Every reply to a backup fits into the socket's buffer</b> (rule V5). When a backup job
- * ends, QEMU stops its guest until all replies are sent, so a larger one would hang the guest if
- * this process were frozen.
+ * <p><b>Every reply to a backup fits into the socket's buffer</b>. When a backup job ends, QEMU
+ * stops its guest until all replies are sent, so a larger one would hang the guest if this process
+ * were frozen.
  */
 public final class NbdClient implements AutoCloseable {
   /** Linux's default buffer for a Unix socket is 208 KiB, which includes its own overhead. */

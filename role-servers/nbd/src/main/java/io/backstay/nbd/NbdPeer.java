@@ -8,7 +8,7 @@ import java.util.Optional;
  *
  * @param name for messages
  * @param local whether the client is on this host: if such a client dies, all its data has already
- *     arrived, and if the host loses power, the client dies too (rules L1, L8)
+ *     arrived, and if the host loses power, the client dies too
  * @param subject the subject of the client's certificate; empty without TLS
  */
 record NbdPeer(String name, boolean local, Optional<CertificateSubject> subject) {

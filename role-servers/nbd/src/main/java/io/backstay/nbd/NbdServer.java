@@ -234,7 +234,7 @@ public final class NbdServer implements AutoCloseable {
 
   /**
    * Listens on TCP. Clients need a certificate even on loopback, because any user of the host can
-   * connect there (rule U7).
+   * connect there.
    *
    * @param address {@code host:port}; port 0 means any free port
    * @param visible the exports that clients of this address can see
@@ -373,7 +373,7 @@ public final class NbdServer implements AutoCloseable {
       served.loop().eventLoop().execute(served::checkStalled);
   }
 
-  /** Disconnects an operator who was removed but still has a valid certificate (rule N4). */
+  /** Disconnects an operator who was removed but still has a valid certificate. */
   private void closeIfRemoved(Channel socket) {
     String key = socket.attr(NegotiationHandler.OPERATOR_KEY).get();
     if (key == null || tls.orElseThrow().operators().test(key)) return;

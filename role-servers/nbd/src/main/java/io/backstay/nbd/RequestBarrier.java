@@ -12,8 +12,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks the requests of a connection that a newer connection must wait for (rule L8). Requests
- * that arrive later do not count, so a busy client cannot lock others out.
+ * Tracks the requests of a connection that a newer connection must wait for. Requests that arrive
+ * later do not count, so a busy client cannot lock others out.
  *
  * <p>A newer connection may overtake a stalled client. Once the newer connection has written, older
  * writes from the stalled client must not be executed: see {@link #isOvertaken}.

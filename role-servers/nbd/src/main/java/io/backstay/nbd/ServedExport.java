@@ -10,7 +10,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * An export and its connections, all on one event loop. Requests are processed in the order in
- * which they were read, even across connections (rule L8).
+ * which they were read, even across connections.
  *
  * <p>A client that loses its connection reconnects and writes again. After that, no request from
  * the old connection may be processed, because an old write could overwrite a newer one:
@@ -130,8 +130,8 @@ final class ServedExport {
   }
 
   /**
-   * Whether writes are acknowledged only when they are durable (rule L1): a client that survives a
-   * power loss on this host must not lose acknowledged writes.
+   * Whether writes are acknowledged only when they are durable: a client that survives a power loss
+   * on this host must not lose acknowledged writes.
    */
   boolean requiresDurableWrites(NbdPeer nbdPeer) {
     return !nbdPeer.local() && writeCache == WriteCacheMode.DURABLE;

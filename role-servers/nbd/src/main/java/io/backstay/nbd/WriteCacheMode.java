@@ -1,6 +1,6 @@
 package io.backstay.nbd;
 
-/** Whether remote writes are acknowledged immediately or only once durable (rule L1). */
+/** Whether remote writes are acknowledged immediately or only once durable. */
 public enum WriteCacheMode {
   /** Acknowledge only durable writes: the client keeps running if this host loses power. */
   DURABLE,

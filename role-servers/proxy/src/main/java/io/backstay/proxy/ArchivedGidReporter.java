@@ -15,10 +15,7 @@ import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Reports to a storage server the gid up to which this proxy's diffs have reached all archives
- * (rule X1).
- */
+/** Reports to a storage server the gid up to which this proxy's diffs have reached all archives. */
 final class ArchivedGidReporter implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ArchivedGidReporter.class);
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);

@@ -8,7 +8,7 @@ import java.util.regex.Pattern;
 
 /**
  * Identifies a diff in a spool. The diff spans {@code gid - 1} to {@code gid}, because the gids of
- * cuts are consecutive (rule M1).
+ * cuts are consecutive.
  */
 record DiffId(int session, long gid) implements Comparable<DiffId> {
   private static final Pattern SIDECAR = Pattern.compile("(\\d{1,9})-\\d+-(\\d{1,18})\\.side");

@@ -36,7 +36,7 @@ public final class ProxyService implements RoleService {
   private final WlogIngestRegistry ingests;
   private final OperationExecutor<ProxyVolumeMetadata> operations;
 
-  /** An interval ends once it reaches 32 MiB; its last pack may add up to 4 MiB (rule M1). */
+  /** An interval ends once it reaches 32 MiB; its last pack may add up to 4 MiB. */
   static final int INTERVAL_BYTES_MAX = 36 << 20;
 
   public ProxyService(ServerContext context) throws IOException {

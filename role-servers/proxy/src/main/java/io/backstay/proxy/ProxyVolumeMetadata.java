@@ -12,7 +12,7 @@ import java.util.Optional;
 
 /**
  * The metadata of one volume at a proxy. The proxy receives the volume's record from a storage
- * server or archive when a transfer begins (rule M3).
+ * server or archive when a transfer begins.
  *
  * @param signed the newest record seen, signed by the catalog; present unless the state is CLEAR
  * @param record the content of {@code signed}

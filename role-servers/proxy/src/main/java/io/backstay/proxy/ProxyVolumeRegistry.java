@@ -108,7 +108,7 @@ final class ProxyVolumeRegistry {
   }
 
   /**
-   * Durably stores the received record if it is newer than the proxy's (rule M3).
+   * Durably stores the received record if it is newer than the proxy's.
    *
    * @return the proxy's own record, if it is newer than the received one
    */

@@ -23,10 +23,10 @@ import java.util.function.Supplier;
 
 /**
  * The diffs of one volume at a proxy, and the archives that have them. A diff stays here until all
- * its archives have stored it (rule X2). {@link SpoolFiles} manages the files on disk.
+ * its archives have stored it. {@link SpoolFiles} manages the files on disk.
  *
  * <p><b>Memory.</b> A backlog may span days, so the spool keeps only a few bits for each diff, and
- * reads other details from the sidecar (rule G1). Opening a spool reads no sidecar.
+ * reads other details from the sidecar. Opening a spool reads no sidecar.
  *
  * <p><b>Restart.</b> Acknowledgements are tracked only in memory, so every diff that survives a
  * restart is offered once more before it is deleted. Each archive's bookmark affects only the
@@ -162,7 +162,7 @@ final class Spool {
     }
   }
 
-  /** The newest cut of this session in the spool (rule P3). */
+  /** The newest cut of this session in the spool. */
   Optional<Cut> newestCut(LogSession session) throws IOException {
     for (Optional<DiffId> id; (id = locked(() -> diffs.last(session.number()))).isPresent(); ) {
       if (find(id.get()).isEmpty()) continue;
@@ -236,11 +236,11 @@ final class Spool {
   }
 
   /**
-   * Called when the archive has stored the diff durably, or will get it from another archive (rule
-   * R4). The diff is deleted once no archive needs it.
+   * Called when the archive has stored the diff durably, or will get it from another archive. The
+   * diff is deleted once no archive needs it.
    *
    * @param archives the volume's current archives; archives assigned to the volume when the diff
-   *     arrived also count (rule X2)
+   *     arrived also count
    */
   void markDelivered(SpooledDiff diff, String archive, Collection<String> archives)
       throws IOException {

@@ -21,8 +21,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Deletes diffs that only an offline or lagging archive still needs, provided that another archive
- * has them (rule R4). This stops a dead archive from filling the disk. When the lagging archive
- * returns, a replication copies the missing data.
+ * has them. This stops a dead archive from filling the disk. When the lagging archive returns, a
+ * replication copies the missing data.
  *
  * <p>A diff is deleted only if an up-to-date archive has stored it as part of a listed restorable
  * point. The up-to-date archive also places a hold on the point at which the missing diffs begin,
@@ -87,7 +87,7 @@ final class SpoolEvictor {
     DiffIdSet waiting = volume.spool().pendingFor(other, archive);
     if (waiting.isEmpty()) return;
     // The other archive no longer serves the volume, so only the remaining archives need these
-    // diffs (rule R9).
+    // diffs.
     if (!record.allArchives().contains(other)) {
       release(record, other, waiting.stream().limit(BATCH_MAX).toList());
       return;

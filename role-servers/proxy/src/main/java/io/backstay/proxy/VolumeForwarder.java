@@ -47,13 +47,13 @@ final class VolumeForwarder {
 
   private volatile Optional<IdleReport> idleReport = Optional.empty();
 
-  /** The sessions whose logs are being received: two while the target changes (rule R8). */
+  /** The sessions whose logs are being received: two while the target changes. */
   private final NavigableSet<Integer> beginReceiving = new ConcurrentSkipListSet<>();
 
   private volatile Optional<SessionConflict> conflictError = Optional.empty();
   private boolean closed;
 
-  /** The storage server's report that a cut was still the newest at this time (rule M4). */
+  /** The storage server's report that a cut was still the newest at this time. */
   record IdleReport(int session, long gid, Instant at) {}
 
   /**
@@ -110,7 +110,7 @@ final class VolumeForwarder {
     return metadata().record().map(VolumeRecord::version).orElse(0L);
   }
 
-  /** Switches to a newer record and its archives (rule M3). */
+  /** Switches to a newer record and its archives. */
   void updateRecord(SignedContent newer, VolumeRecord taken) throws BackstayException, IOException {
     if (!taken.volume().equals(name))
       throw new IOException(
@@ -169,7 +169,7 @@ final class VolumeForwarder {
   /**
    * Whether the proxy already has the interval; if so, it is not stored again (invariant 5).
    *
-   * @throws BackstayException if the interval's gids belong to another part of the log (rule M1)
+   * @throws BackstayException if the interval's gids belong to another part of the log
    */
   boolean hasInterval(LogInterval interval) throws BackstayException, IOException {
     Optional<SpooledDiff> known =

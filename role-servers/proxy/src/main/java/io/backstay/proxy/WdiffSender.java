@@ -25,7 +25,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends the diffs of one volume to one archive, one at a time on one connection (rule X2). {@link
+ * Sends the diffs of one volume to one archive, one at a time on one connection. {@link
  * Message.OpenWdiffs} describes the messages. After an error, it retries indefinitely, with a delay
  * between attempts.
  */
@@ -101,7 +101,7 @@ final class WdiffSender implements Runnable {
       long recordVersion = volume.recordVersion();
       start(channel);
       RateLimiter rateLimiter = new RateLimiter(context.env(), this::bytesPerSecondMax);
-      // A new record needs a new conversation, so that both sides use the newest one (rule M3).
+      // A new record needs a new conversation, so that both sides use the newest one.
       while (!stopped && volume.recordVersion() == recordVersion) {
         evictor.poll();
         Optional<DiffId> next = next();
@@ -132,7 +132,7 @@ final class WdiffSender implements Runnable {
     return moved;
   }
 
-  /** The rate limit, which is lifted while diffs are filling the disk (rule P16). */
+  /** The rate limit, which is lifted while diffs are filling the disk. */
   private long bytesPerSecondMax() {
     long limit =
         volume

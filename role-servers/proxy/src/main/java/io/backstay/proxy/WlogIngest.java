@@ -116,7 +116,7 @@ final class WlogIngest {
     }
   }
 
-  /** Rechecks the sender: the volume may have moved to another storage server (rule U9). */
+  /** Rechecks the sender: the volume may have moved to another storage server. */
   private void requireSender() throws BackstayException {
     WlogIngestRegistry.requireSender(channel.peer(), volume.record());
   }

@@ -23,8 +23,8 @@ import java.util.concurrent.locks.Condition;
 
 /**
  * The log transfers in progress, at most one per volume and storage server. (While the target
- * changes, two storage servers send their logs; see rule R8.) A second transfer from the same
- * server stops the first and waits for it to exit.
+ * changes, two storage servers send their logs.) A second transfer from the same server stops the
+ * first and waits for it to exit.
  */
 final class WlogIngestRegistry {
   /** Maximum number of intervals received in parallel, across all volumes. */
@@ -90,7 +90,7 @@ final class WlogIngestRegistry {
               .formatted(record.shipping().map(ShippingSettings::proxies).orElse(List.of()), self));
   }
 
-  /** A storage server may send logs only for its own volumes (rule K5). */
+  /** A storage server may send logs only for its own volumes. */
   static void requireSender(Peer peer, VolumeRecord record) throws BackstayException {
     if (!record.sendsLog(peer.name()))
       throw rejectionError(peer, record, "storage " + record.storage());

@@ -27,8 +27,7 @@ import java.util.Optional;
 
 /**
  * Adds a volume to this storage server. For a logged volume, creates the data file and the log if
- * they do not exist. If the volume was cleared earlier, its preserved data file is reused (rule
- * U13).
+ * they do not exist. If the volume was cleared earlier, its preserved data file is reused.
  */
 final class AddSourceTask implements OperationTask<StorageVolumeMetadata, Work.AddVolume> {
   private final ServerContext context;
@@ -109,7 +108,7 @@ final class AddSourceTask implements OperationTask<StorageVolumeMetadata, Work.A
     VolumeSizeCheck.requirePlausibleSize(what, sizeBytes, store.directory(volume).usableBytes());
   }
 
-  /** Refuses a log device that is not empty, because its data would be lost (rule K6). */
+  /** Refuses a log device that is not empty, because its data would be lost. */
   private static void checkLog(String volume, DeviceInfo info) throws BackstayException {
     if (info.empty()) return;
     throw ErrorCode.NOT_EMPTY
@@ -150,9 +149,7 @@ final class AddSourceTask implements OperationTask<StorageVolumeMetadata, Work.A
         });
   }
 
-  /**
-   * After a power loss, replaying the log would corrupt what such a user has written (rule AT8).
-   */
+  /** After a power loss, replaying the log would corrupt what such a user has written. */
   private void requireNoOtherUser(VolumeRecord record)
       throws BackstayException, IOException, InterruptedException {
     String attempted = "convert %s to a logged volume".formatted(record.device());
@@ -234,7 +231,7 @@ final class AddSourceTask implements OperationTask<StorageVolumeMetadata, Work.A
     }
   }
 
-  /** Whether the volume's name was added to the catalog under this reservation (rule R0). */
+  /** Whether the volume's name was added to the catalog under this reservation. */
   private static boolean isNew(VolumeRecord record, long epoch) {
     return record.createdVersion().filter(createdVersion -> createdVersion == epoch).isPresent();
   }

@@ -33,7 +33,7 @@ final class BackupTask<W extends Work.Backup> implements OperationTask<StorageVo
     this.logged = logged;
   }
 
-  /** Refused on a standby: the image needs the log, which a standby does not send (rule X4). */
+  /** Refused on a standby: the image needs the log, which a standby does not send. */
   @Override
   public StorageVolumeMetadata admit(
       StorageVolumeMetadata before, Command.StartOperation start, W backup)

@@ -24,8 +24,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Removes a volume from this storage server. The data is kept; if the user asked to delete it, it
- * is purged after a few days (rule U13). Each step is durable before the next, and an interrupted
- * removal resumes after a restart:
+ * is purged after a few days. Each step is durable before the next, and an interrupted removal
+ * resumes after a restart:
  *
  * <ol>
  *   <li>apply the whole log, then stop serving the volume
@@ -100,7 +100,7 @@ final class ClearSourceTask implements OperationTask<StorageVolumeMetadata, Work
     logged.requireUnused(record.volume());
     ManagedFiles files = new ManagedFiles(store.directory(record.volume()));
     boolean isOwn = logged.hasManagedDataFile(record);
-    // After an incomplete restore, the log no longer matches the data (rule P12).
+    // After an incomplete restore, the log no longer matches the data.
     boolean isInPart = store.get(record.volume()).state() == StorageVolumeMetadata.State.RESTORING;
     // If the data file is missing, an earlier attempt already applied the log and moved or deleted
     // the file.

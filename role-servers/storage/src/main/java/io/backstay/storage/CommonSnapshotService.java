@@ -23,8 +23,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Answers the steps of common snapshots (rule S5). Each volume has a thread, which runs the
- * volume's hooks and watches the time limits of its {@link SnapshotParticipant}.
+ * Answers the steps of common snapshots. Each volume has a thread, which runs the volume's hooks
+ * and watches the time limits of its {@link SnapshotParticipant}.
  */
 final class CommonSnapshotService {
   private static final int OPEN_MAX = 1024;

@@ -14,8 +14,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Data files that an operator marked for deletion when clearing a volume. Each is kept for 7 days,
- * so that a mistake or a stolen key cannot destroy data immediately (rule U13). If the disk fills
- * up, files are purged early, oldest first.
+ * so that a mistake or a stolen key cannot destroy data immediately. If the disk fills up, files
+ * are purged early, oldest first.
  */
 final class DataFilePurger {
   private static final Logger LOG = LoggerFactory.getLogger(DataFilePurger.class);

@@ -9,7 +9,7 @@ import java.io.IOException;
 import java.util.Map;
 import java.util.function.Predicate;
 
-/** The block devices through which a storage server's host uses its logged volumes (rule AT1). */
+/** The block devices through which a storage server's host uses its logged volumes. */
 public interface DeviceAttacher {
   /** For a server that attaches no devices. */
   DeviceAttacher NONE = new DeviceAttacher() {};

@@ -11,9 +11,9 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * Notes when a converted disk may have been written to directly (rule AT8). While its volume is
- * served, the disk is open exclusively. At other times, only its change stamp shows writes, and no
- * stamp survives a reboot.
+ * Notes when a converted disk may have been written to directly. While its volume is served, the
+ * disk is open exclusively. At other times, only its change stamp shows writes, and no stamp
+ * survives a reboot.
  */
 final class DirectWriteDetector {
   private static final String FILE = "bypass-watch";

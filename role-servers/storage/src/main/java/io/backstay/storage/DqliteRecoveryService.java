@@ -14,7 +14,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.function.Predicate;
 
-/** The directories of dqlite nodes on this host, for recovering their cluster (rule P22). */
+/** The directories of dqlite nodes on this host, for recovering their cluster. */
 final class DqliteRecoveryService {
   private final String self;
   private final GrantVerifier grants;
@@ -65,7 +65,7 @@ final class DqliteRecoveryService {
     };
   }
 
-  /** The operator may have approved either the directory or a link to it (rule U2). */
+  /** The operator may have approved either the directory or a link to it. */
   private boolean isPermitted(String path) throws IOException, InterruptedException {
     Path home = home(path);
     return approved.anyMatch(permitted -> home(permitted).equals(home));

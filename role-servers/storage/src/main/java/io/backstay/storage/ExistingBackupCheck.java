@@ -27,8 +27,7 @@ import java.util.TreeMap;
 
 /**
  * Asks archives and proxies what data they have for a volume that this storage server has never had
- * or has lost track of. An empty or outdated data device must not replace a better backup (rule
- * P3).
+ * or has lost track of. An empty or outdated data device must not replace a better backup.
  */
 final class ExistingBackupCheck {
   /** How long to wait for an unreachable server. */
@@ -106,7 +105,7 @@ final class ExistingBackupCheck {
       if (answer.isEmpty()) unreachable.add(archive);
       answer
           .flatMap(volumes -> volumes.find(record.volume()))
-          // A record older than 'born' belongs to an earlier volume with this name (rule R0).
+          // A record older than 'born' belongs to an earlier volume with this name.
           .filter(info -> info.recordVersion() >= record.createdVersion().orElse(0L))
           .flatMap(Reply.VolumeInfo::newestPoint)
           .ifPresent(point -> newest.put(archive, point));

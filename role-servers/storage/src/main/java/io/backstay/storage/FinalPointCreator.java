@@ -22,9 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Creates a point that contains all client writes before a volume's log is discarded (rule P12).
- * Needs only the log, so it works even if the data device is lost. The volume is not served in the
- * meantime.
+ * Creates a point that contains all client writes before a volume's log is discarded. Needs only
+ * the log, so it works even if the data device is lost. The volume is not served in the meantime.
  */
 final class FinalPointCreator {
   private static final Logger LOG = LoggerFactory.getLogger(FinalPointCreator.class);

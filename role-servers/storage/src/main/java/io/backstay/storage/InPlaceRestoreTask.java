@@ -35,14 +35,14 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Restores a volume in place (rule P12). Each step is durable before the next, and an interrupted
- * restore resumes after a restart:
+ * Restores a volume in place. Each step is durable before the next, and an interrupted restore
+ * resumes after a restart:
  *
  * <ol>
  *   <li>stop serving the volume; from now on, no backup reads it
  *   <li>create a point that contains the last writes ({@link FinalPointCreator}); if there is no
  *       log or no archive receives it, make a copy ({@link PreRestoreCopier})
- *   <li>the archive confirms that it holds the requested point and can read it (rule P11)
+ *   <li>the archive confirms that it holds the requested point and can read it
  *   <li>write the point to the device, and read it back
  *   <li>start a new log
  *   <li>serve the volume

@@ -20,9 +20,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Hashes a served volume while clients write to it, for comparison with another storage server
- * (rule R8) or with a point in an archive (rule P13). If two hashes differ although no write was
- * recorded, the copies really differ.
+ * Hashes a served volume while clients write to it, for comparison with another storage server or
+ * with a point in an archive. If two hashes differ although no write was recorded, the copies
+ * really differ.
  */
 final class LiveVolumeHasher {
   private static final int RANGE_BYTES = Message.ImageChunk.RANGE_BYTES;

@@ -14,7 +14,7 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The record of a volume, as stored on this storage server (rule M3). */
+/** The record of a volume, as stored on this storage server. */
 final class LocalVolumeRecord {
   private static final Logger LOG = LoggerFactory.getLogger(LocalVolumeRecord.class);
 
@@ -45,15 +45,15 @@ final class LocalVolumeRecord {
     return store.get(volume).record();
   }
 
-  /** Whether this server sends its log to the archives. If not, it is a standby (rule R8). */
+  /** Whether this server sends its log to the archives. If not, it is a standby. */
   boolean sendsLog() {
     return record().filter(record -> record.sendsLog(context.config().name())).isPresent();
   }
 
   /**
    * Adopts a newer record from the catalog. The run that wrote the record may have finished without
-   * notifying this server: another storage server may now be the target (rule R8), or another
-   * archive may receive the log (rule R5). Changes of size or device are left to the run (rule L9).
+   * notifying this server: another storage server may now be the target, or another archive may
+   * receive the log. Changes of size or device are left to the run.
    */
   void updateFromCatalog(CatalogView view) throws IOException {
     VolumeRecord newest = view.volumes().get(volume);

@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * One attempt to back up a logged volume while it is in use. The attempt resumes where the
- * archive's durable data ends (rule X4):
+ * archive's durable data ends:
  *
  * <pre>
  *   start a session if the log is not yet kept for the archive    ({@link SessionStarter})
@@ -42,7 +42,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>If log data is lost during the backup, this attempt fails. The next attempt starts a new
  * session, compares the data that the archive already has, and keeps the ranges that are still
- * correct (rule X5).
+ * correct.
  */
 final class LoggedBackupSender {
   private static final Logger LOG = LoggerFactory.getLogger(LoggedBackupSender.class);

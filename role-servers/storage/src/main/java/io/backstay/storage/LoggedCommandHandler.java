@@ -64,8 +64,7 @@ final class LoggedCommandHandler {
       case Command.AcceptLoss _ -> {
         destroyAuthoriser.requireUnreserved(volume, OperationKind.ACCEPT_LOSS);
         logged.serveWithLoss(change(volume, OperationKind.ACCEPT_LOSS));
-        // Start a new session, so that points that only other servers have stay restorable (rule
-        // P3).
+        // Start a new session, so that points that only other servers have stay restorable.
         if (logged.info(volume).flatMap(Reply.LogInfo::rolledBack).isPresent())
           requireServed(volume).reset();
       }

@@ -68,7 +68,7 @@ final class LoggedVolumeFiles {
    * Creates the log for existing data. Safe to retry.
    *
    * @param lacking describes archived data that this device lacks; unless it is empty, backups are
-   *     suspended until an operator decides (rule P3)
+   *     suspended until an operator decides
    */
   void createLog(VolumeRecord record, Optional<String> lacking) throws IOException {
     WriteLogConfig plan = record.log().orElseThrow();
@@ -91,7 +91,7 @@ final class LoggedVolumeFiles {
 
   /**
    * Creates a new log after a restore, because the old log is lost or does not match the restored
-   * data (rule P12). A damaged log file is kept next to the new one.
+   * data. A damaged log file is kept next to the new one.
    */
   void restartLog(VolumeRecord record) throws IOException {
     WriteLogConfig plan = record.log().orElseThrow();

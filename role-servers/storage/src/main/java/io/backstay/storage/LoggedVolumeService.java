@@ -108,8 +108,8 @@ final class LoggedVolumeService {
 
   /**
    * Reopens a volume after one of its devices failed or filled up. As after a crash, opening checks
-   * the volume's state and rewrites any data that may have been lost (rules L3, L4). This is
-   * retried until the device works.
+   * the volume's state and rewrites any data that may have been lost. This is retried until the
+   * device works.
    */
   void reopenFailed(String name) throws InterruptedException {
     ReentrantLock lock = lock(name);
@@ -171,7 +171,7 @@ final class LoggedVolumeService {
     serve(record, false);
   }
 
-  /** Like {@link #serve}, but accepts the loss of the newest writes (rule L2). */
+  /** Like {@link #serve}, but accepts the loss of the newest writes. */
   void serveWithLoss(VolumeRecord record) {
     serve(record, true);
   }
@@ -279,8 +279,8 @@ final class LoggedVolumeService {
   }
 
   /**
-   * Locks out the volume's earlier clients, whose caches would corrupt the new content (rule AT5).
-   * Call this before the content changes, while the volume is not served.
+   * Locks out the volume's earlier clients, whose caches would corrupt the new content. Call this
+   * before the content changes, while the volume is not served.
    *
    * @param cause such as "an in-place restore"
    */
@@ -299,8 +299,8 @@ final class LoggedVolumeService {
   }
 
   /**
-   * Grows a served volume to the size in its record (rule L9). A data file that this server created
-   * is extended first. Any other data device must already be large enough.
+   * Grows a served volume to the size in its record. A data file that this server created is
+   * extended first. Any other data device must already be large enough.
    */
   void resize(StorageVolumeMetadata known, VolumeRecord record)
       throws BackstayException, IOException, InterruptedException {

@@ -21,7 +21,7 @@ final class ManagedFiles {
   private static final String DAMAGED_LOG = "damaged-log-device";
   private static final String PRESERVED = "kept-";
 
-  /** Prefix for data that an operator deleted. Such files are kept for a few days (rule U13). */
+  /** Prefix for data that an operator deleted. Such files are kept for a few days. */
   private static final String DELETED = "deleted-";
 
   /**
@@ -128,7 +128,7 @@ final class ManagedFiles {
     }
   }
 
-  /** Reinstates the preserved file as the volume's data file (rule U13). */
+  /** Reinstates the preserved file as the volume's data file. */
   void reinstateData(VolumeRecord record) throws IOException {
     Optional<String> preserved = preservedData(record);
     if (preserved.isEmpty()) return;

@@ -37,8 +37,8 @@ import java.util.random.RandomGenerator;
  * archive's durable data ends.
  *
  * <p>Steps: take the source's change stamp, ask the archive where to resume, read and send the
- * ranges, and take the change stamp again. If the stamps differ, no point is created (rule L10).
- * The archive decides when the backup is committed; this storage server only records the result.
+ * ranges, and take the change stamp again. If the stamps differ, no point is created. The archive
+ * decides when the backup is committed; this storage server only records the result.
  */
 final class PlainBackupSender {
   private final ServerContext context;
@@ -226,7 +226,7 @@ final class PlainBackupSender {
 
     /**
      * A clone is a consistent image, even if clients wrote while it was taken. But each clone gets
-     * a unique stamp, because data from two clones must never be combined (rule L10).
+     * a unique stamp, because data from two clones must never be combined.
      */
     private static ChangeStamp cloneStamp(ServerContext context) {
       RandomGenerator random = context.env().random();
@@ -243,7 +243,7 @@ final class PlainBackupSender {
 
     /**
      * The ranges to read: the whole volume, or just the changes since the last backup. The latter
-     * requires that the archive use the last backup's point as its base (rule V3).
+     * requires that the archive use the last backup's point as its base.
      */
     RangeSource ranges(
         Message.ImageResume resume, Optional<StorageVolumeMetadata.LastBackup> last) {

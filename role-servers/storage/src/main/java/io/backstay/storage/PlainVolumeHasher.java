@@ -14,9 +14,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Hashes the source of a plain volume for comparison with a point in an archive (rule P13). The
- * change stamp identifies the moment being compared (rule L10): as long as the stamp is unchanged,
- * nothing has written to the source.
+ * Hashes the source of a plain volume for comparison with a point in an archive. The change stamp
+ * identifies the moment being compared: as long as the stamp is unchanged, nothing has written to
+ * the source.
  */
 final class PlainVolumeHasher {
   private final ServerContext context;

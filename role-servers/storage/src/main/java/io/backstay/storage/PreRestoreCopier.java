@@ -18,10 +18,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Saves a volume's data before an in-place restore overwrites it, if no point contains that data
- * (rule P12). The copy is stored next to the volume's file, or, for a block device, next to the
- * volume's metadata. The copy uses additional space unless the file system can share data between
- * files.
+ * Saves a volume's data before an in-place restore overwrites it, if no point contains that data.
+ * The copy is stored next to the volume's file, or, for a block device, next to the volume's
+ * metadata. The copy uses additional space unless the file system can share data between files.
  */
 final class PreRestoreCopier {
   private static final Logger LOG = LoggerFactory.getLogger(PreRestoreCopier.class);

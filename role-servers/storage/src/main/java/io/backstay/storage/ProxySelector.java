@@ -20,8 +20,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Chooses the proxy for one volume's log (rule X1): the first in the configured order that is
- * reachable and not cut off.
+ * Chooses the proxy for one volume's log: the first in the configured order that is reachable and
+ * not cut off.
  *
  * <p>A proxy is <em>cut off</em> if it accepts the log, but cannot deliver it to an archive that
  * this server can reach. That matters only if the log is kept until the archives have it: the log

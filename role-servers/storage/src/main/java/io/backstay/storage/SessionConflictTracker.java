@@ -14,7 +14,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Repeats the {@link StorageRollbackDetector} until all servers have replied. Remembers any
- * conflict until the {@link WlogSender} resolves it (rule P3).
+ * conflict until the {@link WlogSender} resolves it.
  */
 final class SessionConflictTracker {
   private static final Logger LOG = LoggerFactory.getLogger(SessionConflictTracker.class);

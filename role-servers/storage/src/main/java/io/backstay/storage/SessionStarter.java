@@ -22,9 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Ensures that a volume's log is kept for the archives (rule M2). If the log has no gap, its
- * session continues. Otherwise, these steps start a new session, and each is durable before the
- * next:
+ * Ensures that a volume's log is kept for the archives. If the log has no gap, its session
+ * continues. Otherwise, these steps start a new session, and each is durable before the next:
  *
  * <pre>
  *   ask the archives for a session number and a first gid higher than any they have seen
@@ -42,7 +41,7 @@ final class SessionStarter {
 
   /**
    * Refusals that allow an archive to be skipped: the archive has lost its files, or has an older
-   * record in which this storage server is not yet the target (rules M3, R8).
+   * record in which this storage server is not yet the target.
    */
   private static final Set<ErrorCode> MAY_BE_SKIPPED =
       Set.of(ErrorCode.NOT_AUTHORISED, ErrorCode.UNKNOWN_VOLUME);

@@ -14,7 +14,7 @@ import io.backstay.wire.Command;
 import java.io.IOException;
 import java.util.Optional;
 
-/** Takes a snapshot of a logged volume (rule M1). */
+/** Takes a snapshot of a logged volume. */
 final class SnapshotTask implements OperationTask<StorageVolumeMetadata, Work.Snapshot> {
   private final ServerContext context;
   private final VolumeMetadataStore<StorageVolumeMetadata> store;

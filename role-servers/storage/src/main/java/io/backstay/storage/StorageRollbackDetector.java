@@ -26,9 +26,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Detects whether this storage server was rolled back to an older state, for example from a
- * snapshot of its virtual machine (rule P3). After a rollback, a proxy or archive knows a cut of
- * the volume's log that this server lacks: either a newer cut, or one that differs from this
- * server's cut with that gid.
+ * snapshot of its virtual machine. After a rollback, a proxy or archive knows a cut of the volume's
+ * log that this server lacks: either a newer cut, or one that differs from this server's cut with
+ * that gid.
  *
  * <p>The proxies and archives are queried before the log is sent and before each backup.
  * Unreachable servers are retried. A detected rollback is recorded durably, and none of the
@@ -160,7 +160,7 @@ final class StorageRollbackDetector {
     }
   }
 
-  /** Sessions of other storage servers are ignored (rule R8). */
+  /** Sessions of other storage servers are ignored. */
   private boolean isMissing(Cut known) throws IOException {
     CutFeed feed = volume.cutFeed();
     boolean isOwn =

@@ -132,7 +132,7 @@ public final class StorageService implements RoleService {
     this.targets = new RestoreTargetService(context);
   }
 
-  /** Returns the record with this server's own device and log filled in (rule R8). */
+  /** Returns the record with this server's own device and log filled in. */
   private VolumeRecord ownRecord(ServerContext context, SignedContent signed)
       throws BackstayException {
     VolumeRecord record = context.recordVerifier().verify(signed);
@@ -320,7 +320,7 @@ public final class StorageService implements RoleService {
     return known.isPresent() ? known.get() : SourceIdentity.read(context.devices(), path);
   }
 
-  /** The problem reported if an unfinished in-place restore (rule P12) keeps the volume offline. */
+  /** The problem reported if an unfinished in-place restore keeps the volume offline. */
   private Optional<ReportedProblem> restoreProblem(StorageVolumeMetadata volume) {
     if (volume.state() != StorageVolumeMetadata.State.RESTORING) return Optional.empty();
     boolean runs = operations.runningKinds(volume.volume()).contains(OperationKind.RESTORE_SOURCE);
@@ -334,7 +334,7 @@ public final class StorageService implements RoleService {
                 "the volume is not being served because its in-place restore did not finish"));
   }
 
-  /** Receives an image and restores it to a path on this host (rule K6). */
+  /** Receives an image and restores it to a path on this host. */
   @Override
   public void handleTransfer(Channel channel, Message opening)
       throws BackstayException, IOException, InterruptedException {

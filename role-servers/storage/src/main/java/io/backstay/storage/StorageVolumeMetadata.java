@@ -53,7 +53,7 @@ public record StorageVolumeMetadata(
   /** Steady states. */
   public enum State {
     CLEAR,
-    /** A plain volume can be read (rule L10). */
+    /** A plain volume can be read. */
     READY,
     /** A logged volume is served, but no archive receives its log. */
     SYNC_READY,
@@ -64,8 +64,8 @@ public record StorageVolumeMetadata(
     /** As TARGET, but the volume is not served until it is started. */
     TARGET_STOPPED,
     /**
-     * An in-place restore is running, or was interrupted and is still incomplete (rule P12). The
-     * volume is not served, and no backup reads it.
+     * An in-place restore is running, or was interrupted and is still incomplete. The volume is not
+     * served, and no backup reads it.
      */
     RESTORING;
 
@@ -262,8 +262,8 @@ public record StorageVolumeMetadata(
   }
 
   /**
-   * Adopts the record if it is newer than the current one (rule M3). If the record makes this
-   * server a standby, the server stops sending its log to the archives (rule R8).
+   * Adopts the record if it is newer than the current one. If the record makes this server a
+   * standby, the server stops sending its log to the archives.
    */
   StorageVolumeMetadata withRecordIfNewer(
       SignedContent newSigned, VolumeRecord newRecord, String self) {
@@ -326,7 +326,7 @@ public record StorageVolumeMetadata(
     };
   }
 
-  // ---- in-place restore (rule P12)
+  // ---- in-place restore
 
   /** Takes the volume offline: it is no longer served or read. */
   StorageVolumeMetadata asOffline() {

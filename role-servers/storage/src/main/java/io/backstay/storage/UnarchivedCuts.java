@@ -6,8 +6,8 @@ import java.util.Optional;
 
 /**
  * The cuts of one session that have reached a proxy but not yet all archives. While an archive is
- * down, only evenly spaced cuts and the newest one are remembered (rule G1). The storage server
- * then releases its log in larger steps, but never too early. Not thread-safe.
+ * down, only evenly spaced cuts and the newest one are remembered. The storage server then releases
+ * its log in larger steps, but never too early. Not thread-safe.
  */
 final class UnarchivedCuts {
   static final int MAX = 256;

@@ -74,7 +74,7 @@ final class UpdateSourceTask<W extends Work.RecordUpdate>
     }
   }
 
-  /** Checks that the volume can have the new size. Changes nothing (rule L9). */
+  /** Checks that the volume can have the new size. Changes nothing. */
   private void checkSize(StorageVolumeMetadata before, VolumeRecord known, VolumeRecord next)
       throws BackstayException, IOException {
     String volume = before.volume();
@@ -99,7 +99,7 @@ final class UpdateSourceTask<W extends Work.RecordUpdate>
     logged.paths().requirePermitted(next);
     logged.paths().claim(next);
     // The record may already have been adopted during a log transfer, which does not resize the
-    // volume (rule M3).
+    // volume.
     long served = logged.sizeBytes(known.volume()).orElse(known.sizeBytes());
     if (next.kind() == VolumeKind.LOGGED && next.sizeBytes() != served) resize(volume, next);
     return new Completion<>(

@@ -45,7 +45,7 @@ final class WlogConnection {
 
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
-  /** How often to report that the volume is idle (rule M4). */
+  /** How often to report that the volume is idle. */
   private static final Duration IDLE_INTERVAL = Duration.ofSeconds(5);
 
   /** How often a paused transfer checks whether the write burst is over. */
@@ -106,7 +106,7 @@ final class WlogConnection {
         new RateLimiter(env, () -> isLogHalfFull() ? 0 : records.shipping().bytesPerSecondMax());
   }
 
-  /** Exchanges records; both sides keep the newer one (rule M3). */
+  /** Exchanges records; both sides keep the newer one. */
   void open() throws BackstayException, IOException, InterruptedException {
     recordVersion = currentRecordVersion();
     SignedContent record =
@@ -174,7 +174,7 @@ final class WlogConnection {
         && !context.conflicts().hasConflict();
   }
 
-  /** The record's current version. A conversation based on an older version ends (rule M3). */
+  /** The record's current version. A conversation based on an older version ends. */
   private long currentRecordVersion() {
     return records.record().map(VolumeRecord::version).orElse(0L);
   }
@@ -227,7 +227,7 @@ final class WlogConnection {
     return log.isUnderPressure() && !isLogHalfFull();
   }
 
-  /** Whether the log is so full that it must be sent without a rate limit (rule P16). */
+  /** Whether the log is so full that it must be sent without a rate limit. */
   private boolean isLogHalfFull() {
     LogPosition now = log.position();
     return now.latest() - now.oldest() >= now.capacityBlocks() / 2;
@@ -269,8 +269,8 @@ final class WlogConnection {
   }
 
   /**
-   * Reports an idle volume, so that its newest point does not age (rule M4). This needs evidence
-   * that nothing was written since the newest cut.
+   * Reports an idle volume, so that its newest point does not age. This needs evidence that nothing
+   * was written since the newest cut.
    */
   private void sendIdle() throws IOException, InterruptedException {
     if (env.nanoTime() - idleNanos < IDLE_INTERVAL.toNanos()) return;

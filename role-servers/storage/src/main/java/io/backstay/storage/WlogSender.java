@@ -28,14 +28,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends the log of one volume to its proxies (rule X1) while the volume is served:
+ * Sends the log of one volume to its proxies while the volume is served:
  *
  * <pre>
- *   a cut is recorded                                          (rule M1)
+ *   a cut is recorded
  *   the log up to this cut goes to the first proxy that accepts it, one interval at a time
  *   the proxy has stored it                                    WlogStored
  *   or all archives have stored it, if the volume requires it  WlogArchived
- *   the log up to this cut is discarded                        (rule L4)
+ *   the log up to this cut is discarded
  * </pre>
  *
  * <p>If a connection ends, unacknowledged intervals are resent, possibly to another proxy. This is
@@ -106,8 +106,8 @@ final class WlogSender implements Runnable {
 
   /**
    * Resolves a conflict with another server's log, and returns whether there was one. If this
-   * server was rolled back, the rollback is recorded and an operator must decide (rule P3).
-   * Otherwise, the session ends.
+   * server was rolled back, the rollback is recorded and an operator must decide. Otherwise, the
+   * session ends.
    */
   private boolean resolveConflict() throws InterruptedException {
     Optional<SessionConflictTracker.Conflict> found = conflicts.takeConflict();
@@ -127,14 +127,14 @@ final class WlogSender implements Runnable {
     return true;
   }
 
-  /** Whether this server retains log data even though it is a standby and sends none (rule R8). */
+  /** Whether this server retains log data even though it is a standby and sends none. */
   private boolean isRetainedNeedlessly() {
     return !log.history().session().isLocal() && !records.sendsLog();
   }
 
   /**
    * Ends a session that no archive can use. The next full backup starts a session whose number is
-   * higher than any known to the archives (rule M2).
+   * higher than any known to the archives.
    */
   private void endSession(LogSession session) throws InterruptedException {
     try {
@@ -173,8 +173,7 @@ final class WlogSender implements Runnable {
 
   /**
    * Handles damage in the log, once everything before the damage has been sent. Archives cannot use
-   * the rest, so the session ends, just as after an overflow. The next hash backup closes the gap
-   * (rule H1).
+   * the rest, so the session ends, just as after an overflow. The next hash backup closes the gap.
    */
   private void onDamage(LogSession session, MalformedLogException found)
       throws InterruptedException {
@@ -212,7 +211,7 @@ final class WlogSender implements Runnable {
   /**
    * The cut at which the next conversation starts: the last confirmed cut, or else the oldest
    * stored cut. Released log cannot be resent, even if the settings now require waiting for the
-   * archives (rule X1).
+   * archives.
    */
   private Cut resumeAt(LogSession session) throws IOException {
     Optional<Cut> known =

@@ -12,7 +12,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A guard: a child process that cleans up as soon as its parent dies or releases it. This protects
- * guests and databases when a server is killed (rules V5 and V7).
+ * guests and databases when a server is killed.
  */
 public final class CleanupProcess {
   private static final Logger LOG = LoggerFactory.getLogger(CleanupProcess.class);

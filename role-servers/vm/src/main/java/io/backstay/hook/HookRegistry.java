@@ -20,7 +20,7 @@ import java.util.function.Predicate;
  * cut, for example to make a database flush its data.
  *
  * <p>Hooks are stored only in the storage server's own directory, which nobody else can write to. A
- * server therefore never executes a command received from another host (rule V7).
+ * server therefore never executes a command received from another host.
  */
 public final class HookRegistry {
   private static final String DIRECTORY = "hooks";

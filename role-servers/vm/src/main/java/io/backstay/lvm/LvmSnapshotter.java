@@ -12,9 +12,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Creates a snapshot of a logical volume for the duration of one backup (rule AT10). A guard
- * process removes it even if the server is killed. After a power loss, {@link #removeLeftovers}
- * does.
+ * Creates a snapshot of a logical volume for the duration of one backup. A guard process removes it
+ * even if the server is killed. After a power loss, {@link #removeLeftovers} does.
  */
 public final class LvmSnapshotter {
   private static final Logger LOG = LoggerFactory.getLogger(LvmSnapshotter.class);

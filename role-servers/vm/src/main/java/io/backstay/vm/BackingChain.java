@@ -22,7 +22,7 @@ import java.util.regex.Matcher;
 /**
  * A disk image with its backing files, for QEMU's tools. They run with this server's privileges, so
  * they are told every file and every format. If they guessed, a guest could write a qcow2 header to
- * its raw disk, and name any file of the host as its backing file (rule U5).
+ * its raw disk, and name any file of the host as its backing file.
  *
  * <p>As in libvirt, the definition takes precedence over the images' headers. The files are passed
  * as open handles, so they cannot be replaced by links in the meantime.

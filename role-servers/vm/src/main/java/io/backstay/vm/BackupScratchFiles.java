@@ -18,7 +18,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The files in which QEMU keeps the blocks that a guest overwrites during a backup (rule V11).
+ * The files in which QEMU keeps the blocks that a guest overwrites during a backup.
  *
  * <p><b>The guest comes first.</b> If such a file could not grow, the guest would be paused at its
  * next write. So space is allocated ahead of its use, where no other program can take it. The guard
@@ -146,7 +146,7 @@ final class BackupScratchFiles {
 
   /**
    * The disk's directory, provided that no other user can write to it. Otherwise that user could
-   * replace our new file with a link, and we would overwrite the link's target (rule U5).
+   * replace our new file with a link, and we would overwrite the link's target.
    *
    * @param source file or device of the disk
    * @param images the fallback directory, which QEMU can also write to

@@ -21,17 +21,17 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Tracks what the guest has written since earlier backup moments. QEMU records this in dirty
- * bitmaps, so that a backup reads only the changed blocks (rule V3).
+ * bitmaps, so that a backup reads only the changed blocks.
  *
  * <p>A bitmap is created shortly before a backup moment and named after the moment's id. It keeps
  * recording until a later backup of the disk has become a point. That backup reads a copy of the
  * bitmap taken after its own backup moment, so a bitmap may mark too many blocks, but never too
  * few.
  *
- * <p><b>In case of doubt, everything is compared (rule V4).</b> Bitmaps exist only in QEMU's
- * memory, so none survives a restart of QEMU: a bitmap would miss data written while QEMU was off,
- * or lost when QEMU was killed. Each bitmap has a seal: the disk's last block is marked dirty
- * without being written. The seal is lost if the bitmap was cleared or the disk was resized.
+ * <p><b>In case of doubt, everything is compared.</b> Bitmaps exist only in QEMU's memory, so none
+ * survives a restart of QEMU: a bitmap would miss data written while QEMU was off, or lost when
+ * QEMU was killed. Each bitmap has a seal: the disk's last block is marked dirty without being
+ * written. The seal is lost if the bitmap was cleared or the disk was resized.
  */
 final class DirtyBitmapTracker {
   private static final Logger LOG = LoggerFactory.getLogger(DirtyBitmapTracker.class);

@@ -6,8 +6,7 @@ import java.nio.file.Path;
 
 /**
  * Captures the moment of a backup while the guest's file systems are frozen, if the guest has an
- * agent (rule V7). All completed writes are then on disk, and the restored file systems need no
- * repair.
+ * agent. All completed writes are then on disk, and the restored file systems need no repair.
  *
  * <p>A separate process freezes and thaws the guest, so that the guest resumes even if our process
  * dies, or the backup hangs or fails to start.

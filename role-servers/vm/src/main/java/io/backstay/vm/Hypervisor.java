@@ -39,8 +39,8 @@ import java.util.stream.Stream;
 
 /**
  * The virtual machines of a storage server's host. Only this server calls libvirt, so commands work
- * from any machine (rule V13). {@link VmCoverageResolver} decides what is backed up, {@link
- * VmCutRegistry} captures the moments, and {@link VmRestoreService} brings VMs back.
+ * from any machine. {@link VmCoverageResolver} decides what is backed up, {@link VmCutRegistry}
+ * captures the moments, and {@link VmRestoreService} brings VMs back.
  */
 public final class Hypervisor implements VmHost {
   /**

@@ -15,10 +15,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The NBD server of a running VM (rule V5). If a backup job is aborted while a client is in the
- * middle of its handshake, QEMU hangs for good, and so does the guest. A flag file therefore exists
- * during each handshake. The guard removes the socket, so that no new handshake can begin, and
- * aborts the job only once the flag is gone.
+ * The NBD server of a running VM. If a backup job is aborted while a client is in the middle of its
+ * handshake, QEMU hangs for good, and so does the guest. A flag file therefore exists during each
+ * handshake. The guard removes the socket, so that no new handshake can begin, and aborts the job
+ * only once the flag is gone.
  */
 final class QemuNbdEndpoint implements NbdEndpoint {
   /** The guard waits twice as long, and then knows that this process is frozen. */

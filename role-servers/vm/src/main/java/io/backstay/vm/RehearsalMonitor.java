@@ -10,7 +10,7 @@ import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Decides whether the guest of a rehearsal has booted (rule V17). */
+/** Decides whether the guest of a rehearsal has booted. */
 final class RehearsalMonitor {
   private static final Logger LOG = LoggerFactory.getLogger(RehearsalMonitor.class);
 

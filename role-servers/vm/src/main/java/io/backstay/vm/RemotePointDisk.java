@@ -28,9 +28,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A point that is read from archives on any host, over the group's TLS connections (rule V13). If
- * an archive fails, the next one that has the same moment is used. While none is reachable, reads
- * wait, so that a guest sees a delay rather than an error.
+ * A point that is read from archives on any host, over the group's TLS connections. If an archive
+ * fails, the next one that has the same moment is used. While none is reachable, reads wait, so
+ * that a guest sees a delay rather than an error.
  */
 final class RemotePointDisk implements Export {
   private static final Logger LOG = LoggerFactory.getLogger(RemotePointDisk.class);

@@ -20,12 +20,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The disks of a running virtual machine (rule V1). QEMU preserves their state at the backup
- * moment: before the guest first overwrites a block, the old data is copied to a scratch file. The
- * disks are read over NBD.
+ * The disks of a running virtual machine. QEMU preserves their state at the backup moment: before
+ * the guest first overwrites a block, the old data is copied to a scratch file. The disks are read
+ * over NBD.
  *
- * <p><b>The guest comes first (rule V5).</b> A guard process keeps the {@link BackupScratchFiles}
- * space ahead of the guest, and cleans everything up as soon as this process dies.
+ * <p><b>The guest comes first.</b> A guard process keeps the {@link BackupScratchFiles} space ahead
+ * of the guest, and cleans everything up as soon as this process dies.
  */
 final class RunningVmDisks implements FrozenDiskSet {
   private static final Logger LOG = LoggerFactory.getLogger(RunningVmDisks.class);

@@ -22,8 +22,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The disks of a stopped virtual machine. They are read without a lock, so that the VM can be
- * started at any time (rule V5). Starting the VM invalidates this view, and the backup then starts
- * over on the running VM.
+ * started at any time. Starting the VM invalidates this view, and the backup then starts over on
+ * the running VM.
  */
 final class StoppedVmDisks implements FrozenDiskSet {
   private static final Logger LOG = LoggerFactory.getLogger(StoppedVmDisks.class);
@@ -168,7 +168,7 @@ final class StoppedVmDisks implements FrozenDiskSet {
     return wasShutDown ? Consistency.COMPLETE : Consistency.CRASH_CONSISTENT;
   }
 
-  /** Writes from before the VM was stopped are no longer in any bitmap (rule V4). */
+  /** Writes from before the VM was stopped are no longer in any bitmap. */
   @Override
   public Optional<ChangedExtents> changesSince(String id, String target) {
     return Optional.empty();

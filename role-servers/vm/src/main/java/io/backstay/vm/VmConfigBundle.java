@@ -22,8 +22,8 @@ import java.util.zip.ZipInputStream;
 import java.util.zip.ZipOutputStream;
 
 /**
- * Everything of a virtual machine's moment except its disks (rules V8 and V14). It is backed up
- * like one more disk, which is mostly empty:
+ * Everything of a virtual machine's moment except its disks. It is backed up like one more disk,
+ * which is mostly empty:
  *
  * <pre>
  *   0        the definition in UTF-8, padded with zeroes

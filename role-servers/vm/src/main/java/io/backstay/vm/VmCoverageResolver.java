@@ -18,8 +18,8 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * Decides which virtual machines of this host are backed up, and into which volumes (rule V14). A
- * pure function of what libvirt, the operators and the catalog say.
+ * Decides which virtual machines of this host are backed up, and into which volumes. A pure
+ * function of what libvirt, the operators and the catalog say.
  *
  * @param self this storage server
  */

@@ -20,8 +20,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A point-in-time view of a virtual machine's disks (rule V1) and definition (rule V8). The disks
- * are read one at a time.
+ * A point-in-time view of a virtual machine's disks and definition. The disks are read one at a
+ * time.
  */
 final class VmCut {
   private static final Logger LOG = LoggerFactory.getLogger(VmCut.class);

@@ -12,8 +12,8 @@ import org.w3c.dom.Node;
 import org.w3c.dom.Text;
 
 /**
- * The part of libvirt's domain format that Backstay understands (rule V12). A stored definition may
- * come from a compromised host, and is safe to check only if libvirt reads it exactly as we do.
+ * The part of libvirt's domain format that Backstay understands. A stored definition may come from
+ * a compromised host, and is safe to check only if libvirt reads it exactly as we do.
  */
 final class VmDefinitionSchema {
   /**

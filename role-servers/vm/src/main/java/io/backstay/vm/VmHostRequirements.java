@@ -19,9 +19,8 @@ import org.w3c.dom.Node;
 import org.w3c.dom.Text;
 
 /**
- * What a definition needs from the host on which it is restored (rules V12 and V13). libvirt runs
- * as root and does what a definition says, so a definition from a compromised host could take over
- * this one.
+ * What a definition needs from the host on which it is restored. libvirt runs as root and does what
+ * a definition says, so a definition from a compromised host could take over this one.
  */
 final class VmHostRequirements {
   private static final String UNKNOWN = "unknown setting in ";

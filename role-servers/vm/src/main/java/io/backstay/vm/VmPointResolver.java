@@ -32,8 +32,8 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
- * The backup moments of one virtual machine, at all archives that respond (rule V13). Points belong
- * to the same moment if they have the same time.
+ * The backup moments of one virtual machine, at all archives that respond. Points belong to the
+ * same moment if they have the same time.
  */
 final class VmPointResolver {
   /** Limits the search for a complete moment, because each one needs its definition. */

@@ -68,8 +68,8 @@ record VmRestorePaths(String directory, String stem, String id) {
   }
 
   /**
-   * Checks that no other user can put links into the directory (rule U5), and that QEMU can reach
-   * files in it.
+   * Checks that no other user can put links into the directory, and that QEMU can reach files in
+   * it.
    *
    * @param option the command-line option that chooses another directory
    */

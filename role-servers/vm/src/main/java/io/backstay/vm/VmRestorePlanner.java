@@ -38,10 +38,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/**
- * Turns an order into a job, and refuses it if the VM could not run here (rules V12 and V13).
- * Changes nothing.
- */
+/** Turns an order into a job, and refuses it if the VM could not run here. Changes nothing. */
 final class VmRestorePlanner {
   private static final DateTimeFormatter FILE_TIME =
       DateTimeFormatter.ofPattern("uuuuMMdd-HHmmss").withZone(ZoneOffset.UTC);

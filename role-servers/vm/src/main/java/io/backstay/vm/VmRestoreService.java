@@ -29,10 +29,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The restores and rehearsals of virtual machines on this host (rules V12 and V17). Each has a file
- * with its {@link VmRestoreJob}, and one with its {@link VmConfigBundle}. Once launched, a job
- * continues without Temporal, also after a restart of this server, because a running guest depends
- * on it.
+ * The restores and rehearsals of virtual machines on this host. Each has a file with its {@link
+ * VmRestoreJob}, and one with its {@link VmConfigBundle}. Once launched, a job continues without
+ * Temporal, also after a restart of this server, because a running guest depends on it.
  */
 final class VmRestoreService {
   private static final Logger LOG = LoggerFactory.getLogger(VmRestoreService.class);

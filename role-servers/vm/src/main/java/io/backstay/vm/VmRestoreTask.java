@@ -289,7 +289,7 @@ final class VmRestoreTask {
     return directory.resolveSibling("%s.before-%s".formatted(job.uuid(), job.files().stem()));
   }
 
-  /** The VM's volumes may now move to this server, and its new disks are added (rule V13). */
+  /** The VM's volumes may now move to this server, and its new disks are added. */
   private void include() throws IOException {
     context
         .settings()

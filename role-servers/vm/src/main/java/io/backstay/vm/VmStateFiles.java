@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 import org.w3c.dom.Element;
 
 /**
- * The state of a virtual machine outside its disks and its definition (rule V14).
+ * The state of a virtual machine outside its disks and its definition.
  *
  * @param files what is backed up, by its name in a {@link VmConfigBundle}
  * @param omissions what cannot be backed up
@@ -183,7 +183,7 @@ record VmStateFiles(Map<String, Path> files, List<VmInfo.OmittedDevice> omission
   SortedMap<String, byte[]> read() throws IOException {
     SortedMap<String, byte[]> content = new TreeMap<>();
     for (Map.Entry<String, Path> file : files.entrySet())
-      // QEMU and swtpm own their files, and could replace one with a link to a secret (rule U5).
+      // QEMU and swtpm own their files, and could replace one with a link to a secret.
       try (PathHandle handle = PathHandle.openFileOrDevice(file.getValue())) {
         if (handle.isBlockDevice()) throw new IOException(handle + " has become a block device");
         content.put(file.getKey(), readUntilStable(handle));

@@ -50,10 +50,7 @@ public final class BackupSteps {
     return new BackupSteps(steps, OperationKind.HASH_BACKUP, ATTEMPTS_MAX + 1);
   }
 
-  /**
-   * Starts the backup over if the source grew, or if the log written meanwhile was discarded (rule
-   * X5).
-   */
+  /** Starts the backup over if the source grew, or if the log written meanwhile was discarded. */
   public TransferResult withRetries(Supplier<TransferResult> backup) {
     for (int count = 1; ; count++) {
       attempt++;
@@ -99,7 +96,7 @@ public final class BackupSteps {
 
   /**
    * The image of a logged volume is restorable only once the log written during the transfer has
-   * arrived too (rule X4).
+   * arrived too.
    */
   public TransferResult awaitRestorable(TransferResult transfer) {
     FullBackupPlan plan = transfer.plan();
@@ -115,8 +112,8 @@ public final class BackupSteps {
   }
 
   /**
-   * Starts a replication to each replica, without waiting for it (rule H7). One that is already
-   * running continues until it has copied the newest point.
+   * Starts a replication to each replica, without waiting for it. One that is already running
+   * continues until it has copied the newest point.
    *
    * @param archive the archive with the new point
    */

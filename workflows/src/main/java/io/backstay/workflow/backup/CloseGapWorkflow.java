@@ -12,7 +12,7 @@ import java.util.Optional;
 
 /**
  * Resumes continuous backup with a hash backup, after an overflow or a reset has left a gap in a
- * volume's log (rule H8). A worker starts one run for each gap.
+ * volume's log. A worker starts one run for each gap.
  */
 @WorkflowInterface
 public interface CloseGapWorkflow {
@@ -32,7 +32,7 @@ public interface CloseGapWorkflow {
 
     /**
      * The run for the volume's current gap; empty if there is none, or if an operator must decide
-     * because the storage server was rolled back (rule P3).
+     * because the storage server was rolled back.
      */
     public static Optional<Input> of(VolumeRecord record, Reply.VolumeInfo atStorage) {
       return atStorage

@@ -9,7 +9,7 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * The volumes of a common snapshot (rule S5).
+ * The volumes of a common snapshot.
  *
  * @param volume the names as given in the input
  * @param parts sorted by volume

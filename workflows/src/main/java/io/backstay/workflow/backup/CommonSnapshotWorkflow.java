@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Takes snapshots of several logged volumes at one instant, and waits until archives can restore
- * them (rule S5). An interrupted attempt is not resumed: the next one chooses a new instant.
+ * them. An interrupted attempt is not resumed: the next one chooses a new instant.
  */
 @WorkflowInterface
 public interface CommonSnapshotWorkflow {

@@ -81,8 +81,8 @@ public record FullBackupPlan(
   }
 
   /**
-   * Archives that receive the backup by replication (rule H7). Logged volumes need this too,
-   * because the log contains no image.
+   * Archives that receive the backup by replication. Logged volumes need this too, because the log
+   * contains no image.
    */
   private static List<String> others(VolumeRecord record, String archive) {
     return archive.equals(record.primary()) ? record.allArchivesExcept(archive) : record.replicas();

@@ -42,7 +42,7 @@ public interface FullBackupWorkflow {
    * @param bytesRead bytes of the volume, including zero ranges
    * @param bytesSent payload bytes on the wire, including those that were sent twice
    * @param bytesResent payload bytes that were resent after an interruption
-   * @param proof evidence of whether the source was written to during the backup (rule L10)
+   * @param proof evidence of whether the source was written to during the backup
    */
   record Result(
       String volume,

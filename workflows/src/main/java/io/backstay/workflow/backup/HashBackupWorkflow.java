@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Compares a volume with the newest point of an archive and sends only the differences. For a plain
- * volume, this creates the next point (rule H6). For a logged volume, it resumes the backup after a
- * gap in the log (rule H1).
+ * volume, this creates the next point. For a logged volume, it resumes the backup after a gap in
+ * the log.
  */
 @WorkflowInterface
 public interface HashBackupWorkflow {

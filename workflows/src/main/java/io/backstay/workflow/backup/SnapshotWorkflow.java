@@ -11,8 +11,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes a snapshot of a logged volume and waits until an archive can restore it (rule M1). Does not
- * reserve the volume (rule K2).
+ * Takes a snapshot of a logged volume and waits until an archive can restore it. Does not reserve
+ * the volume.
  */
 @WorkflowInterface
 public interface SnapshotWorkflow {

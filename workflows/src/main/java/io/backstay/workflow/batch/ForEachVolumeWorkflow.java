@@ -21,7 +21,7 @@ import java.util.stream.Collectors;
 
 /**
  * Starts the same run for each of several volumes, a few at a time. Used by schedules. If one
- * volume's run fails or waits, the others continue (rule G7).
+ * volume's run fails or waits, the others continue.
  */
 @WorkflowInterface
 public interface ForEachVolumeWorkflow {
@@ -112,7 +112,7 @@ public interface ForEachVolumeWorkflow {
           .collect(Collectors.toSet());
     }
 
-    /** Whether all volumes share one run, which gets their names separated by commas (rule S5). */
+    /** Whether all volumes share one run, which gets their names separated by commas. */
     public boolean isSingleRun() {
       return run.equals("CommonSnapshot");
     }

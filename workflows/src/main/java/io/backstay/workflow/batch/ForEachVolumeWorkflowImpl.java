@@ -33,7 +33,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Starts one child workflow per volume, when {@link RunQueue} permits it (rule G7).
+ * Starts one child workflow per volume, when {@link RunQueue} permits it.
  *
  * <p><b>Rounds overlap.</b> A schedule starts a round whenever one is due. The new round takes over
  * the queue of the previous one and puts those volumes first, so that every volume gets its turn
@@ -41,8 +41,8 @@ import java.util.stream.Stream;
  * still open. The previous round finishes when all its runs have finished.
  *
  * <p><b>The history is bounded.</b> After {@link #STEPS_MAX} steps, a child of the same type
- * continues with the rest of the queue (rule G9). Temporal's continue-as-new would lose the results
- * of the runs that are still open.
+ * continues with the rest of the queue. Temporal's continue-as-new would lose the results of the
+ * runs that are still open.
  */
 public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
   /** Each child and each poll of the open runs is a step, and adds about ten events. */

@@ -8,7 +8,7 @@ import java.io.IOException;
 import java.util.Base64;
 import java.util.Optional;
 
-/** The input field {@code grant}: base64 of the JSON of a {@link SignedContent} grant (rule K5). */
+/** The input field {@code grant}: base64 of the JSON of a {@link SignedContent} grant. */
 public final class GrantCodec {
   private static final int CHARACTERS_MAX = 64 * 1024;
 

@@ -11,7 +11,7 @@ import java.util.Map;
 
 /**
  * Moves grants into the metadata of Temporal payloads to hide them from the web UI, which shows
- * only payload data (rule K5). Inputs with the grant in the data are also accepted.
+ * only payload data. Inputs with the grant in the data are also accepted.
  */
 final class GrantMetadataCodec {
   private static final String FIELD = "grant";

@@ -4,7 +4,7 @@ import io.backstay.model.Names;
 import java.util.Objects;
 import java.util.Optional;
 
-/** A path on a host: {@code [NODE:]/absolute/path} (rule K6). A one-host group can omit NODE. */
+/** A path on a host: {@code [NODE:]/absolute/path}. A one-host group can omit NODE. */
 public record HostPath(Optional<String> host, String path) {
   /** The Linux limit on path length. */
   private static final int PATH_CHARACTERS_MAX = 4095;

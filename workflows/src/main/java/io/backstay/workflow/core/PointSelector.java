@@ -12,7 +12,7 @@ import java.util.stream.Stream;
  * Selects a point by gid, time or label; the default is the newest point. Used in inputs and on the
  * command line.
  *
- * @param at selects the newest point that is valid for this time (rule M4)
+ * @param at selects the newest point that is valid for this time
  * @param maxGap how much older than {@code at} the point may be, such as "15m"; null for the
  *     volume's default
  */

@@ -3,7 +3,7 @@ package io.backstay.workflow.core;
 import io.temporal.common.SearchAttributeKey;
 import java.util.List;
 
-/** The search attributes of runs in Temporal (rule F3). */
+/** The search attributes of runs in Temporal. */
 public final class RunAttributes {
   public static final SearchAttributeKey<String> VOLUME =
       SearchAttributeKey.forKeyword("BackstayVolume");
@@ -13,7 +13,7 @@ public final class RunAttributes {
   /** Name of the memo field with the volume. Memo fields need no registration. */
   public static final String MEMO_VOLUME = "volume";
 
-  /** Name of the memo field with the first plan of a run that was started again (rule C1). */
+  /** Name of the memo field with the first plan of a run that was started again. */
   public static final String MEMO_PLAN = "plan";
 
   /** Name of the memo field that marks a child run which outlives its parent. */

@@ -6,7 +6,7 @@ import io.temporal.activity.ActivityMethod;
 import java.util.List;
 import java.util.Map;
 
-/** Requests to Temporal about other runs (rules G7, Q12). */
+/** Requests to Temporal about other runs. */
 @ActivityInterface
 public interface RunControlActivities {
   /**

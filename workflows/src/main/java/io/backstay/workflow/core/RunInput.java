@@ -40,7 +40,7 @@ public interface RunInput<R> extends StrictJson {
   /** A one-line summary. */
   String summary();
 
-  /** Whether the run destroys data, so that an operator must permit it (rule U3). */
+  /** Whether the run destroys data, so that an operator must permit it. */
   default boolean needsGrant() {
     return operationKind().isDestructive();
   }

@@ -46,8 +46,7 @@ import java.util.stream.Collectors;
 /**
  * Converts run inputs, run results and activity values to and from JSON. Inputs from users are
  * checked strictly: an unknown field or a wrong type is refused as {@code bad-input}. In all other
- * values, unknown fields are ignored, so that a worker can read values from a newer worker (rule
- * K7).
+ * values, unknown fields are ignored, so that a worker can read values from a newer worker.
  */
 public final class RunPayloads {
   private static final ObjectMapper STRICT = strictMapper();
@@ -218,7 +217,7 @@ public final class RunPayloads {
     }
   }
 
-  /** Input that could not be read fails the run with type {@code bad-input} (rule F3). */
+  /** Input that could not be read fails the run with type {@code bad-input}. */
   private static final class BadInputFailureConverter implements FailureConverter {
     private final FailureConverter plain = new DefaultFailureConverter();
 

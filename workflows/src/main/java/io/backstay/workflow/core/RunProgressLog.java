@@ -9,7 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** A run's progress, shown by the {@code status} query and in the web UI (rule K4). */
+/** A run's progress, shown by the {@code status} query and in the web UI. */
 public final class RunProgressLog implements RunHandlers {
   /** Limits the length, because anybody can send a signal. */
   private static final int TEXT_BYTES_MAX = 1000;

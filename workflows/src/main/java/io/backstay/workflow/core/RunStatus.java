@@ -5,7 +5,7 @@ import io.backstay.model.OperationKind;
 
 /**
  * The result of the {@code status} query: the current step of a run. For the progress of an
- * operation, ask its server with {@link io.backstay.wire.Command.WatchOperation} (rule K4).
+ * operation, ask its server with {@link io.backstay.wire.Command.WatchOperation}.
  *
  * @param step description, such as "reserving", "sending vol0 to a0", "done"
  * @param plan description of the decisions; null before the plan is made

@@ -34,11 +34,11 @@ import java.util.function.LongFunction;
 import java.util.function.Supplier;
 
 /**
- * The common steps of all runs: reserve and release (rule K2), plan (rule F1), run an operation,
- * and stop it when the run is cancelled (rule K3). For workflow code only.
+ * The common steps of all runs: reserve and release, plan, run an operation, and stop it when the
+ * run is cancelled. For workflow code only.
  */
 public final class RunSteps {
-  /** Unlimited retries, at most ten seconds apart. The web UI shows the attempts (rule K4). */
+  /** Unlimited retries, at most ten seconds apart. The web UI shows the attempts. */
   private static final RetryOptions RETRY =
       RetryOptions.newBuilder()
           .setInitialInterval(Duration.ofSeconds(1))
@@ -86,7 +86,7 @@ public final class RunSteps {
     return progressLog;
   }
 
-  /** Checks the input, which is null if a run was started in Temporal without one (rule F3). */
+  /** Checks the input, which is null if a run was started in Temporal without one. */
   public <T extends RunInput<?>> T begin(T given) {
     if (given == null) {
       throw ApplicationFailures.of(
@@ -103,9 +103,9 @@ public final class RunSteps {
   }
 
   /**
-   * Waits until an operator has permitted this run to destroy data (rule U3). Runs started by the
-   * backstay command get this permission immediately. For other runs, the web UI shows the command
-   * to use. The servers check the permission.
+   * Waits until an operator has permitted this run to destroy data. Runs started by the backstay
+   * command get this permission immediately. For other runs, the web UI shows the command to use.
+   * The servers check the permission.
    */
   public void awaitGrant() {
     String waiting =
@@ -120,7 +120,7 @@ public final class RunSteps {
     progressLog.recordCompleted("approved by an operator");
   }
 
-  /** The id of one of this run's operations. It stays the same after a reset (rule K3). */
+  /** The id of one of this run's operations. It stays the same after a reset. */
   private String operation(String step) {
     return originalRunId() + "/" + step;
   }
@@ -137,7 +137,7 @@ public final class RunSteps {
         server, operation(step), input.volume(), epoch, work, Optional.empty());
   }
 
-  /** One operation of this run at one archive, with a hold instead of a reservation (rule X10). */
+  /** One operation of this run at one archive, with a hold instead of a reservation. */
   public OperationRequest newRequestWithHold(String archive, String step, long gid, Work work) {
     return newRequestWithHold(input.volume(), archive, step, gid, work);
   }
@@ -153,7 +153,7 @@ public final class RunSteps {
 
   /**
    * Reserves the volume, does the work and releases the volume, even if the work fails. A run that
-   * lost its reservation has nothing to release (rule K2).
+   * lost its reservation has nothing to release.
    */
   public <R> R withReservation(LongFunction<R> work) {
     return withReservation(input.operationKind(), work);
@@ -165,7 +165,7 @@ public final class RunSteps {
    */
   public <R> R withReservation(OperationKind kind, LongFunction<R> work) {
     progressLog.beginStep("reserving " + input.volume());
-    // A quarantined copy has no reservations of its own (rule J4).
+    // A quarantined copy has no reservations of its own.
     var request =
         new ReservationActivities.Request(
             Names.originalVolume(input.volume()),
@@ -210,8 +210,8 @@ public final class RunSteps {
 
   /**
    * Marks this run as finished in the catalog. The run can then destroy nothing, even if it is
-   * resumed from an older copy of Temporal's database (rule K11). Releasing a reservation also
-   * marks the run as finished.
+   * resumed from an older copy of Temporal's database. Releasing a reservation also marks the run
+   * as finished.
    */
   private void recordRunEnded() {
     String ending = "record that this run has ended";
@@ -226,7 +226,7 @@ public final class RunSteps {
     progressLog.recordCompleted("released " + held.volume());
   }
 
-  /** Makes a plan in an activity, displays it, and returns it (rule F1). */
+  /** Makes a plan in an activity, displays it, and returns it. */
   public <A, P extends Plan> P plan(Class<A> activities, Function<A, P> choice) {
     progressLog.beginStep("planning");
     Optional<P> saved = hasPlanned ? Optional.empty() : savedPlan();
@@ -241,7 +241,7 @@ public final class RunSteps {
     return plan;
   }
 
-  /** The plan that the run had made before Temporal lost it (rule C1). */
+  /** The plan that the run had made before Temporal lost it. */
   @SuppressWarnings("unchecked") // The same step of the same workflow made it.
   private static <P extends Plan> Optional<P> savedPlan() {
     OpenRun.SavedPlan saved =
@@ -255,8 +255,8 @@ public final class RunSteps {
 
   /**
    * Executes an operation. The server is told to stop only if the run is cancelled: losing a worker
-   * or Temporal does not stop the operation (rule K3). A cancelled run ends here even if the
-   * operation has completed, because Temporal discards the result.
+   * or Temporal does not stop the operation. A cancelled run ends here even if the operation has
+   * completed, because Temporal discards the result.
    */
   public <T extends WorkResult> T execute(
       OperationRequest request, String description, Class<T> type) {
@@ -287,7 +287,7 @@ public final class RunSteps {
     return new CanceledFailure("cancelled while " + description);
   }
 
-  /** Holds the order's point during the work (rule X10). */
+  /** Holds the order's point during the work. */
   public <R> R withHold(OperationRequest request, Supplier<R> work) {
     String point = "point %d of %s".formatted(request.heldGid().orElseThrow(), request.volume());
     progressLog.beginStep("holding " + point);
@@ -419,7 +419,7 @@ public final class RunSteps {
     Workflow.newDetachedCancellationScope(() -> run(work)).run();
   }
 
-  /** Whether another run has taken over the volume. If so, nothing is rolled back (rule K2). */
+  /** Whether another run has taken over the volume. If so, nothing is rolled back. */
   public static boolean isSuperseded(TemporalFailure failure) {
     return ApplicationFailures.hasCode(failure, ErrorCode.SUPERSEDED);
   }

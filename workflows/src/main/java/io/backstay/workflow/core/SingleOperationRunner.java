@@ -12,8 +12,8 @@ import java.util.function.Function;
 
 /**
  * The body of a workflow that makes a plan, executes one operation on one server, and returns the
- * result. If the operation needs a reservation, the run reserves the volume (rule K2). Otherwise,
- * the run holds the point that it reads (rule X10).
+ * result. If the operation needs a reservation, the run reserves the volume. Otherwise, the run
+ * holds the point that it reads.
  */
 public final class SingleOperationRunner {
   private final OperationKind kind;

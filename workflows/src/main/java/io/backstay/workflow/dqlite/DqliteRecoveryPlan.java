@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
-/** The storage servers on the hosts of a dqlite cluster (rule P22). */
+/** The storage servers on the hosts of a dqlite cluster. */
 public record DqliteRecoveryPlan(Head head, String volume, List<DqliteNodeLocation> places)
     implements Plan {
   /**

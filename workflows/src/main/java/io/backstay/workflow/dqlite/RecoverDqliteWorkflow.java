@@ -17,7 +17,7 @@ import java.util.List;
 
 /**
  * Recovers a dqlite or cowsql cluster that has lost most of its nodes, on hosts that run Backstay
- * storage servers (rule P22). Prepares new directories and installs them once an operator approves.
+ * storage servers. Prepares new directories and installs them once an operator approves.
  */
 @WorkflowInterface
 public interface RecoverDqliteWorkflow {

@@ -19,7 +19,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The new primary archive of a volume (rule R6).
+ * The new primary archive of a volume.
  *
  * @param record the record, updated with the new primary archive
  * @param before the previous primary archive

@@ -10,8 +10,8 @@ import io.temporal.workflow.WorkflowMethod;
 import java.util.Objects;
 
 /**
- * Makes another archive the primary of a volume, without restarting any server (rule R6). Restores
- * and backups then use the new primary by default.
+ * Makes another archive the primary of a volume, without restarting any server. Restores and
+ * backups then use the new primary by default.
  */
 @WorkflowInterface
 public interface ChangePrimaryWorkflow {

@@ -10,8 +10,8 @@ import java.util.Optional;
 
 /**
  * Reserves the volume, makes a plan, writes the record, and sends the record to the new primary
- * archive first (rule R6). The other archives need not be reachable: they get the record with the
- * next diffs (rule M3). A rerun completes an interrupted run.
+ * archive first. The other archives need not be reachable: they get the record with the next diffs.
+ * A rerun completes an interrupted run.
  */
 public final class ChangePrimaryWorkflowImpl implements ChangePrimaryWorkflow {
   private final RunSteps steps = new RunSteps(OperationKind.SET_VOLUME);

@@ -16,8 +16,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The next step in moving a volume off a server (rule R9). It is recomputed after each step, so a
- * new run can resume an interrupted drain.
+ * The next step in moving a volume off a server. It is recomputed after each step, so a new run can
+ * resume an interrupted drain.
  *
  * <p>No step deletes anything. The server keeps its copy, which is no longer updated.
  *
@@ -133,9 +133,7 @@ public record DrainPlan(
           .isEmpty();
     }
 
-    /**
-     * Clients write directly to each storage server; only the user can disconnect them (rule R8).
-     */
+    /** Clients write directly to each storage server; only the user can disconnect them. */
     private DrainPlan drainStorage() throws BackstayException {
       String volume = record.volume();
       String leaving = request.leaving();

@@ -18,7 +18,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 
-/** Chooses the server that takes over each volume of a drained server (rule R9). */
+/** Chooses the server that takes over each volume of a drained server. */
 public final class DrainTargetSelector {
   private DrainTargetSelector() {}
 
@@ -81,7 +81,7 @@ public final class DrainTargetSelector {
     return targets;
   }
 
-  /** A copy that was made in place of a lost archive takes over from it (rule Q12). */
+  /** A copy that was made in place of a lost archive takes over from it. */
   private static Optional<String> substitute(
       VolumeRecord record, String server, Set<String> reachable) {
     if (!record.allArchives().contains(server) || record.substitutes().contains(server))

@@ -9,8 +9,8 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * Moves one volume off an archive or a proxy while the volume is in use (rule R9). The server keeps
- * its copy of the volume, but that copy is no longer needed.
+ * Moves one volume off an archive or a proxy while the volume is in use. The server keeps its copy
+ * of the volume, but that copy is no longer needed.
  */
 @WorkflowInterface
 public interface DrainVolumeWorkflow {

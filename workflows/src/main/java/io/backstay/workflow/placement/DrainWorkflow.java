@@ -10,8 +10,8 @@ import java.util.Map;
 import java.util.Objects;
 
 /**
- * Moves all volumes off a server, a few at a time, so that the server can be shut down (rule R9).
- * If one volume fails, the others continue. The next run handles the remaining volumes.
+ * Moves all volumes off a server, a few at a time, so that the server can be shut down. If one
+ * volume fails, the others continue. The next run handles the remaining volumes.
  */
 @WorkflowInterface
 public interface DrainWorkflow {

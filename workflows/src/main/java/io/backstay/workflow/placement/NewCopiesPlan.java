@@ -5,7 +5,7 @@ import io.backstay.policy.Plan;
 import java.util.Map;
 
 /**
- * The copies that a repair makes (rule Q12).
+ * The copies that a repair makes.
  *
  * @param waiting why volumes get no new copy, by volume
  */

@@ -10,8 +10,8 @@ import java.util.Map;
 import java.util.Objects;
 
 /**
- * Makes one new copy of each volume that lacks one because an archive is unreachable (rule Q12): a
- * few at a time, and those with the fewest copies first. If one volume fails, the others continue.
+ * Makes one new copy of each volume that lacks one because an archive is unreachable: a few at a
+ * time, and those with the fewest copies first. If one volume fails, the others continue.
  */
 @WorkflowInterface
 public interface NewCopiesWorkflow {

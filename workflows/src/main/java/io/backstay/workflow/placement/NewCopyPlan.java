@@ -12,7 +12,7 @@ import java.util.Set;
 import java.util.function.Function;
 
 /**
- * The next step toward one new copy of a volume (rule Q12).
+ * The next step toward one new copy of a volume.
  *
  * @param record the volume's current record
  * @param server the archive that gets the copy

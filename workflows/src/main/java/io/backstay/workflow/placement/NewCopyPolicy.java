@@ -24,7 +24,7 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 
 /**
- * Decides which volumes get a new copy because an archive is unreachable, and where (rule Q12).
+ * Decides which volumes get a new copy because an archive is unreachable, and where.
  *
  * <p>The unreachable archive stays in the volume's record, so it catches up if it returns. The new
  * copy is recorded as a substitute before any data is sent. Everything else follows from what the
@@ -256,7 +256,7 @@ public final class NewCopyPolicy {
     if (record.archives().contains(substitute))
       return best.equals(substitute) || followsLog(record, substitute, best);
     if (canFollowLog(record, best)) return false;
-    // Every backup is replicated from the primary archive (rule H7), so a lag behind it is
+    // Every backup is replicated from the primary archive, so a lag behind it is
     // temporary.
     return best.equals(record.primary()) || newest(record, substitute) >= newest(record, best);
   }
@@ -279,7 +279,7 @@ public final class NewCopyPolicy {
     return !hasGap && lacking.time().plus(LAG_MAX).isAfter(groupState.view().confirmed());
   }
 
-  /** Whether a copy from this archive can be continued with the volume's log (rule R5). */
+  /** Whether a copy from this archive can be continued with the volume's log. */
   private boolean canFollowLog(VolumeRecord record, String from) {
     return record.streamsTo(from)
         && groupState.up().contains(record.storage())

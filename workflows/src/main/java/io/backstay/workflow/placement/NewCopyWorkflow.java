@@ -9,8 +9,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Copies a volume to an archive that substitutes for an unreachable one (rule Q12), unless that one
- * has returned. It deletes nothing, and does not change the primary archive.
+ * Copies a volume to an archive that substitutes for an unreachable one, unless that one has
+ * returned. It deletes nothing, and does not change the primary archive.
  */
 @WorkflowInterface
 public interface NewCopyWorkflow {

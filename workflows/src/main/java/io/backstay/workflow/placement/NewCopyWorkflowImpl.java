@@ -45,9 +45,7 @@ public final class NewCopyWorkflowImpl implements NewCopyWorkflow {
     return steps.plan(PlacementPlanActivities.class, planner -> planner.planNewCopy(input));
   }
 
-  /**
-   * A cancellation could wait for the unreachable server. This run takes over the volume (rule K2).
-   */
+  /** A cancellation could wait for the unreachable server. This run takes over the volume. */
   private void terminate(String backup) {
     String reason =
         "it was waiting for an unreachable server, and kept the volume from getting a new copy";

@@ -13,7 +13,7 @@ import java.util.Optional;
 
 /**
  * Adds a disk to an archive's pool, gives one up or drains one. Then follows the pool's repair
- * until all shards that have a disk to go to are rebuilt (rule Q16).
+ * until all shards that have a disk to go to are rebuilt.
  */
 @WorkflowInterface
 public interface ChangeDiskWorkflow {

@@ -9,7 +9,7 @@ import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.util.Objects;
 
-/** Reads every shard of some files in an archive's pool, and repairs them if asked (rule Q17). */
+/** Reads every shard of some files in an archive's pool, and repairs them if asked. */
 @WorkflowInterface
 public interface CheckObjectsWorkflow {
   String TYPE = "CheckObjects";

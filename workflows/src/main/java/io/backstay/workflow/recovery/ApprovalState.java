@@ -8,8 +8,8 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * A question for an operator, and the answer (rule P10). Only an answer to the current question is
- * accepted. For workflow code only.
+ * A question for an operator, and the answer. Only an answer to the current question is accepted.
+ * For workflow code only.
  */
 public final class ApprovalState {
   private static final Duration RESPONSE_TIMEOUT = Duration.ofDays(30);

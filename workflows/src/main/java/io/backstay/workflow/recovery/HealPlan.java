@@ -8,7 +8,7 @@ import io.backstay.policy.Plan;
 import io.backstay.policy.ServerResolver;
 import io.backstay.wire.CatalogView;
 
-/** The archive with damaged data, and the archive with an intact copy (rule P19). */
+/** The archive with damaged data, and the archive with an intact copy. */
 public record HealPlan(Head head, String volume, String archive, String from) implements Plan {
   /**
    * @param from null for any other archive of the volume

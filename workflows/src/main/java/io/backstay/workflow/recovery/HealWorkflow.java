@@ -7,8 +7,8 @@ import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 
 /**
- * Repairs a volume's damaged data at one archive, using data from another archive (rule P19). All
- * points are kept.
+ * Repairs a volume's damaged data at one archive, using data from another archive. All points are
+ * kept.
  */
 @WorkflowInterface
 public interface HealWorkflow {

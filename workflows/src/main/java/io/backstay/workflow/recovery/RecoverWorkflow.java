@@ -17,16 +17,15 @@ import java.util.List;
 
 /**
  * Finds out what is wrong with a volume and repairs it with ordinary runs, one after another, until
- * all its copies are healthy (rules P6, P9). Waits for an operator's approval before any step that
- * loses data (rule P10).
+ * all its copies are healthy. Waits for an operator's approval before any step that loses data.
  */
 @WorkflowInterface
 public interface RecoverWorkflow {
   String TYPE = "Recover";
 
   /**
-   * @param maxWait maximum time to wait for a server that may have the missing data (rule P7), see
-   *     {@link DurationParser}; null for 15 minutes
+   * @param maxWait maximum time to wait for a server that may have the missing data, see {@link
+   *     DurationParser}; null for 15 minutes
    */
   record Input(String volume, String maxWait) implements RunInput<Result> {
     private static final Duration MAX_WAIT_DEFAULT = Duration.ofMinutes(15);
@@ -76,7 +75,7 @@ public interface RecoverWorkflow {
    *
    * @param question id of the question
    * @param approved whether the loss is accepted. A step that destroys data also needs an
-   *     operator's grant, which 'backstay run approve' issues (rule U3)
+   *     operator's grant, which 'backstay run approve' issues
    */
   record ApprovalResponse(String question, Boolean approved) implements StrictJson {}
 

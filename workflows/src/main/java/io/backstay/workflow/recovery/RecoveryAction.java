@@ -22,7 +22,7 @@ public enum RecoveryAction {
    * they never will.
    */
   AWAIT_CHANGES,
-  /** Wait for an unreachable server, because the best remedy needs it (rule P7). */
+  /** Wait for an unreachable server, because the best remedy needs it. */
   AWAIT_SERVER,
   /** Wait while a proxy sends the newest changes to an archive, because a restore needs them. */
   AWAIT_PROXY,

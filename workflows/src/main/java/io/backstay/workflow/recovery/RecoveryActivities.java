@@ -10,7 +10,7 @@ import java.time.Duration;
 @ActivityInterface
 public interface RecoveryActivities {
   /**
-   * @param hasWaited whether the run has waited long enough for unreachable servers (rule P7)
+   * @param hasWaited whether the run has waited long enough for unreachable servers
    */
   RecoveryPlan planRecover(RecoverWorkflow.Input input, boolean hasWaited);
 

@@ -24,8 +24,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The next step towards making all copies of a volume healthy (rule P6). It is recomputed after
- * each step, so a new run can resume an interrupted recovery.
+ * The next step towards making all copies of a volume healthy. It is recomputed after each step, so
+ * a new run can resume an interrupted recovery.
  *
  * @param run the child workflow that performs the action; null if it needs none
  * @param loses describes the data that will be lost; empty if none
@@ -88,7 +88,7 @@ public record RecoveryPlan(
 
   /**
    * Identifies the action with its input. An approval is valid only for one key, so it lapses if
-   * the situation changes (rule P10).
+   * the situation changes.
    */
   public String key() {
     return Cbor.hash(List.of(action, run == null ? "" : run.inputHash()))

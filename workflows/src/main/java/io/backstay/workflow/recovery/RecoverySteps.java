@@ -225,8 +225,8 @@ final class RecoverySteps {
   }
 
   /**
-   * If anything was repaired, proves that backups work again (rule P13): all archives that receive
-   * the log can restore a new point, and the primary archive has the same data as the source.
+   * If anything was repaired, proves that backups work again: all archives that receive the log can
+   * restore a new point, and the primary archive has the same data as the source.
    */
   RecoverWorkflow.Result verifyBackups() {
     if (completed.isEmpty()) return RecoverWorkflow.Result.of(plan, completed, List.of(), null);

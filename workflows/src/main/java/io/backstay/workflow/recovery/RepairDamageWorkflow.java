@@ -9,9 +9,9 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * Repairs the damage that a scrub has found in one copy of a volume (rule Q2). It tries once a day
- * for three days, and then leaves the rest to an operator. It never takes a full backup, which
- * could fill the archive.
+ * Repairs the damage that a scrub has found in one copy of a volume. It tries once a day for three
+ * days, and then leaves the rest to an operator. It never takes a full backup, which could fill the
+ * archive.
  */
 @WorkflowInterface
 public interface RepairDamageWorkflow {

@@ -142,8 +142,7 @@ public record ReplicatePlan(
               .next("specify a different archive with --to; 'backstay status' lists the archives"));
     VolumeRecord next = record.allArchives().contains(to) ? record : record.withReplica(to);
     // The destination receives newer records along with the data. If the destination's record
-    // predates this volume, the data there belongs to an earlier volume with the same name (rule
-    // R0).
+    // predates this volume, the data there belongs to an earlier volume with the same name.
     boolean existsAtDestination =
         info.containsKey(to) && info.get(to).recordVersion() >= record.createdVersion().orElse(0L);
     boolean known = existsAtDestination && hasCurrentRecord(next, info.get(source));

@@ -12,9 +12,9 @@ import io.temporal.workflow.WorkflowMethod;
 import java.util.Optional;
 
 /**
- * Copies the newest point of a volume to another archive (rule R1). An archive that does not have
- * the volume yet is first added as a replica. Either side may be a bucket instead (rules Q3, Q7):
- * an archive then uploads its points, or fetches one point.
+ * Copies the newest point of a volume to another archive. An archive that does not have the volume
+ * yet is first added as a replica. Either side may be a bucket instead: an archive then uploads its
+ * points, or fetches one point.
  */
 @WorkflowInterface
 public interface ReplicateWorkflow {

@@ -10,8 +10,8 @@ import io.backstay.workflow.core.HostPath;
 import io.backstay.workflow.core.RunSteps;
 
 /**
- * Plans a replication and starts it at the source archive (rule R1). The volume is reserved only to
- * add a new replica. If that step is interrupted, a rerun completes it.
+ * Plans a replication and starts it at the source archive. The volume is reserved only to add a new
+ * replica. If that step is interrupted, a rerun completes it.
  */
 public final class ReplicationSteps {
   private final RunSteps steps;

@@ -7,7 +7,7 @@ import io.backstay.workflow.core.RunSteps;
 import java.util.List;
 import java.util.Objects;
 
-/** Starts or stops sending a volume's log to an archive (rule R5). */
+/** Starts or stops sending a volume's log to an archive. */
 public final class SynchronizationSteps {
   private final RunSteps steps;
   private final SynchronizeWorkflow.Input input;

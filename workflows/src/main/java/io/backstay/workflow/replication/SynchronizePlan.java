@@ -10,7 +10,7 @@ import io.backstay.policy.ServerResolver;
 import io.backstay.wire.CatalogView;
 
 /**
- * A plan to start or stop sending a volume's log to an archive (rule R5).
+ * A plan to start or stop sending a volume's log to an archive.
  *
  * @param record the record after the change
  */

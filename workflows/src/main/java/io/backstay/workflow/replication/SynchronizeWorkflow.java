@@ -9,8 +9,8 @@ import io.temporal.workflow.WorkflowMethod;
 import java.util.Objects;
 
 /**
- * Starts or stops a volume's continuous backup to an archive (rule R5). An added archive receives
- * each point at the same time as the primary.
+ * Starts or stops a volume's continuous backup to an archive. An added archive receives each point
+ * at the same time as the primary.
  *
  * <p>No diff is lost during the change. After the record is changed, a snapshot is taken.
  * Replication copies everything up to this snapshot. Later diffs are sent under the new record, so

@@ -8,8 +8,8 @@ import io.temporal.workflow.WorkflowMethod;
 import java.time.Instant;
 
 /**
- * Rehearses a restore (rule P17): the archive restores the newest point to a scratch file, checks
- * the file against the source's hashes, and deletes the file.
+ * Rehearses a restore: the archive restores the newest point to a scratch file, checks the file
+ * against the source's hashes, and deletes the file.
  */
 @WorkflowInterface
 public interface RestoreDrillWorkflow {

@@ -15,7 +15,7 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * The point and the archive for a restore, and the server that writes the target (rules M4, K6).
+ * The point and the archive for a restore, and the server that writes the target.
  *
  * @param receiver the storage server that writes the target; empty if the archive writes the target
  *     directly
@@ -101,7 +101,7 @@ public record RestorePlan(
     return new ServerResolver(view).resolveHost(name);
   }
 
-  /** The archive writes local targets; a storage server writes those on other hosts (rule K6). */
+  /** The archive writes local targets; a storage server writes those on other hosts. */
   private static Optional<Work.RestoreReceiver> receiver(
       CatalogView view, ServerRecord archive, String host) throws BackstayException {
     if (archive.host().equals(host)) return Optional.empty();

@@ -7,7 +7,7 @@ import io.backstay.policy.Plan;
 import java.util.Optional;
 
 /**
- * The point for an in-place restore, and its archive (rule P12).
+ * The point for an in-place restore, and its archive.
  *
  * @param isNewest whether to wait until the archive has received all writes, and then restore the
  *     newest point

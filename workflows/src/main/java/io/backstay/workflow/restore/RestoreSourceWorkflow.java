@@ -11,9 +11,8 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Restores a volume in place, overwriting its own file or device with the data of a point (rule
- * P12). An operator has to approve this (rule U3). For a logged volume, the current content is
- * first saved as a point.
+ * Restores a volume in place, overwriting its own file or device with the data of a point. An
+ * operator has to approve this. For a logged volume, the current content is first saved as a point.
  */
 @WorkflowInterface
 public interface RestoreSourceWorkflow {
@@ -22,7 +21,7 @@ public interface RestoreSourceWorkflow {
   /**
    * Specify at most one of gid, at and label. The default is the newest point.
    *
-   * @param at selects the newest point that is valid for this time (rule M4)
+   * @param at selects the newest point that is valid for this time
    * @param maxGap how much older than {@code at} the point may be, such as "15m"; null for the
    *     volume's default
    * @param archive server name; null for the volume's primary archive

@@ -20,7 +20,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Writes the image of a point to a file or block device. Works without the catalog (rule K2). */
+/** Writes the image of a point to a file or block device. Works without the catalog. */
 @WorkflowInterface
 public interface RestoreWorkflow {
   String TYPE = "Restore";
@@ -28,18 +28,18 @@ public interface RestoreWorkflow {
   /**
    * Specify at most one of gid, at and label. The default is the newest point.
    *
-   * @param at selects the newest point that is valid for this time (rule M4)
+   * @param at selects the newest point that is valid for this time
    * @param maxGap how much older than {@code at} the point may be, such as "15m"; null for the
    *     volume's default
    * @param to {@code [NODE:]/absolute/path}
    * @param overwrite true if the target may contain data, in which case an operator has to approve
-   *     the run (rule U3)
+   *     the run
    * @param rateLimit such as "100MiB/s"; null for no limit
    * @param archive server name; null to use the primary archive, unless it lacks the point or
    *     another archive has a newer point
    * @param grant see {@link GrantCodec}: a signed {@link io.backstay.model.PathPermission} for the
-   *     target. Without a grant, the run waits for approval (rule U2), unless the target is a new
-   *     file in a restore directory
+   *     target. Without a grant, the run waits for approval, unless the target is a new file in a
+   *     restore directory
    */
   record Input(
       String volume,
@@ -112,8 +112,7 @@ public interface RestoreWorkflow {
    * @param bytesWritten payload bytes written; zero ranges of an empty target are not written
    * @param sha256 always null, because a restore does not read back what it wrote
    * @param time time of the restored point
-   * @param gapSeconds seconds from the point to the requested time (rule M4); null if no time was
-   *     requested
+   * @param gapSeconds seconds from the point to the requested time; null if no time was requested
    * @param gapEvidence reason why the point is valid for the requested time; null if no time was
    *     requested
    * @param archive source of the data

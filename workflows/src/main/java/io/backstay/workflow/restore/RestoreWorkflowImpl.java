@@ -7,7 +7,7 @@ import io.backstay.model.WorkResult;
 import io.backstay.workflow.core.GrantCodec;
 import io.backstay.workflow.core.RunSteps;
 
-/** Holds the point while the target is written. Does not reserve the volume (rule K2). */
+/** Holds the point while the target is written. Does not reserve the volume. */
 public final class RestoreWorkflowImpl implements RestoreWorkflow {
   private final RunSteps steps = new RunSteps(OperationKind.RESTORE);
 

@@ -10,7 +10,7 @@ import java.time.Instant;
 
 /**
  * Writes the diffs up to a point into the base image. Earlier points can no longer be restored, so
- * an operator has to approve the run (rule U3).
+ * an operator has to approve the run.
  */
 @WorkflowInterface
 public interface ApplyWorkflow {
@@ -19,7 +19,7 @@ public interface ApplyWorkflow {
   /**
    * Specify exactly one of gid, at and label.
    *
-   * @param at selects the newest point that is valid for this time (rule M4)
+   * @param at selects the newest point that is valid for this time
    * @param maxGap how much older than {@code at} the point may be, such as "15m"; null for the
    *     volume's default
    * @param archive server name; null for the volume's primary archive

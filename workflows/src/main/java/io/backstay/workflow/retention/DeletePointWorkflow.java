@@ -8,7 +8,7 @@ import io.temporal.workflow.WorkflowMethod;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
-/** Deletes a point that is neither held nor the newest. Needs operator approval (rules L10, U3). */
+/** Deletes a point that is neither held nor the newest. Needs operator approval. */
 @WorkflowInterface
 public interface DeletePointWorkflow {
   String TYPE = "DeletePoint";

@@ -8,7 +8,7 @@ import io.temporal.workflow.WorkflowMethod;
 
 /**
  * Merges adjacent diffs, keeping only explicit snapshots and held points. The other points in the
- * range can no longer be restored, so an operator has to approve the run (rule U3).
+ * range can no longer be restored, so an operator has to approve the run.
  */
 @WorkflowInterface
 public interface MergeWorkflow {

@@ -7,7 +7,7 @@ import io.backstay.workflow.core.RunInput;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 
-/** Applies a volume's retention policy at one archive, removing expired points (rule T2). */
+/** Applies a volume's retention policy at one archive, removing expired points. */
 @WorkflowInterface
 public interface RetainWorkflow {
   String TYPE = "Retain";

@@ -10,7 +10,7 @@ import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 import java.util.Optional;
 
-/** Sets a volume's retention policy at one archive (rule T1). */
+/** Sets a volume's retention policy at one archive. */
 @WorkflowInterface
 public interface SetRetentionWorkflow {
   String TYPE = "SetRetention";

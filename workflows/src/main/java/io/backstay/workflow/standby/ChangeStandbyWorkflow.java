@@ -10,8 +10,8 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Adds or removes a logged volume's standby, a second storage server (rule R8). Clients write to
- * both servers at once, as in software RAID 1. Only the target's log goes to the archives.
+ * Adds or removes a logged volume's standby, a second storage server. Clients write to both servers
+ * at once, as in software RAID 1. Only the target's log goes to the archives.
  */
 @WorkflowInterface
 public interface ChangeStandbyWorkflow {

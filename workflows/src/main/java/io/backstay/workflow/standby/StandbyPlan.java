@@ -18,7 +18,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * A plan to add or remove a volume's standby (rule R8).
+ * A plan to add or remove a volume's standby.
  *
  * @param record the record after the change
  * @param existsAtStandby whether the standby server currently has the volume
@@ -82,7 +82,7 @@ public record StandbyPlan(
         false);
   }
 
-  /** An attached device waits for its server, so it would never switch to a standby (rule AT1). */
+  /** An attached device waits for its server, so it would never switch to a standby. */
   public static void requireDetached(
       VolumeRecord record, String storage, Optional<Reply.VolumeInfo> atTarget)
       throws BackstayException {

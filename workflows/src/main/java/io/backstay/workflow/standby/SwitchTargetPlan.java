@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * One step in promoting a volume's standby to target (rule R8).
+ * One step in promoting a volume's standby to target.
  *
  * @param record the record for this step; the catalog's current record if the step is already done
  * @param target the target before this step
@@ -146,7 +146,7 @@ public record SwitchTargetPlan(
 
   /**
    * The other archives. They need a replication run, because they lack the point where the new
-   * target's log starts (rule H7).
+   * target's log starts.
    */
   public List<String> otherArchives() {
     return record.allArchivesExcept(record.primary());

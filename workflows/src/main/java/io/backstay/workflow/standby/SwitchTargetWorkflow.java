@@ -8,9 +8,8 @@ import io.temporal.workflow.WorkflowMethod;
 import java.util.Objects;
 
 /**
- * Promotes a volume's standby to target, the server whose log goes to the archives (rule R8). The
- * old target protects the volume until a backup from the new target is complete, and then becomes
- * the standby.
+ * Promotes a volume's standby to target, the server whose log goes to the archives. The old target
+ * protects the volume until a backup from the new target is complete, and then becomes the standby.
  */
 @WorkflowInterface
 public interface SwitchTargetWorkflow {

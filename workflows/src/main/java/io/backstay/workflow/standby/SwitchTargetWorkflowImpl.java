@@ -84,7 +84,7 @@ public final class SwitchTargetWorkflowImpl implements SwitchTargetWorkflow {
     updateRecord(Step.MARK_SUCCESSOR);
   }
 
-  /** Empty if the archive already has all the data (rule H3). */
+  /** Empty if the archive already has all the data. */
   private Optional<WorkResult.BackedUp> backUpFromSuccessor(
       BackupSteps backup, OperationKind kind) {
     LongFunction<TransferResult> send =

@@ -17,7 +17,7 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * The copies that a scrub reads, in order (rule Q1).
+ * The copies that a scrub reads, in order.
  *
  * @param pools the archives whose pool is checked, too
  */

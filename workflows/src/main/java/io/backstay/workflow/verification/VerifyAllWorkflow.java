@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * Scrubs now (rules Q1 and Q2): reads everything that the archives store, one copy after the other,
- * and heals damage from other archives. Fails with {@code corrupt} if damage remains.
+ * Scrubs now: reads everything that the archives store, one copy after the other, and heals damage
+ * from other archives. Fails with {@code corrupt} if damage remains.
  */
 @WorkflowInterface
 public interface VerifyAllWorkflow {

@@ -72,8 +72,7 @@ public interface VerifyRestoreWorkflow {
    * @param bytesCompared number of bytes that matched both the checksum and the source hash; for a
    *     bucket, the bytes that were downloaded and authenticated
    * @param time time of the point
-   * @param gapSeconds seconds from the point to the requested time (rule M4); null if no time was
-   *     requested
+   * @param gapSeconds seconds from the point to the requested time; null if no time was requested
    * @param gapEvidence reason why the point is valid for the requested time; null if no time was
    *     requested
    */

@@ -10,8 +10,8 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Verifies an archive against the source, even while clients are writing (rule P13). If there is a
- * difference, the run fails with {@code verification-failed}.
+ * Verifies an archive against the source, even while clients are writing. If there is a difference,
+ * the run fails with {@code verification-failed}.
  */
 @WorkflowInterface
 public interface VerifySourceWorkflow {

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Restores a virtual machine, with its disks and definition, on any host (rules V12 and V13). */
+/** Restores a virtual machine, with its disks and definition, on any host. */
 @WorkflowInterface
 public interface RestoreVmWorkflow {
   String TYPE = "RestoreVm";

@@ -13,9 +13,8 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * Rehearses the restore of a virtual machine (rule V17): boots a copy without a network from the
- * newest moment, waits for its guest agent, and removes the copy. Completes only if the agent
- * answered.
+ * Rehearses the restore of a virtual machine: boots a copy without a network from the newest
+ * moment, waits for its guest agent, and removes the copy. Completes only if the agent answered.
  */
 @WorkflowInterface
 public interface VmDrillWorkflow {

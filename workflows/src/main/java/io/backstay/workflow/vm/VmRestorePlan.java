@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Where a virtual machine is restored or rehearsed (rule V13). The storage server chooses the
- * moment, because only it reads the definition.
+ * Where a virtual machine is restored or rehearsed. The storage server chooses the moment, because
+ * only it reads the definition.
  *
  * @param volume the volume of the VM's definition
  * @param address of the storage server, as host:port

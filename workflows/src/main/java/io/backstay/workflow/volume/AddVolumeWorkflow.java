@@ -50,7 +50,7 @@ public interface AddVolumeWorkflow {
    * @param copies number of archives that store the volume; any that are not named are chosen
    *     automatically
    * @param spread "host", or a label such as "rack" or "datacenter", whose value must differ for
-   *     each archive (rule R7); null for no constraint
+   *     each archive; null for no constraint
    */
   record Input(
       String volume,

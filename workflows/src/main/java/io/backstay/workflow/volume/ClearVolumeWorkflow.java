@@ -12,9 +12,9 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Stops protecting a volume and deletes all its points. Requires operator approval (rule U3). The
- * volume's data is kept unless the input says otherwise. For a few days, {@link UndeleteWorkflow}
- * can recover the volume.
+ * Stops protecting a volume and deletes all its points. Requires operator approval. The volume's
+ * data is kept unless the input says otherwise. For a few days, {@link UndeleteWorkflow} can
+ * recover the volume.
  *
  * <p>With {@code keepPoints}, the volume is only retired: it leaves its storage server, but stays
  * on its archives.

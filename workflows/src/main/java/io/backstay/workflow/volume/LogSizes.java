@@ -20,7 +20,7 @@ final class LogSizes {
   private static final long TAIL_BYTES_MIN = 8 * MIB;
   private static final long TAIL_BYTES_MAX = 1024 * MIB;
 
-  /** The ring must hold at least four tails (rule L5). */
+  /** The ring must hold at least four tails. */
   private static final int TAILS = 4;
 
   /**

@@ -18,10 +18,9 @@ import java.util.stream.Stream;
 
 /**
  * The new record of a volume, and the servers that must apply it, in order. Archives come first, so
- * that they never receive a larger image than they expect; then the standbys (rule R8) and the
- * storage server (rule L9). An interrupted resize leaves the archives with a larger size than the
- * volume. This is harmless: the next run completes the resize, or rolls the archives back to the
- * actual size.
+ * that they never receive a larger image than they expect; then the standbys and the storage
+ * server. An interrupted resize leaves the archives with a larger size than the volume. This is
+ * harmless: the next run completes the resize, or rolls the archives back to the actual size.
  *
  * @param record the record with the new size
  * @param formerBytes previous size, as seen by clients

@@ -7,7 +7,7 @@ import io.backstay.workflow.core.RunInput;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
 
-/** Enlarges a volume while it is in use: archives first, then the storage server (rule L9). */
+/** Enlarges a volume while it is in use: archives first, then the storage server. */
 @WorkflowInterface
 public interface ResizeWorkflow {
   String TYPE = "Resize";

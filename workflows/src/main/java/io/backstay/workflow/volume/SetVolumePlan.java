@@ -25,7 +25,7 @@ import java.util.stream.Collectors;
 
 /**
  * The record of a volume with its new settings. The storage server applies the record and forwards
- * it to proxies and archives as soon as they are reachable (rule M3).
+ * it to proxies and archives as soon as they are reachable.
  *
  * @param record the record with the new settings
  * @param changes differences from the previous record; empty if none
@@ -186,8 +186,8 @@ public record SetVolumePlan(
 
   /**
    * The archive that takes over when a VM's disk leaves a lost host, if the primary archive was on
-   * that host too (rule V13). Neither change could be made first, because each waits for the server
-   * that the other one replaces. No point is deleted.
+   * that host too. Neither change could be made first, because each waits for the server that the
+   * other one replaces. No point is deleted.
    */
   public static Optional<String> newPrimary(
       CatalogView view, VolumeRecord record, String storage, Map<String, Reply.VolumeInfo> info) {

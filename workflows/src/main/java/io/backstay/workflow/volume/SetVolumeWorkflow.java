@@ -15,7 +15,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** Changes a volume's device, or changes its log settings while the volume is in use (rule M3). */
+/** Changes a volume's device, or changes its log settings while the volume is in use. */
 @WorkflowInterface
 public interface SetVolumeWorkflow {
   String TYPE = "SetVolume";

@@ -9,7 +9,7 @@ import io.temporal.workflow.WorkflowMethod;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Recovers a cleared volume with all its points (rule U13). */
+/** Recovers a cleared volume with all its points. */
 @WorkflowInterface
 public interface UndeleteWorkflow {
   String TYPE = "Undelete";

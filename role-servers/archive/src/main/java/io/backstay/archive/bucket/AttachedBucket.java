@@ -33,7 +33,7 @@ import java.util.stream.Collectors;
  *
  * <p>The archive's directory holds a random identity for each bucket. The names of its series are
  * derived from that identity and the group's history. A replaced archive, or a group that was
- * restarted from a copy, therefore begins new series and never touches the old ones (rule Q10).
+ * restarted from a copy, therefore begins new series and never touches the old ones.
  */
 final class AttachedBucket {
   private static final String STATE_FILE = "bucket";
@@ -113,7 +113,7 @@ final class AttachedBucket {
     return connection.bucket;
   }
 
-  /** Whether an operator has allowed the group to write in its current history (rule Q7). */
+  /** Whether an operator has allowed the group to write in its current history. */
   boolean isWritable() {
     return group.historyId().equals(Optional.of(settings().history()));
   }
@@ -232,7 +232,7 @@ final class AttachedBucket {
         .toList();
   }
 
-  /** The end of a point's protection, given the shortest lock among its own objects (rule Q8). */
+  /** The end of a point's protection, given the shortest lock among its own objects. */
   Optional<Instant> protectedUntil(Optional<Instant> ofObjects) {
     try {
       return ObjectLockPolicy.earlierExpiry(ofObjects, groupCopies().lockedUntil())

@@ -40,9 +40,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks one bucket every day (rule Q11): lists it, reads a sample, extends the locks, and keeps
- * the recovery kit in it up to date. Like the scrub, this runs in the archive and needs no
- * workflow, so locks do not run out while Temporal is down. It never deletes a point.
+ * Checks one bucket every day: lists it, reads a sample, extends the locks, and keeps the recovery
+ * kit in it up to date. Like the scrub, this runs in the archive and needs no workflow, so locks do
+ * not run out while Temporal is down. It never deletes a point.
  */
 final class BucketMonitor {
   private static final Logger LOG = LoggerFactory.getLogger(BucketMonitor.class);

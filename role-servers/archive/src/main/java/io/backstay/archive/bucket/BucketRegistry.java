@@ -42,9 +42,9 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
- * The buckets that an archive uses (rule Q3). An operator sends their settings, which the archive
- * keeps in its own directory. {@link BucketTaskRunner} does the work of runs, and a {@link
- * BucketMonitor} looks after each bucket in between.
+ * The buckets that an archive uses. An operator sends their settings, which the archive keeps in
+ * its own directory. {@link BucketTaskRunner} does the work of runs, and a {@link BucketMonitor}
+ * looks after each bucket in between.
  */
 public final class BucketRegistry {
   private static final String DIRECTORY = "buckets";

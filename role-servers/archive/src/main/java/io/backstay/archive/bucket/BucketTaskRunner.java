@@ -233,7 +233,7 @@ public final class BucketTaskRunner implements OperationTask<ArchiveVolume, Buck
           .authoriseExpiry(volume, operation.operationId(), context().env().now());
       operation.step("removing expired points from " + work.bucket(), 0);
       int before = writer.uploads().bestPerPoint().size();
-      // After a suspicious rewrite, the old points may be the only good ones (rule U14).
+      // After a suspicious rewrite, the old points may be the only good ones.
       if (archive.points().ransomwareAlert(archive.store().get(volume)).isEmpty())
         new SeriesObjectStore(writer, bucket.bucket(), locks, buckets.memory(), operation)
             .applyRetention(context().env().now());

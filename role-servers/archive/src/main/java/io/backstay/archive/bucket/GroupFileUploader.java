@@ -20,9 +20,9 @@ import java.util.TreeMap;
 import java.util.function.Supplier;
 
 /**
- * Keeps the newest recovery kit and the newest copy of the catalog in a bucket (rule Q6). Without
- * the kit, nobody could decrypt the points after the loss of all hosts. An earlier copy is deleted
- * only after its successor has been read back, and its lock is over.
+ * Keeps the newest recovery kit and the newest copy of the catalog in a bucket. Without the kit,
+ * nobody could decrypt the points after the loss of all hosts. An earlier copy is deleted only
+ * after its successor has been read back, and its lock is over.
  */
 final class GroupFileUploader {
   /**

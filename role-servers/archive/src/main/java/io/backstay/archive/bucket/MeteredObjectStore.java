@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Counts the requests and downloads that a store may charge for (rule Q11). */
+/** Counts the requests and downloads that a store may charge for. */
 final class MeteredObjectStore implements ObjectStore {
   private final ObjectStore store;
   private final UsageMeter meter;

@@ -29,8 +29,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks, locks and deletes the objects of one series (rules Q8, Q10, Q11). A listing may be
- * incomplete, so it never proves that an object is gone: the object is then asked for by name.
+ * Checks, locks and deletes the objects of one series. A listing may be incomplete, so it never
+ * proves that an object is gone: the object is then asked for by name.
  */
 final class SeriesObjectStore {
   private static final Logger LOG = LoggerFactory.getLogger(SeriesObjectStore.class);

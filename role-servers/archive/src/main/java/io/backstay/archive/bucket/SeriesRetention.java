@@ -19,8 +19,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Decides which uploads of a series are still wanted (rule Q10). A pure function: the policy
- * chooses points as it does at an archive, and each chosen point keeps the uploads it is based on.
+ * Decides which uploads of a series are still wanted. A pure function: the policy chooses points as
+ * it does at an archive, and each chosen point keeps the uploads it is based on.
  */
 final class SeriesRetention {
   private final UploadGraph uploads;

@@ -9,7 +9,7 @@ import java.util.Optional;
 /**
  * What the archive remembers about a series apart from its uploads.
  *
- * @param createdVersion the volume's first record version (rule R0)
+ * @param createdVersion the volume's first record version
  * @param history the group's history in which the series is written
  * @param policy the copy's own retention policy
  * @param uploaded when an upload last ended with all points in the bucket

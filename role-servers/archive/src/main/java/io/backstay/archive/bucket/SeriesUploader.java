@@ -23,9 +23,8 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * One attempt to bring a series up to date (rules Q4, Q5). It uploads every point that was created
- * on request, the last point of each day, and the newest point. The other points of a log are
- * merged into these.
+ * One attempt to bring a series up to date. It uploads every point that was created on request, the
+ * last point of each day, and the newest point. The other points of a log are merged into these.
  *
  * <p>For each point, every step is durable before the next one starts:
  *

@@ -1,6 +1,6 @@
 /**
  * An archive's use of buckets: it uploads points, applies retention, watches what is stored and
- * reads points back (rules Q3 to Q11). Start with {@link
- * io.backstay.archive.bucket.BucketRegistry}. The format itself is in {@code io.backstay.bucket}.
+ * reads points back. Start with {@link io.backstay.archive.bucket.BucketRegistry}. The format
+ * itself is in {@code io.backstay.bucket}.
  */
 package io.backstay.archive.bucket;

@@ -17,9 +17,9 @@ import java.util.OptionalLong;
 import java.util.zip.CRC32C;
 
 /**
- * Records the cuts of diffs that were deleted after being applied to an image (rule X3). If a proxy
- * offers such a diff later, the archive can still tell whether the offer is a duplicate or a
- * conflict. The file is {@code applied-cuts}, next to the diffs; integers are little-endian.
+ * Records the cuts of diffs that were deleted after being applied to an image. If a proxy offers
+ * such a diff later, the archive can still tell whether the offer is a duplicate or a conflict. The
+ * file is {@code applied-cuts}, next to the diffs; integers are little-endian.
  *
  * <pre>
  *   off  size  entry, 24 bytes, one after the other
@@ -79,7 +79,7 @@ final class AppliedCutLog {
     }
   }
 
-  /** Compares an offered diff with the applied cuts. Empty if the diff is not known (rule X2). */
+  /** Compares an offered diff with the applied cuts. Empty if the diff is not known. */
   Optional<DiffPresence> compare(DiffSidecar offered) throws IOException {
     int session = offered.session().number();
     OptionalLong begin = markOf(session, offered.begin().gid());

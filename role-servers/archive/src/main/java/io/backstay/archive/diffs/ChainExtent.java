@@ -30,7 +30,7 @@ record ChainExtent(long offsetSectors, int sectors, int rank, Content content) {
 
   sealed interface Content {}
 
-  /** A range that was zeroed or discarded. Both read as zeroes (rule L7). */
+  /** A range that was zeroed or discarded. Both read as zeroes. */
   record Zeroes() implements Content {}
 
   /**

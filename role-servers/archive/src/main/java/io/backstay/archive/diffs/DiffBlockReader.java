@@ -25,8 +25,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Reads the wdiffs of a chain in blocks of 64 KiB. Each block is verified against its CRC32C in the
- * sidecar before it is used (rule X3). Neighbouring records are in the same block, and recently
- * read blocks are cached, so a sequential read of the volume reads each wdiff once.
+ * sidecar before it is used. Neighbouring records are in the same block, and recently read blocks
+ * are cached, so a sequential read of the volume reads each wdiff once.
  *
  * <p>All readers share the memory ({@link ChainCache}). A sidecar is read when the first block of
  * its diff is needed. A limited number of wdiffs stay open; others are opened for each block.

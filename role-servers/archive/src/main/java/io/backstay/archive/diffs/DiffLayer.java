@@ -13,12 +13,12 @@ import java.util.Optional;
 
 /**
  * Presents a chain of diffs as one layer over an image. The layer reports which ranges the diffs
- * contain, and reads their data (rule X8).
+ * contain, and reads their data.
  *
  * <p>The chain is covered by a few dozen {@link ExtentIndexStore indexes}, most of which are
  * stored. A range is looked up in each index, and the newest data wins. Data is read on demand, so
- * neither memory nor the time to open a layer grows with the number of diffs (rule G2). The diffs
- * stay readable until the layer is closed, even if a merge or an apply replaces them.
+ * neither memory nor the time to open a layer grows with the number of diffs. The diffs stay
+ * readable until the layer is closed, even if a merge or an apply replaces them.
  */
 public final class DiffLayer implements Closeable {
   private final DiffStore.Pin pin;
@@ -52,7 +52,7 @@ public final class DiffLayer implements Closeable {
 
   /**
    * Like {@link #open}, but reads the headers of all diffs instead of using stored indexes. Use
-   * this if the caller will delete the diffs afterwards (rule G1).
+   * this if the caller will delete the diffs afterwards.
    */
   public static DiffLayer openFromDiffs(DiffStore.Pin pin, DiffList chain, ChainCache chainCache)
       throws IOException {

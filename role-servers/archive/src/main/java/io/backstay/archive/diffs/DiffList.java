@@ -16,9 +16,9 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
- * A list of diffs that may be too long for memory (rule G1). The list consists of {@link DiffSpan
- * spans}, which read their diffs on demand. All methods work span by span. Iterating needs little
- * memory, but copying to another list loads every diff. Immutable.
+ * A list of diffs that may be too long for memory. The list consists of {@link DiffSpan spans},
+ * which read their diffs on demand. All methods work span by span. Iterating needs little memory,
+ * but copying to another list loads every diff. Immutable.
  *
  * <p>A <em>chain</em> is such a list in which each diff ends later than the one before it.
  */

@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 
 /**
  * Decides whether an offered diff is already stored, is part of a stored diff, or conflicts with
- * one (rule X2).
+ * one.
  */
 public final class DiffMatcher {
   private final Directory directory;
@@ -27,7 +27,7 @@ public final class DiffMatcher {
 
   /**
    * @param files checks the files before a diff is reported as stored, because the sender will then
-   *     delete its own copy (rule G1)
+   *     delete its own copy
    */
   DiffMatcher(
       Directory directory,
@@ -43,7 +43,7 @@ public final class DiffMatcher {
   }
 
   /**
-   * Whether the diff is already stored (rule X2): on its own, in a merged diff, or in a base image.
+   * Whether the diff is already stored: on its own, in a merged diff, or in a base image.
    *
    * @param images the cuts of the archive's images
    */
@@ -75,8 +75,8 @@ public final class DiffMatcher {
   /**
    * If the start of an offered diff is already stored, returns the part that is still needed. The
    * sender may have merged away points that this archive still has. This archive keeps those
-   * points, and stores the diff as if it started at the last such point (rule R2). This works
-   * because the diff holds the newest data of each block.
+   * points, and stores the diff as if it started at the last such point. This works because the
+   * diff holds the newest data of each block.
    */
   public DiffSidecar remainder(DiffSidecar offered, List<Cut> images) throws IOException {
     Cut reached = reached(offered, images);

@@ -1,6 +1,6 @@
 package io.backstay.archive.diffs;
 
-/** The response to an offered diff: already stored, wanted, or in conflict (rule X2). */
+/** The response to an offered diff: already stored, wanted, or in conflict. */
 public sealed interface DiffPresence {
   /** The archive does not have the diff. */
   record Wanted() implements DiffPresence {}

@@ -14,9 +14,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Determines which diffs a directory contains (rules G1 and G3). File names are authoritative: a
- * stored segment is used only if the names match its diffs exactly. For all other diffs, the
- * sidecars are read, so a missing, damaged or outdated index only costs time.
+ * Determines which diffs a directory contains. File names are authoritative: a stored segment is
+ * used only if the names match its diffs exactly. For all other diffs, the sidecars are read, so a
+ * missing, damaged or outdated index only costs time.
  *
  * <p>A crash cannot leave a wdiff without a sidecar, because the sidecar is written first and
  * deleted last. A wdiff without a sidecar therefore counts as damaged, and is kept for analysis.

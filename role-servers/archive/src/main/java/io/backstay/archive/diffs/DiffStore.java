@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Stores the diffs of one volume in the directory {@code diffs} of the volume. Each is a wdiff that
- * walb-tools can read, with a {@link DiffSidecar} next to it (rule X3).
+ * walb-tools can read, with a {@link DiffSidecar} next to it.
  *
  * <p><b>Order.</b> The data is made durable first, then the sidecar, and then the wdiff gets its
  * final name. The directory fsync that follows is the commit, and only then is the diff
@@ -37,8 +37,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p><b>Index.</b> The subdirectory {@code index} contains the list of diffs ({@link SegmentStore})
  * and merged tables of their extents ({@link ExtentIndexStore}), so that memory does not grow with
- * the history (rules G1 and G2). This subdirectory is derived from the other files, and may be
- * deleted at any time.
+ * the history. This subdirectory is derived from the other files, and may be deleted at any time.
  *
  * <p><b>Readers</b> pin the diffs that they read. A diff that is replaced while pinned leaves the
  * set, but its files are deleted only when the last reader closes, or after a restart. Any thread
@@ -448,7 +447,7 @@ public final class DiffStore {
 
   /**
    * Replaces a damaged file with a draft that holds the correct data. The draft is made durable
-   * before it is renamed (rule P19).
+   * before it is renamed.
    */
   public void heal(StoredDiff kept, DiffDraft draft) throws IOException {
     draft.sync();

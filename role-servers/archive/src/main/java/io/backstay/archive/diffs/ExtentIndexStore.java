@@ -15,8 +15,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The stored indexes of a volume's diffs (rule G2). An index merges the headers of a <em>group</em>
- * of consecutive diffs, and maps each address to its newest data.
+ * The stored indexes of a volume's diffs. An index merges the headers of a <em>group</em> of
+ * consecutive diffs, and maps each address to its newest data.
  *
  * <p><b>Groups.</b> The diffs of a chain are grouped by their last gid, in aligned ranges of 1, 32,
  * 1,024, 32,768 gids and so on. A group thus stays the same when the chain grows or its oldest

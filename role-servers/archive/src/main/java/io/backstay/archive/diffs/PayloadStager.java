@@ -24,10 +24,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Speeds up a sequential read of a long chain (rule G2). Neighbouring blocks of the volume are in
- * different diffs, and no cache can hold a hundred thousand diffs, so each diff would be opened
- * once for each of its blocks. Instead, the data that the next part of the volume needs is first
- * copied into a temporary file, diff by diff.
+ * Speeds up a sequential read of a long chain. Neighbouring blocks of the volume are in different
+ * diffs, and no cache can hold a hundred thousand diffs, so each diff would be opened once for each
+ * of its blocks. Instead, the data that the next part of the volume needs is first copied into a
+ * temporary file, diff by diff.
  *
  * <p>This is the first phase of an external sort. The file consists of at most 128 runs, each
  * sorted by address, and the reader reads all runs side by side. A <em>window</em> of the volume

@@ -23,13 +23,13 @@ import java.util.zip.CRC32C;
  * @param cuts number of cuts after {@code begin}; more than one for merged diffs
  * @param packs number of packs in the wdiff
  * @param quietUntil the steady-clock time ({@link Cut#toSteadyTime}) up to which nothing was
- *     written after {@code begin} (rule M4); empty if unknown
+ *     written after {@code begin}; empty if unknown
  * @param sharesTime whether {@code begin} and the next cut have the same time despite writes
  *     between them. After a crash, several cuts get the restart time, but that time is correct only
  *     for the newest cut
- * @param volumeBytes size of the volume at the end of the diff (rule L9)
+ * @param volumeBytes size of the volume at the end of the diff
  * @param checksum CRC32C of the checksums in its sidecar, which identifies its content
- * @param proof the proof for the state at the end of the diff (rule L10)
+ * @param proof the proof for the state at the end of the diff
  */
 public record StoredDiff(
     Diff diff,
@@ -100,7 +100,7 @@ public record StoredDiff(
     return diff.to().begin();
   }
 
-  /** Whether the diff's data is incompressible, like encrypted data (rule U14). */
+  /** Whether the diff's data is incompressible, like encrypted data. */
   public boolean isIncompressible() {
     if (!diff.compared() && begin.session() != end.session()) return false;
     // A log records the total size of its writes. For a hash backup, estimate the size from the

@@ -39,9 +39,9 @@ import org.slf4j.LoggerFactory;
  * unflushed changes reverts to the point's data, unless an earlier change to it was flushed; in
  * that case each of its sectors may be old or new.
  *
- * <p><b>A failed flush</b> is not retried, because the retry would succeed even though data is lost
- * (rule L3). All later writes and flushes fail, even after a process restart. After a power loss,
- * the flushed data is served.
+ * <p><b>A failed flush</b> is not retried, because the retry would succeed even though data is
+ * lost. All later writes and flushes fail, even after a process restart. After a power loss, the
+ * flushed data is served.
  *
  * <p>Only one thread may write at a time, and one other thread may flush concurrently. Any thread
  * may read.
@@ -212,7 +212,7 @@ final class CopyOnWriteLayer implements Closeable {
     mark(offset, end);
   }
 
-  /** Makes the range read as zeroes and frees its space (rule L7). */
+  /** Makes the range read as zeroes and frees its space. */
   void trim(long offset, long lengthBytes) throws IOException {
     requireHealthy();
     copyUpEdges(offset, offset + lengthBytes);

@@ -71,7 +71,7 @@ final class LiveChangeMapFile implements Closeable {
    * Opens the map left by a dead process. Empty if the host has rebooted since.
    *
    * @throws IOException if a flush failed earlier, because clients that are still running may have
-   *     lost unflushed writes (rule L3)
+   *     lost unflushed writes
    */
   static Optional<LiveChangeMapFile> recover(BlockDevice file, String bootId) throws IOException {
     LiveChangeMapFile found = new LiveChangeMapFile(file, bootId);

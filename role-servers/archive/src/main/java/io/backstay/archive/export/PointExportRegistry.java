@@ -27,15 +27,13 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Opens, closes and lists the exports of an archive: points that it serves over NBD without a
- * restore (rule X8). After a restart, exports are served again on the same socket, with the same
- * data.
+ * restore. After a restart, exports are served again on the same socket, with the same data.
  *
- * <p><b>Order.</b> To open: write the entry, hold the point (rule X10), create the files if the
- * export is writable, mark the entry as open, and only then accept clients. To close: disconnect
- * the clients, mark the entry as closing, delete the files, release the hold, and remove the entry.
- * Each step is durable before the next one starts. After a crash, the list therefore shows what was
- * unfinished, and startup removes every export that is not marked as open. No holds or files are
- * left behind.
+ * <p><b>Order.</b> To open: write the entry, hold the point, create the files if the export is
+ * writable, mark the entry as open, and only then accept clients. To close: disconnect the clients,
+ * mark the entry as closing, delete the files, release the hold, and remove the entry. Each step is
+ * durable before the next one starts. After a crash, the list therefore shows what was unfinished,
+ * and startup removes every export that is not marked as open. No holds or files are left behind.
  */
 public final class PointExportRegistry {
   private static final Logger LOG = LoggerFactory.getLogger(PointExportRegistry.class);
@@ -169,7 +167,7 @@ public final class PointExportRegistry {
     }
   }
 
-  /** Backs off if the archive keeps crashing while opening this export (rule G6). */
+  /** Backs off if the archive keeps crashing while opening this export. */
   private void scheduleReopen(ExportEntry entry) {
     var work =
         new StabilityInfo.ResumedWork(

@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
 
-/** Opens the archive's points for exports, and holds them to prevent their deletion (rule X10). */
+/** Opens the archive's points for exports, and holds them to prevent their deletion. */
 public interface PointProvider {
   /**
    * Protects the point from deletion until it is released. The hold is durable when this returns.

@@ -24,9 +24,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves the reads of storage servers that start a virtual machine from its backup (rule V13). The
- * borrower keeps no state here: a point is opened and held at its first read, and released when it
- * has been idle for a while. So either side may be restarted or lost at any time.
+ * Serves the reads of storage servers that start a virtual machine from its backup. The borrower
+ * keeps no state here: a point is opened and held at its first read, and released when it has been
+ * idle for a while. So either side may be restarted or lost at any time.
  */
 public final class RemoteReadService {
   private static final Logger LOG = LoggerFactory.getLogger(RemoteReadService.class);

@@ -37,9 +37,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Answers {@link Message.OpenFiles} (rules W12, W13). File systems are read through a temporary
- * export, which holds the point and takes the writes of a journal replay. A whole point is read
- * directly, under its own hold. Neither survives a restart.
+ * Answers {@link Message.OpenFiles}. File systems are read through a temporary export, which holds
+ * the point and takes the writes of a journal replay. A whole point is read directly, under its own
+ * hold. Neither survives a restart.
  */
 public final class FileService {
   private static final Logger LOG = LoggerFactory.getLogger(FileService.class);

@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The points whose file systems are open. Opening one takes between a second and a minute, so
- * readers share it, and it stays open for a while after the last of them (rule W12).
+ * readers share it, and it stays open for a while after the last of them.
  */
 final class PointMountCache {
   private static final Logger LOG = LoggerFactory.getLogger(PointMountCache.class);

@@ -1,2 +1,2 @@
-/** Sends the files inside a point, or the whole point, to operators and gateways (rule W12). */
+/** Sends the files inside a point, or the whole point, to operators and gateways. */
 package io.backstay.archive.files;

@@ -14,8 +14,8 @@ import java.util.Optional;
 import java.util.SequencedSet;
 
 /**
- * The appliances of an archive (rule V15). Each open point can have one. It starts when it is first
- * needed, and ends when the point is closed or another point needs its place.
+ * The appliances of an archive. Each open point can have one. It starts when it is first needed,
+ * and ends when the point is closed or another point needs its place.
  */
 final class AppliancePool {
   static final String PACKAGES = "guestfish libguestfs-xfs";

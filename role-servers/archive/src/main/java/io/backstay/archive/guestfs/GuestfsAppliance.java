@@ -21,7 +21,7 @@ import java.util.Map;
 
 /**
  * A running libguestfs appliance: a small virtual machine whose kernel mounts the file systems of
- * one point, and so replays their journals (rule V15). We control it through guestfish's stdin.
+ * one point, and so replays their journals. We control it through guestfish's stdin.
  *
  * <p>The regular commands of guestfish cannot skip the holes of a file, and cannot be interrupted.
  * So files are read by shell scripts in the appliance, whose output is fetched in pieces. Readers

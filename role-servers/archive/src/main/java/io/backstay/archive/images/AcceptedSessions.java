@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The log sessions that an archive knows for one volume (rule M2), ordered by number.
+ * The log sessions that an archive knows for one volume, ordered by number.
  *
  * @param current the session of the newest image
  * @param pending later sessions, whose diffs are accepted even though there is no complete image

@@ -11,7 +11,7 @@ import java.util.Objects;
  * doneBytes} and {@code begunBytes} may be partly changed. Data after that is unchanged.
  *
  * @param to the clean cut that the image will represent
- * @param sizeBytes size of the volume at that cut (rule L9)
+ * @param sizeBytes size of the volume at that cut
  * @param diffs number of diffs
  * @param pointsDestroyed number of points that were destroyed by this apply
  */

@@ -32,13 +32,12 @@ import java.util.stream.Stream;
  * deletes a point.
  *
  * @param images the points, oldest first, gids ascending
- * @param partial an image whose transfer is not complete; the next run resumes it (rule K3)
- * @param holds markers that protect points from deletion (rule X10)
- * @param nextGid greater than every gid that was ever issued, even after points are deleted (rule
- *     L10)
+ * @param partial an image whose transfer is not complete; the next run resumes it
+ * @param holds markers that protect points from deletion
+ * @param nextGid greater than every gid that was ever issued, even after points are deleted
  * @param nextSerial serial number for the next image's files; never reused
- * @param sessions the sessions of a logged volume's log (rule M2)
- * @param retention policy for the removal of points; empty if all points are kept (rule T1)
+ * @param sessions the sessions of a logged volume's log
+ * @param retention policy for the removal of points; empty if all points are kept
  * @param policies the replaced and shared policies, and the time the policy was last set
  * @param checks known damage, and the last comparison with the source
  * @param deletion present if the volume was cleared; takes effect only once the volume has been
@@ -76,7 +75,7 @@ public record ArchiveVolume(
     ARCHIVED
   }
 
-  /** How long a hold lasts after its operation is parked (rule X10). */
+  /** How long a hold lasts after its operation is parked. */
   public static final Duration HOLD_AFTER_PARKING = Duration.ofHours(24);
 
   public static final StateTable<State> TABLE =
@@ -210,8 +209,8 @@ public record ArchiveVolume(
   }
 
   /**
-   * Adopts this record if it is newer than the current one (rule M3). If the size has changed,
-   * images up to the new size are accepted. Existing points keep their size (rule L9).
+   * Adopts this record if it is newer than the current one. If the size has changed, images up to
+   * the new size are accepted. Existing points keep their size.
    */
   public ArchiveVolume withNewerRecord(SignedContent newSigned, VolumeRecord newRecord) {
     if (record.isEmpty() || record.get().version() >= newRecord.version()) return this;
@@ -223,7 +222,7 @@ public record ArchiveVolume(
 
   /**
    * Whether this size is valid for the volume now. A volume only grows, and its archives learn the
-   * new size before its storage server does (rule L9).
+   * new size before its storage server does.
    */
   public boolean isValidSize(long sizeBytes) {
     return sizeBytes >= newestBytes()
@@ -317,7 +316,7 @@ public record ArchiveVolume(
         .isPresent();
   }
 
-  /** Starts accepting this session's diffs (rule M2). Plain volumes always accept diffs. */
+  /** Starts accepting this session's diffs. Plain volumes always accept diffs. */
   public ArchiveVolume withPendingSession(LogSession session) {
     long gid = session.firstGid().orElse(-1L) + 1;
     return change(builder -> {
@@ -328,7 +327,7 @@ public record ArchiveVolume(
 
   /**
    * Whether a group member may use this session number and gid. Neither ever decreases, so a huge
-   * value would exhaust the number range and block all later sessions (rule U9).
+   * value would exhaust the number range and block all later sessions.
    */
   public boolean isPlausible(int session, long gid) {
     return session - (long) sessions.nextNumber() <= SESSIONS_AHEAD_MAX
@@ -340,8 +339,8 @@ public record ArchiveVolume(
   }
 
   /**
-   * The gid for the next point of a plain volume (rule H6). With several archives, the gid is at
-   * least the backup's epoch, so that no two archives issue the same gid.
+   * The gid for the next point of a plain volume. With several archives, the gid is at least the
+   * backup's epoch, so that no two archives issue the same gid.
    *
    * @param behindDiffs a gid greater than all gids of stored diffs
    */
@@ -391,7 +390,7 @@ public record ArchiveVolume(
     return holds.stream().anyMatch(hold -> hold.operation().equals(operation));
   }
 
-  /** Releases the operation's hold. Locks are never released this way (rule T1). */
+  /** Releases the operation's hold. Locks are never released this way. */
   public ArchiveVolume withoutHold(String operation) {
     List<Hold> next =
         holds.stream()

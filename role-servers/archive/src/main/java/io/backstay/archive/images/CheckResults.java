@@ -17,8 +17,8 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * The results of checking a volume's data (rules P13 and P19). They are stored with the volume
- * because damage can outlast its ledger entry (rule G11).
+ * The results of checking a volume's data. They are stored with the volume because damage can
+ * outlast its ledger entry.
  *
  * @param foundDamage operations that found damage, newest first, at most one for each point. An
  *     entry is removed when a later operation finds the same data intact, or when the result of a

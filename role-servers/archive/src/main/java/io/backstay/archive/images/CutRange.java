@@ -6,8 +6,8 @@ import io.backstay.model.LogSession;
 import io.backstay.wire.Message;
 
 /**
- * The range of cuts during which an image was read (rule X4). Each block reflects some moment
- * between these two cuts. Applying the diffs from the first cut onwards makes the image consistent.
+ * The range of cuts during which an image was read. Each block reflects some moment between these
+ * two cuts. Applying the diffs from the first cut onwards makes the image consistent.
  *
  * @param begin the image contains at least all writes up to this cut; an apply moves it forward
  * @param end the image contains no writes after this cut; equal to {@code begin} if the image is

@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
 /**
  * The files of an image in its volume's directory: the sparse {@code image-SERIAL.raw}, which is
  * readable without Backstay, and the {@link ImageSidecar}, which consists of {@code
- * image-SERIAL.sums} and a copy (rule X9). A complete image also has an {@link ImageNoteFile}.
+ * image-SERIAL.sums} and a copy. A complete image also has an {@link ImageNoteFile}.
  */
 public record ImageFiles(BlockDevice image, ImageSidecar sidecar, long sizeBytes)
     implements Closeable {

@@ -15,7 +15,7 @@ import java.util.Optional;
  * @param base the cuts from which diffs continue
  * @param applying progress while diffs are written into the image
  * @param rewrittenSince time of the previous point, if most of a plain volume's data has since been
- *     replaced with incompressible data (rule U14)
+ *     replaced with incompressible data
  * @param sourceRead present after an apply: the time of the last full or hash backup included in
  *     the image
  */

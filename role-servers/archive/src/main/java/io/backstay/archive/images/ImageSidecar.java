@@ -17,10 +17,10 @@ import java.util.zip.CRC32C;
 
 /**
  * The checksums of an image. For each range of 1 MiB, the sidecar either marks it as a hole or
- * records which 64 KiB blocks hold data, their CRC32Cs, and the hash that the source computed
- * (rules L10, X9, G8). The sparse file {@code image-SERIAL.sums} has a header and one section for
- * each 16 GiB of the image; integers are little-endian. {@code image-SERIAL.sums-copy} has the same
- * content, and is used in place of damaged slots.
+ * records which 64 KiB blocks hold data, their CRC32Cs, and the hash that the source computed. The
+ * sparse file {@code image-SERIAL.sums} has a header and one section for each 16 GiB of the image;
+ * integers are little-endian. {@code image-SERIAL.sums-copy} has the same content, and is used in
+ * place of damaged slots.
  *
  * <pre>
  *  off   size  header

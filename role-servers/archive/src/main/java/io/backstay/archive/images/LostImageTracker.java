@@ -11,8 +11,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks images with a missing or truncated file. Points that need such an image are not listed
- * (rule P19).
+ * Tracks images with a missing or truncated file. Points that need such an image are not listed.
  */
 public final class LostImageTracker {
 

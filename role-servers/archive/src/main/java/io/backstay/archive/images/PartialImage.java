@@ -6,7 +6,7 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * An image whose transfer is not complete. It belongs to the volume, not to a run (rule K3).
+ * An image whose transfer is not complete. It belongs to the volume, not to a run.
  *
  * @param serial the number used in its file names
  * @param operation the operation that is currently sending it
@@ -17,7 +17,7 @@ import java.util.Optional;
  * @param begun when reading started; for a plain volume, this is the point's time
  * @param origin the session and the start cut; logged volumes only
  * @param olderBelow end of the data from an earlier attempt; data after {@code durable} is kept
- *     only if it matches the source (rule X5)
+ *     only if it matches the source
  */
 public record PartialImage(
     long serial,

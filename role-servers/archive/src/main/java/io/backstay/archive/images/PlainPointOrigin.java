@@ -9,8 +9,8 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * Creates the cut for a plain volume's point (rule H6). A plain volume has no log, so the cut is
- * computed from gid and time. Every archive computes the same cut.
+ * Creates the cut for a plain volume's point. A plain volume has no log, so the cut is computed
+ * from gid and time. Every archive computes the same cut.
  */
 public final class PlainPointOrigin {
   /** Always the same, because a plain volume has no sessions. */

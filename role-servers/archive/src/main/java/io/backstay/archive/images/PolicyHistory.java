@@ -12,16 +12,15 @@ import java.util.Optional;
 
 /**
  * The history of a volume's retention policies, excluding the current one. The history is stored
- * with the volume because the ledger drops old entries (rule G11).
+ * with the volume because the ledger drops old entries.
  *
- * <p>A replaced policy keeps its points for 7 more days (rule U13). A volume's first policy
- * replaces nothing, so it takes effect without this delay. An explicit "keep all" counts as a
- * policy.
+ * <p>A replaced policy keeps its points for 7 more days. A volume's first policy replaces nothing,
+ * so it takes effect without this delay. An explicit "keep all" counts as a policy.
  *
  * @param lastSet when an operator last set the volume's own policy. This acknowledges every rewrite
- *     before that time (rule U14)
- * @param automaticFrom when the automatic schedule starts applying the volume's own policy (rule
- *     G4). Empty if the volume has no policy of its own
+ *     before that time
+ * @param automaticFrom when the automatic schedule starts applying the volume's own policy. Empty
+ *     if the volume has no policy of its own
  * @param shared the shared policy of the last retention run; empty if the volume has its own
  * @param replaced newest first; may include expired entries
  */

@@ -29,9 +29,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Stores a point from a bucket as an image (rule Q7). The point keeps its identity. It may be older
- * than the archive's other points, and then does not affect the backups that continue from them.
- * Each step is durable before the next one starts:
+ * Stores a point from a bucket as an image. The point keeps its identity. It may be older than the
+ * archive's other points, and then does not affect the backups that continue from them. Each step
+ * is durable before the next one starts:
  *
  * <pre>
  *   create the image's files, and note them as the volume's partial image
@@ -48,7 +48,7 @@ public final class BucketFetchIngest implements TransferListener {
   /** Gives the operator time to restore from an old point before retention removes it again. */
   private static final Duration HOLD_DURATION = Duration.ofDays(7);
 
-  /** A compromised worker must not be able to fill the disk with held images (rule U9). */
+  /** A compromised worker must not be able to fill the disk with held images. */
   private static final int HELD_MAX = 8;
 
   private static final long FLUSH_INTERVAL_BYTES = 256L << 20;

@@ -33,8 +33,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Receives the diffs of a volume from any proxy, in any order (rule X2). {@link Message.OpenWdiffs}
- * describes the messages. Diffs that are already stored are not received again.
+ * Receives the diffs of a volume from any proxy, in any order. {@link Message.OpenWdiffs} describes
+ * the messages. Diffs that are already stored are not received again.
  */
 public final class DiffIngest {
   private static final Logger LOG = LoggerFactory.getLogger(DiffIngest.class);
@@ -93,7 +93,7 @@ public final class DiffIngest {
 
   /**
    * A proxy or another archive may send diffs only if the volume's record lists both the sender and
-   * this archive (rule K5).
+   * this archive.
    */
   private void authorise(Peer peer, VolumeRecord record) throws BackstayException {
     RoleCheck.require(peer, "send diffs of " + record.volume(), Role.PROXY, Role.ARCHIVE);
@@ -119,7 +119,7 @@ public final class DiffIngest {
                     record.allArchives()));
   }
 
-  /** Exchanges records; both sides keep the newer one (rule M3). */
+  /** Exchanges records; both sides keep the newer one. */
   private Optional<SignedContent> exchangeRecords(VolumeRecord theirs, SignedContent signed)
       throws IOException {
     ArchiveVolume after =
@@ -150,7 +150,7 @@ public final class DiffIngest {
     sendVerdict(channel, sidecar, offerResponse);
   }
 
-  /** Rejects implausible diffs, because one bad diff could block all later ones (rule U9). */
+  /** Rejects implausible diffs, because one bad diff could block all later ones. */
   private static void requirePlausible(ArchiveVolume known, DiffSidecar sidecar)
       throws IOException {
     int session = sidecar.session().number();
@@ -207,7 +207,7 @@ public final class DiffIngest {
     return new OfferResponse(Verdict.ACCEPT, "");
   }
 
-  /** Records the session durably, before its first diff is stored (rule M2). */
+  /** Records the session durably, before its first diff is stored. */
   private void expectSession(String volume, LogSession session) throws IOException {
     boolean isExpected =
         store

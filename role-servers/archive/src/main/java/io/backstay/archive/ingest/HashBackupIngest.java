@@ -43,7 +43,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Receives a hash backup (rule H1). Each step is durable before the next one starts:
+ * Receives a hash backup. Each step is durable before the next one starts:
  *
  * <pre>
  *   hold the newest point, expect the storage server's session
@@ -100,8 +100,8 @@ final class HashBackupIngest {
 
   /**
    * The partial diff of an earlier attempt, if that attempt can be resumed. It can be resumed if
-   * the log covers every change since the attempt's start cut (rule X4), or if the source has not
-   * been written to (rule L10).
+   * the log covers every change since the attempt's start cut, or if the source has not been
+   * written to.
    */
   private Optional<PartialHashBackup> findResumable(Message.OpenImage open) throws IOException {
     Optional<PartialHashBackup> resumable =
@@ -242,7 +242,7 @@ final class HashBackupIngest {
     return PlainPointOrigin.of(gid, open.moment().orElse(context.env().now()), open.sizeBytes());
   }
 
-  /** Requires a gap in the log; otherwise the log already contains every change (rule H3). */
+  /** Requires a gap in the log; otherwise the log already contains every change. */
   private void requireGap(Message.OpenImage open, PointRecipe recipe)
       throws BackstayException, IOException {
     LogSession session = open.origin().orElseThrow().session();

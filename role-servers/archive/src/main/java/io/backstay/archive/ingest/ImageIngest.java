@@ -120,8 +120,8 @@ abstract class ImageIngest {
   }
 
   /**
-   * Compares the earlier pass's data with the source (rule X5). The log cannot bring that data up
-   * to date, because the log was discarded or a proxy lost part of it.
+   * Compares the earlier pass's data with the source. The log cannot bring that data up to date,
+   * because the log was discarded or a proxy lost part of it.
    */
   private PartialImage compareAgain(PartialImage old) throws IOException {
     PartialImage next = old.nextPass(open, archive.context().env().now());

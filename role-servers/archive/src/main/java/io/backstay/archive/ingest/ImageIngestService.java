@@ -30,8 +30,8 @@ import java.util.Optional;
  * Receives images, at most one per volume at a time.
  *
  * <p>A second transfer for the same volume closes the connection of the first one, waits until the
- * data received so far is durable, and resumes from there. A transfer from an older run is refused
- * (rule K2). A replication waits until no other transfer is running.
+ * data received so far is durable, and resumes from there. A transfer from an older run is refused.
+ * A replication waits until no other transfer is running.
  */
 public final class ImageIngestService {
   private final ServerContext context;
@@ -143,10 +143,10 @@ public final class ImageIngestService {
     }
   }
 
-  /** Persists a higher epoch before doing any work in that epoch (rule K2). */
+  /** Persists a higher epoch before doing any work in that epoch. */
   private void fence(Message.OpenImage open)
       throws BackstayException, IOException, InterruptedException {
-    if (open.isReplica()) return; // a replication holds no reservation (rule R1)
+    if (open.isReplica()) return; // a replication holds no reservation
     requireCurrent(open);
     new EpochValidator(context.servers())
         .requireIssued(
@@ -158,7 +158,7 @@ public final class ImageIngestService {
         open.volume(), before -> before.withLedger(before.ledger().withEpochAtLeast(open.epoch())));
   }
 
-  /** A run with a lower epoch changes nothing and cannot stop a newer run's transfer (rule K2). */
+  /** A run with a lower epoch changes nothing and cannot stop a newer run's transfer. */
   private void requireCurrent(Message.OpenImage open) throws BackstayException {
     if (open.isReplica()) return;
     long seen = store.get(open.volume()).ledger().epoch();
@@ -204,7 +204,7 @@ public final class ImageIngestService {
         : committed(ImageIngest.of(archive, open).receive(channel, volume));
   }
 
-  /** Rejects data from a session that has ended (rule M2). */
+  /** Rejects data from a session that has ended. */
   private void requireOpen(ArchiveVolume volume, Message.OpenImage open)
       throws BackstayException, IOException {
     Message.LogOrigin origin = open.origin().orElseThrow();
@@ -234,7 +234,7 @@ public final class ImageIngestService {
   /**
    * Whether the newest point comes from another storage server's log and has a higher gid than the
    * new data. If so, the sender must start a new session, because the point with the highest gid
-   * must always be the newest state (rule R8).
+   * must always be the newest state.
    */
   private boolean isOvertaken(ArchiveVolume volume, Message.LogOrigin origin) throws IOException {
     RestorablePoints there = archive.points().restorablePoints(volume);

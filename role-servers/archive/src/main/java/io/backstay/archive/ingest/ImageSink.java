@@ -36,7 +36,7 @@ public final class ImageSink implements RangeSink {
   private final ImageFiles files;
   private final DeviceSink image;
 
-  /** Overwrites data of an earlier pass (rule X5). */
+  /** Overwrites data of an earlier pass. */
   private final DeviceSink older;
 
   private final long olderBelow;

@@ -14,7 +14,7 @@ import java.util.function.Function;
 
 /**
  * Receives the image of a logged volume from its storage server while clients write to the volume.
- * Applying the log from the start cut makes the image consistent (rule X4).
+ * Applying the log from the start cut makes the image consistent.
  */
 class LoggedImageIngest extends ImageIngest {
   final Message.LogOrigin origin;

@@ -31,7 +31,7 @@ final class PlainImageIngest extends ImageIngest {
 
   /**
    * Data from two transfers may be combined only if the source and its state are unchanged. Without
-   * proof of that, both must belong to the same run (rule L10).
+   * proof of that, both must belong to the same run.
    */
   @Override
   boolean canResume(PartialImage old) {

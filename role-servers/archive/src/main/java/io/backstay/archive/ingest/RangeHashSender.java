@@ -27,10 +27,10 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Sends the hashes of the stored ranges to the sender of an image, so that the sender can skip
- * ranges that match (rules X5, H4). Ranges with damaged data or checksums have no hash.
+ * ranges that match. Ranges with damaged data or checksums have no hash.
  *
- * <p>Holes are omitted (rule G8), so the sender simply sends whatever data it has in those ranges.
- * The sender always reports its own holes, so neither side's holes can hide a change.
+ * <p>Holes are omitted, so the sender simply sends whatever data it has in those ranges. The sender
+ * always reports its own holes, so neither side's holes can hide a change.
  *
  * <p>The hash of a range is sent before that range is overwritten. The sender has to buffer the
  * hashes, so they are sent at most {@link #MESSAGES_AHEAD} messages ahead.

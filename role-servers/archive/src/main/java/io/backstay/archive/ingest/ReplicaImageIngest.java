@@ -8,7 +8,7 @@ import io.backstay.wire.ImageSource;
 import io.backstay.wire.Message;
 import java.io.IOException;
 
-/** Receives a point from another archive (rule R1). The point keeps its identity. */
+/** Receives a point from another archive. The point keeps its identity. */
 final class ReplicaImageIngest extends LoggedImageIngest {
   private final Point point;
 

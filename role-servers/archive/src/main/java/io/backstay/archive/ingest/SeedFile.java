@@ -20,8 +20,8 @@ import java.util.concurrent.ConcurrentSkipListMap;
 
 /**
  * A file or device on this host that already contains most of an image, such as a point that was
- * restored to a disk and shipped here (rule R2). Ranges with matching hashes are copied from this
- * file instead of being transferred.
+ * restored to a disk and shipped here. Ranges with matching hashes are copied from this file
+ * instead of being transferred.
  */
 final class SeedFile implements PointImage {
   private final String path;
@@ -42,7 +42,7 @@ final class SeedFile implements PointImage {
 
   /**
    * @param sizeBytes size of the image
-   * @throws BackstayException if the file cannot be read, or no operator has approved it (rule U2)
+   * @throws BackstayException if the file cannot be read, or no operator has approved it
    */
   static SeedFile open(ServerContext context, String volume, String path, long sizeBytes)
       throws BackstayException, IOException, InterruptedException {

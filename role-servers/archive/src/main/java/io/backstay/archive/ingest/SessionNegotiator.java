@@ -17,16 +17,16 @@ import java.io.IOException;
 import java.util.Optional;
 
 /**
- * Negotiates a volume's next log session with a storage server (rule M2). The session's number and
- * first gid are higher than any known to either side. The archive stores the session before the
- * storage server starts it.
+ * Negotiates a volume's next log session with a storage server. The session's number and first gid
+ * are higher than any known to either side. The archive stores the session before the storage
+ * server starts it.
  */
 public final class SessionNegotiator {
   /**
    * Number of gids to skip if a storage server is unaware of some of this archive's points. Such a
    * server has lost its metadata or was rolled back, and more of its old log may still arrive. Gids
    * are also skipped for a server that will become the target, because the current target is still
-   * issuing gids (rule R8).
+   * issuing gids.
    */
   private static final long FORGOTTEN_GIDS = 1L << 32;
 

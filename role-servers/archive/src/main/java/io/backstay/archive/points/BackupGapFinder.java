@@ -15,11 +15,11 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /**
- * Finds the periods in which continuous backup was interrupted (rule W8).
+ * Finds the periods in which continuous backup was interrupted.
  *
  * <p>A long distance between two points proves nothing, because retention removes points. The
- * evidence is a new session of the log (rule M2), or a hash backup that bridges a part of the log
- * (rule H1). The archive does not learn why a session ended, so the texts do not say.
+ * evidence is a new session of the log, or a hash backup that bridges a part of the log. The
+ * archive does not learn why a session ended, so the texts do not say.
  */
 final class BackupGapFinder {
   private final ArchiveVolume volume;

@@ -26,8 +26,8 @@ import java.util.stream.Stream;
 
 /**
  * Determines how the history continues after an image. The diff of a hash backup connects a clean
- * state of one log to a later log, or skips a gap within a log (rule H1). Any later points in the
- * earlier log form a separate branch.
+ * state of one log to a later log, or skips a gap within a log. Any later points in the earlier log
+ * form a separate branch.
  */
 public final class BranchResolver {
   private final ImageRecord image;

@@ -20,7 +20,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 
-/** A volume's known damage at this archive, as reported by operations (rules P13 and P19). */
+/** A volume's known damage at this archive, as reported by operations. */
 public final class DamageAssessor {
   private final String archive;
   private final PointResolver points;

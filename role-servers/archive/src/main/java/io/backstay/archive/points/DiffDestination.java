@@ -27,7 +27,7 @@ public interface DiffDestination {
   /**
    * Whether another session with this session's number has started. A session that was agreed but
    * has no data does not count: the storage server replaced it with the given session while this
-   * archive was unreachable (rule M2).
+   * archive was unreachable.
    */
   boolean hasConflictingSession(String volume, LogSession session) throws IOException;
 
@@ -51,7 +51,7 @@ public interface DiffDestination {
 
   /**
    * Called when the storage server reports that, as of {@code at}, this cut was still the newest
-   * and nothing had been written after it (rule M4).
+   * and nothing had been written after it.
    */
   void recordQuiet(String volume, int session, long gid, Instant at);
 
@@ -65,7 +65,7 @@ public interface DiffDestination {
 
     /**
      * The wdiff is durable when this returns. The data is made durable first, then the sidecar,
-     * then the wdiff's name (rule X3).
+     * then the wdiff's name.
      */
     void commit() throws IOException;
   }

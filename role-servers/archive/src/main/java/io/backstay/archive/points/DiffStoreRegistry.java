@@ -101,7 +101,7 @@ public final class DiffStoreRegistry implements DiffDestination {
   /**
    * Opens the diffs of all volumes and completes interrupted changes. An unreadable volume does not
    * affect the others, and is retried on each use. Long histories are opened in the background, so
-   * this method returns within a few seconds (rule G3).
+   * this method returns within a few seconds.
    */
   public void start() {
     for (ArchiveVolume volume : store.all()) {
@@ -325,7 +325,7 @@ public final class DiffStoreRegistry implements DiffDestination {
             || !diffStore(volume).ofSession(mine.get()).isEmpty());
   }
 
-  /** The newest stored cut of this or any later session (rule P3). */
+  /** The newest stored cut of this or any later session. */
   public Optional<Cut> newestCut(String volume, LogSession session) throws IOException {
     Stream<Cut> ends =
         diffStore(volume)

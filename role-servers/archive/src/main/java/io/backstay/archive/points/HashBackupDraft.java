@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The incomplete diff of a hash backup. It survives lost connections and restarts, so the next
- * attempt can resume it (rule H5).
+ * attempt can resume it.
  *
  * <p>The draft consists of two files next to the volume's diffs: the data and its description, a
  * {@link PartialHashBackup}. The description is written first and deleted last, so data never

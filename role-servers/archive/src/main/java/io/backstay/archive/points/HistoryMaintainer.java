@@ -18,9 +18,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Background maintenance of long histories (rules G2 and G3): builds indexes as diffs arrive,
- * deletes obsolete indexes, looks for lost diffs, and checks each diff against the list once after
- * startup. One thread serves all volumes in turn, and each turn is short.
+ * Background maintenance of long histories: builds indexes as diffs arrive, deletes obsolete
+ * indexes, looks for lost diffs, and checks each diff against the list once after startup. One
+ * thread serves all volumes in turn, and each turn is short.
  */
 final class HistoryMaintainer {
   private static final Logger LOG = LoggerFactory.getLogger(HistoryMaintainer.class);

@@ -143,9 +143,9 @@ public record ImageChain(ImageRecord image, DiffList branch, DiffList diffs) {
   }
 
   /**
-   * The end of the write-free period after this state (rule M4). The time comes from the first
-   * write before the next cut, or from a storage server's report, and is based on a clock that is
-   * never set back.
+   * The end of the write-free period after this state. The time comes from the first write before
+   * the next cut, or from a storage server's report, and is based on a clock that is never set
+   * back.
    */
   private Optional<Instant> quietAfter(int position, Optional<QuietReport> quiet) {
     Optional<Instant> until = Optional.empty();

@@ -5,14 +5,12 @@ import io.backstay.platform.ChangeStamp;
 import io.backstay.wire.Message;
 
 /**
- * The progress of a hash backup, and the conditions under which another attempt may resume it (rule
- * H5).
+ * The progress of a hash backup, and the conditions under which another attempt may resume it.
  *
  * @param operation the operation that sends the backup and holds the compared point
  * @param stamp the source's change stamp when reading started
  * @param point the compared point
- * @param origin start of the new point; replaying the log from here makes the data consistent (rule
- *     X4)
+ * @param origin start of the new point; replaying the log from here makes the data consistent
  * @param upTo all data before this offset has been compared
  * @param fileBytes size of the diff so far
  */
@@ -41,7 +39,7 @@ public record PartialHashBackup(
 
   /**
    * Whether there is evidence that the source is the same: its log session or its change stamp
-   * matches. Without evidence, only the same operation may resume (rule L10).
+   * matches. Without evidence, only the same operation may resume.
    */
   public boolean hasSameSource(Message.OpenImage open) {
     return sizeBytes == open.sizeBytes()

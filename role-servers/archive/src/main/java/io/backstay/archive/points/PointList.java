@@ -13,7 +13,7 @@ import java.util.Optional;
 
 /**
  * All points of a volume, sorted by gid. Points are computed on demand, so only their ranges are
- * kept in memory (rule G1). Immutable.
+ * kept in memory. Immutable.
  */
 final class PointList {
   private final List<PointRange> ranges;

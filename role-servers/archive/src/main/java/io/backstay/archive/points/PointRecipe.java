@@ -9,7 +9,7 @@ import io.backstay.model.LogSession;
  * The files that make up a point's image.
  *
  * @param diffs the diffs after the image, oldest first; empty if the point needs only the image
- * @param sizeBytes size of the volume at that point (rule L9)
+ * @param sizeBytes size of the volume at that point
  */
 public record PointRecipe(long gid, ImageRecord image, DiffList diffs, long sizeBytes) {
   /** The cut of the point. */

@@ -13,9 +13,9 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * Decides which times of a volume's points are certain (rule M4). If a storage server's system
- * clock is changed, the server cannot tell which time is correct. The server therefore records the
- * state of the clock with each cut, and this class evaluates the times on demand:
+ * Decides which times of a volume's points are certain. If a storage server's system clock is
+ * changed, the server cannot tell which time is correct. The server therefore records the state of
+ * the clock with each cut, and this class evaluates the times on demand:
  *
  * <pre>
  *   clock as   set by 1 h    back again

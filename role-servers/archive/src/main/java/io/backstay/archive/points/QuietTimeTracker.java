@@ -17,8 +17,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Stores how long each volume has gone without writes since its newest cut, as reported by its
- * storage server (rule M4). The report is kept in the volume's directory, so the age of a point is
- * still correct after a restart, even if that server is down.
+ * storage server. The report is kept in the volume's directory, so the age of a point is still
+ * correct after a restart, even if that server is down.
  *
  * <p>Storage servers report every few seconds, but not every report is written to disk. After a
  * crash, a point may look older than it is, but never newer. A report applies to a point only if

@@ -25,8 +25,8 @@ import java.util.zip.Deflater;
 
 /**
  * Records that most of a volume was rewritten with incompressible data in a short time, as happens
- * when ransomware encrypts a disk (rule U14). The earlier points are the good ones, so no point is
- * removed until an operator has inspected the volume and set its retention policy again.
+ * when ransomware encrypts a disk. The earlier points are the good ones, so no point is removed
+ * until an operator has inspected the volume and set its retention policy again.
  *
  * @param since start of the rewrite
  * @param bytes stored size of the new data

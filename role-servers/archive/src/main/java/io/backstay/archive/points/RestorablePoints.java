@@ -23,7 +23,7 @@ import java.util.stream.Collectors;
 /**
  * The currently restorable points of a volume, each with the image and the diffs that it needs.
  * Immutable. The returned lists compute their points on demand, so they need little memory unless
- * copied (rule G1). Any method may fail with {@link java.io.UncheckedIOException}.
+ * copied. Any method may fail with {@link java.io.UncheckedIOException}.
  */
 public final class RestorablePoints {
   /** A refusal message lists up to twice this many nearby points. */
@@ -45,8 +45,8 @@ public final class RestorablePoints {
   /**
    * @param chains the chains of all the volume's images
    * @param mirrored whether clients also write to a second storage server. While the first server
-   *     is offline, writes go only to the second, so the first server's log lacks them (rule M4)
-   * @param deleted gids of points that an operator deleted (rule U13)
+   *     is offline, writes go only to the second, so the first server's log lacks them
+   * @param deleted gids of points that an operator deleted
    */
   RestorablePoints(
       String volume,
@@ -101,9 +101,8 @@ public final class RestorablePoints {
   }
 
   /**
-   * The candidates for the point at a given time (rule M4), oldest first: the last point that is
-   * certainly at or before that time, the next point, and all later points that may be at or before
-   * that time.
+   * The candidates for the point at a given time, oldest first: the last point that is certainly at
+   * or before that time, the next point, and all later points that may be at or before that time.
    *
    * @param max the maximum number to return; if there are more, some in the middle are omitted
    */
@@ -153,7 +152,7 @@ public final class RestorablePoints {
 
   /**
    * The newest point, at or before this gid, that leads to all later points. Old-log points after
-   * the start of a hash backup are a dead end (rule H1).
+   * the start of a hash backup are a dead end.
    */
   public Optional<Point> newestAncestorUpTo(long gid) {
     Optional<Point> point = newestUpTo(gid);

@@ -21,9 +21,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Finds stale volume copies, which must not receive new backups. A stale copy belongs either to an
- * earlier volume with the same name that was cleared while this archive was offline (rule R0), or
- * to a diverged history of the group (rule J4). Stale copies are quarantined as separate volumes.
- * Their points can still be restored, and only an operator can delete them.
+ * earlier volume with the same name that was cleared while this archive was offline, or to a
+ * diverged history of the group. Stale copies are quarantined as separate volumes. Their points can
+ * still be restored, and only an operator can delete them.
  */
 public final class StaleVolumeDetector {
   private static final Logger LOG = LoggerFactory.getLogger(StaleVolumeDetector.class);

@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** Adds up points into the steps of a {@link Timeline}, without keeping them (rule G1). */
+/** Adds up points into the steps of a {@link Timeline}, without keeping them. */
 final class TimelineAccumulator {
   private final TimeSteps span;
   private final Map<Long, Instant> locks;
@@ -68,7 +68,7 @@ final class TimelineAccumulator {
     hasOmitted = true;
   }
 
-  /** Notes which part of the period between two consecutive points is covered (rule M4). */
+  /** Notes which part of the period between two consecutive points is covered. */
   void addPeriod(Point point, Point next, Duration maxGap) {
     if (point.timeRange().isPresent() || next.timeRange().isPresent()) {
       span.mark(uncovered, point.earliestTime(), next.latestTime());

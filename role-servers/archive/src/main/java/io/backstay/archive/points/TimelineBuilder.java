@@ -21,7 +21,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
-/** Summarises the restore points of volumes over a span of time (rule W8). */
+/** Summarises the restore points of volumes over a span of time. */
 public final class TimelineBuilder {
   /** The length of a span whose default start would not be before its end. */
   private static final Duration SPAN_MIN = Duration.ofMinutes(1);

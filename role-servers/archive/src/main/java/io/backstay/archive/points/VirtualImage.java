@@ -16,8 +16,8 @@ import java.nio.ByteBuffer;
 import java.util.Optional;
 
 /**
- * Reads an image and its diffs as one image (rule X8). Blocks that the diffs fully cover are not
- * read from the image. Hashes are computed from the combined data.
+ * Reads an image and its diffs as one image. Blocks that the diffs fully cover are not read from
+ * the image. Hashes are computed from the combined data.
  *
  * <p>While an apply is writing some of these diffs into the image, the affected blocks and their
  * checksums may be old or new. These checksums are therefore not verified, which is safe because
@@ -57,7 +57,7 @@ final class VirtualImage implements PointImage {
       for (long at = offset; ; ) {
         at = nextTouched(at, end);
         if (at == end) return end;
-        // Skip zeroes in one step: a diff may discard a whole file system in one extent (rule G8).
+        // Skip zeroes in one step: a diff may discard a whole file system in one extent.
         long zeroes = diffs.endOfZeroes(at);
         if (zeroes >= end) return end;
         if (zeroes < at + ImageChunk.RANGE_BYTES) return at;

@@ -20,7 +20,7 @@ import java.io.IOException;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** Replaces damaged data with data from another archive (rule P19). */
+/** Replaces damaged data with data from another archive. */
 public final class HealWork implements OperationTask<ArchiveVolume, HealRequest> {
   private final ServerContext context;
   private final VolumeMetadataStore<ArchiveVolume> store;

@@ -26,11 +26,11 @@ import java.util.TreeMap;
 
 /**
  * Rebuilds the metadata of a volume from the files in its directory: images with their notes, and
- * diffs with their sidecars (rule X9). The rebuild loses holds, operations, epochs, any partial
- * image and point deletion marks.
+ * diffs with their sidecars. The rebuild loses holds, operations, epochs, any partial image and
+ * point deletion marks.
  */
 public final class MetadataRebuilder {
-  /** Number of gids to skip, because some issued gids may have left no trace (rule M2). */
+  /** Number of gids to skip, because some issued gids may have left no trace. */
   private static final long GIDS_SKIPPED = 1L << 32;
 
   private MetadataRebuilder() {}

@@ -20,8 +20,8 @@ import java.util.List;
 
 /**
  * Reads a whole image and compares each block with its stored checksum, and each range with the
- * hash that was computed at the source (rule L10). This proves that a restore returns the data that
- * the source had.
+ * hash that was computed at the source. This proves that a restore returns the data that the source
+ * had.
  */
 public final class PointVerifier {
 

@@ -25,8 +25,8 @@ import java.util.stream.Stream;
  * image has the same data.
  *
  * <p>The image was read between two cuts. Where the data differs between these cuts, either version
- * is acceptable, because the diffs after the image contain all writes between the cuts (rule X4).
- * The point is held while it is read, so that it is not merged into a later point.
+ * is acceptable, because the diffs after the image contain all writes between the cuts. The point
+ * is held while it is read, so that it is not merged into a later point.
  */
 final class ReplicaPointReader implements AutoCloseable {
   /** How long the point is held: longer than healing one image can take. */

@@ -19,9 +19,9 @@ import java.io.IOException;
 import java.time.Duration;
 
 /**
- * Restores a point to a file in the archive's own directory, reads the file back and deletes it
- * (rule P17). Only drills use this file name. After a crash, the next attempt replaces the file and
- * starts over, so the timing always covers a complete restore.
+ * Restores a point to a file in the archive's own directory, reads the file back and deletes it.
+ * Only drills use this file name. After a crash, the next attempt replaces the file and starts
+ * over, so the timing always covers a complete restore.
  */
 public final class RestoreDrillRunner {
   static final String FILE = "drill.raw";

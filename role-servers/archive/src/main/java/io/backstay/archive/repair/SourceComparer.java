@@ -29,7 +29,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 
 /**
- * Compares a point with the source, range by range, while clients write (rule P13):
+ * Compares a point with the source, range by range, while clients write:
  *
  * <pre>
  *   archive                                   source
@@ -42,7 +42,7 @@ import java.util.concurrent.FutureTask;
  * </pre>
  *
  * <p>If a hole follows the requested ranges, the reply also says where that hole ends. Ranges that
- * are holes on both sides are not requested (rule G8).
+ * are holes on both sides are not requested.
  *
  * <p>The source of a plain volume has no cuts. It is compared with the newest point; if the source
  * has changed since that backup, nothing is proven.
@@ -128,7 +128,7 @@ final class SourceComparer {
 
   // ---- the point
 
-  /** Holds and opens the point for that moment (rule X10). */
+  /** Holds and opens the point for that moment. */
   private PointImage open(SourceHashes moment)
       throws BackstayException, IOException, InterruptedException {
     Optional<Long> gid = owner.store().get(volume).isLogged() ? moment.gid() : Optional.empty();

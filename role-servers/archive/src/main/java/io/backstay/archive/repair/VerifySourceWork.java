@@ -16,7 +16,7 @@ import io.backstay.server.ServerContext;
 import io.backstay.wire.Command;
 import java.io.IOException;
 
-/** Proves that the source has the same data as a point (rule P13). The ledger keeps the result. */
+/** Proves that the source has the same data as a point. The ledger keeps the result. */
 public final class VerifySourceWork implements OperationTask<ArchiveVolume, VerifySourceRequest> {
   private final ServerContext context;
   private final VolumeMetadataStore<ArchiveVolume> store;

@@ -34,9 +34,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Writes the oldest diffs of a volume into its image, so that a later point becomes the oldest one
- * (rule X9). Earlier points are lost as soon as the work begins, because the image is changed in
- * place. If an apply is interrupted, the next apply resumes it.
+ * Writes the oldest diffs of a volume into its image, so that a later point becomes the oldest one.
+ * Earlier points are lost as soon as the work begins, because the image is changed in place. If an
+ * apply is interrupted, the next apply resumes it.
  */
 public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply> {
   private final ArchiveContext archive;

@@ -24,7 +24,7 @@ import java.util.TreeMap;
 
 /**
  * Deletes one point of a volume and keeps all others. The point is hidden, but its data is kept for
- * a few days so that it can be undeleted (rule U13). {@link RetainWork} then removes the data.
+ * a few days so that it can be undeleted. {@link RetainWork} then removes the data.
  */
 public final class DeletePointWork implements OperationTask<ArchiveVolume, Work.DeletePoint> {
   private final ServerContext context;

@@ -11,7 +11,7 @@ import java.util.function.LongPredicate;
 
 /**
  * A retention policy that was replaced. The points it retained are kept for a few more days, so
- * that the change can be reverted if the new policy keeps too little (rule U13).
+ * that the change can be reverted if the new policy keeps too little.
  *
  * @param policy empty if the policy kept all points
  * @param until the end of this grace period

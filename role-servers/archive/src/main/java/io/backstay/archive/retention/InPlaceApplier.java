@@ -20,7 +20,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Writes diffs into an image, in place (rule X9).
+ * Writes diffs into an image, in place.
  *
  * <p><b>Order.</b> First, the metadata records the offset up to which the image is about to be
  * changed. Then the data is written and flushed, followed by its checksums. Only then does the

@@ -112,7 +112,7 @@ public final class MergeWork implements OperationTask<ArchiveVolume, Work.Merge>
         .toList();
   }
 
-  /** Points that must be kept: held points and the starting points of hash backups (rule H1). */
+  /** Points that must be kept: held points and the starting points of hash backups. */
   public LongPredicate retainedGids(ArchiveVolume volume) throws IOException {
     Set<Long> hashBackupGids =
         BranchResolver.hashBackupGids(volume, archive.diffStores().diffStore(volume.volume()));
@@ -191,7 +191,7 @@ public final class MergeWork implements OperationTask<ArchiveVolume, Work.Merge>
    * Merges some neighbouring diffs. The result is made durable and added to the set before the
    * first old diff is deleted. After a crash between these steps, the old and new diffs both exist
    * and contain the same data. The transaction that deletes the old diffs checks that no point
-   * between them is held (rule X10). Readers that start later no longer see these points.
+   * between them is held. Readers that start later no longer see these points.
    */
   DiffSidecar mergeGroup(RunningOperation operation, List<StoredDiff> step)
       throws BackstayException, IOException, InterruptedException {

@@ -5,7 +5,7 @@ import io.backstay.model.RemovalDecision;
 import java.util.List;
 import java.util.function.Function;
 
-/** Per-point decisions that are computed during iteration instead of being stored (rule G1). */
+/** Per-point decisions that are computed during iteration instead of being stored. */
 final class RemovalDecisions {
   private RemovalDecisions() {}
 

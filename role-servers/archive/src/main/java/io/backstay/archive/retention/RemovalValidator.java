@@ -59,7 +59,7 @@ public final class RemovalValidator {
 
   /**
    * Refuses if a held point would be destroyed. Call this in the transaction that destroys the
-   * points (rule X10).
+   * points.
    *
    * @param destroyed the gids that would be lost
    */

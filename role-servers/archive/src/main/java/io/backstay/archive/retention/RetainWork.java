@@ -36,10 +36,9 @@ import java.util.function.Function;
 import java.util.function.LongPredicate;
 
 /**
- * Removes the points of a volume that its policy does not keep (rules T2 to T4). Points between two
- * kept points are removed by a merge. Points before the oldest kept point are removed by an apply.
- * An interruption is harmless: only unwanted points have been removed, and the next run decides
- * afresh.
+ * Removes the points of a volume that its policy does not keep. Points between two kept points are
+ * removed by a merge. Points before the oldest kept point are removed by an apply. An interruption
+ * is harmless: only unwanted points have been removed, and the next run decides afresh.
  */
 public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retain> {
   private static final List<String> NO_POLICY = List.of("no retention policy is set");

@@ -22,12 +22,11 @@ import java.util.function.LongPredicate;
 import java.util.stream.Stream;
 
 /**
- * Decides which points are kept (rules T2 to T4): a pure function of the points and the policy. It
- * does not use the clock. Ages are measured from the newest point, so a volume that is no longer
- * backed up loses no points.
+ * Decides which points are kept: a pure function of the points and the policy. It does not use the
+ * clock. Ages are measured from the newest point, so a volume that is no longer backed up loses no
+ * points.
  *
- * <p>The points are read once, and only those that represent a calendar period are held in memory
- * (rule G1).
+ * <p>The points are read once, and only those that represent a calendar period are held in memory.
  */
 public final class RetentionEvaluator {
   /** The reason given for keeping a held point. */
@@ -149,8 +148,8 @@ public final class RetentionEvaluator {
   }
 
   /**
-   * The points that a lock covers (rule T1), oldest first: labelled points, and the newest point of
-   * each completed hour, day, week, month or year that the policy keeps. Other points may still be
+   * The points that a lock covers, oldest first: labelled points, and the newest point of each
+   * completed hour, day, week, month or year that the policy keeps. Other points may still be
    * merged.
    */
   public static List<Point> lockedPoints(RetentionPolicy policy, List<Point> points) {

@@ -12,8 +12,8 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * Points that cannot be removed before a given time (rule T1). A lock is a hold that cannot be
- * released. Locks are stored with the volume, so a new policy does not lift them.
+ * Points that cannot be removed before a given time. A lock is a hold that cannot be released.
+ * Locks are stored with the volume, so a new policy does not lift them.
  */
 public final class RetentionLocker {
   private final ServerContext context;

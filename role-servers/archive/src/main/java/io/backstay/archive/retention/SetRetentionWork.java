@@ -10,7 +10,7 @@ import io.backstay.operation.RunningOperation;
 import io.backstay.platform.Env;
 import io.backstay.wire.Command;
 
-/** Stores a new retention policy that an operator signed (rule T1). */
+/** Stores a new retention policy that an operator signed. */
 public final class SetRetentionWork implements OperationTask<ArchiveVolume, Work.SetRetention> {
   private final Env env;
   private final RemovalValidator validator;

@@ -122,7 +122,7 @@ public final class StoredDiffMerger {
     }
   }
 
-  /** Reads the diff sequentially and verifies each block against its checksum (rule X3). */
+  /** Reads the diff sequentially and verifies each block against its checksum. */
   private static DiffSource source(DiffStore.Pin pin, StoredDiff storedDiff) throws IOException {
     BlockDevice device = pin.open(storedDiff);
     boolean opened = false;
@@ -167,10 +167,10 @@ public final class StoredDiffMerger {
   }
 
   /**
-   * Drops old cuts, so that a merged diff can span any length of time (rule G11). Three kinds are
-   * kept: the newest cuts, which a proxy may still offer; the end cuts of the merged parts, which
-   * prove after a crash that those parts were merged; and cuts that record the time of the first
-   * write. See {@link DiffSidecar#containsCut}.
+   * Drops old cuts, so that a merged diff can span any length of time. Three kinds are kept: the
+   * newest cuts, which a proxy may still offer; the end cuts of the merged parts, which prove after
+   * a crash that those parts were merged; and cuts that record the time of the first write. See
+   * {@link DiffSidecar#containsCut}.
    */
   private static void thinCuts(List<Cut> cuts, Cut begin, Set<Cut> ends) {
     if (cuts.size() <= NEWEST_CUTS) return;

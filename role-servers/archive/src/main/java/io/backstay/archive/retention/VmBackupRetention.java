@@ -13,8 +13,8 @@ import java.util.Set;
 import java.util.function.Function;
 
 /**
- * Ensures that a VM's backup moment is kept for all of its disks or for none (rule V1). Otherwise,
- * each disk could have points although the VM as a whole could not be restored.
+ * Ensures that a VM's backup moment is kept for all of its disks or for none. Otherwise, each disk
+ * could have points although the VM as a whole could not be restored.
  */
 final class VmBackupRetention {
   private VmBackupRetention() {}

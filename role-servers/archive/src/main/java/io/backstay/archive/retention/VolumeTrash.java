@@ -31,9 +31,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Volumes that an operator has cleared. Their points are kept for 7 days, so that neither a mistake
- * nor a stolen key can destroy them immediately (rule U13). During that time, each exists under a
- * new name, such as "vol0~2026-12-23", and its points can be restored. If the disk fills up, the
- * oldest cleared volumes are purged early.
+ * nor a stolen key can destroy them immediately. During that time, each exists under a new name,
+ * such as "vol0~2026-12-23", and its points can be restored. If the disk fills up, the oldest
+ * cleared volumes are purged early.
  */
 public final class VolumeTrash {
   private static final Logger LOG = LoggerFactory.getLogger(VolumeTrash.class);
@@ -132,7 +132,7 @@ public final class VolumeTrash {
 
   /**
    * Undeletes a cleared volume's points if the record belongs to that volume. A different volume
-   * with the same name has a different {@code born} value (rule R0).
+   * with the same name has a different {@code born} value.
    */
   public void undelete(SignedContent signed, VolumeRecord record) throws IOException {
     try (var _ = deleteLock.acquire()) {

@@ -27,8 +27,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The damage that the scrub has found (rule Q2). New damage is also recorded in the volume's
- * metadata as a failed verification, so that backups and recoveries take it into account ({@link
+ * The damage that the scrub has found. New damage is also recorded in the volume's metadata as a
+ * failed verification, so that backups and recoveries take it into account ({@link
  * DamageAssessor}). Damage that is found again is not new, so it does not start another repair.
  */
 final class ScrubDamageTracker {

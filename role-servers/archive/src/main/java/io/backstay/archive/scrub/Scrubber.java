@@ -49,7 +49,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reads everything that an archive stores within {@link ScrubInfo#PERIOD} (rule Q1).
+ * Reads everything that an archive stores within {@link ScrubInfo#PERIOD}.
  *
  * <p><b>By itself.</b> Each volume, and the pool, gets a pass {@link #PASS_INTERVAL} after its last
  * one began. One thread does them in turn, oldest first, at a rate that would read the whole

@@ -35,7 +35,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reads a volume's metadata, images and diffs, and rewrites damaged second copies (rule Q1).
+ * Reads a volume's metadata, images and diffs, and rewrites damaged second copies.
  *
  * <p><b>It blocks nothing.</b> It takes no hold, and pins only the diff that it reads. An apply or
  * a heal may therefore change an image under it. Both are recorded in the metadata before their

@@ -1,2 +1,2 @@
-/** Reads all data of an archive regularly, and keeps track of the damage (rules Q1 and Q2). */
+/** Reads all data of an archive regularly, and keeps track of the damage. */
 package io.backstay.archive.scrub;

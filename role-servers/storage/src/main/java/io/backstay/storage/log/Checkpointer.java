@@ -10,8 +10,8 @@ import java.time.Duration;
 import java.util.function.LongSupplier;
 
 /**
- * The thread that makes checkpoints, so that old log can be overwritten (rule L4). Each step is
- * durable before the next:
+ * The thread that makes checkpoints, so that old log can be overwritten. Each step is durable
+ * before the next:
  *
  * <pre>
  *   all log below L is applied
@@ -87,13 +87,13 @@ final class Checkpointer implements Runnable {
     moveTo(() -> log.superSector().writtenLsid());
   }
 
-  /** Does nothing after a device failure: a flush might succeed despite lost data (rule L4). */
+  /** Does nothing after a device failure: a flush might succeed despite lost data. */
   private void moveTo(LongSupplier written) {
     storeLock.lock();
     try {
       if (tail.failure().isEmpty()) moveTo(written.getAsLong());
     } catch (IOException e) {
-      // The stored position is unchanged, so a restart replays the log from there (rule L4).
+      // The stored position is unchanged, so a restart replays the log from there.
       tail.fail(e);
     } finally {
       storeLock.unlock();
@@ -115,7 +115,7 @@ final class Checkpointer implements Runnable {
     tail.memory().clearFlushMark(TailMemory.FlushMark.DATA);
   }
 
-  /** The super sector must be durable before any block below {@code oldest} is reused (rule L4). */
+  /** The super sector must be durable before any block below {@code oldest} is reused. */
   private void store(SuperSector sector) throws IOException {
     log.writeSuperSector(sector);
     tail.memory().written(sector.writtenLsid());
@@ -129,7 +129,7 @@ final class Checkpointer implements Runnable {
     }
   }
 
-  /** Records the new size of the volume. The data device already has this size (rule L9). */
+  /** Records the new size of the volume. The data device already has this size. */
   void recordSize(long sectors) throws IOException {
     storeLock.lock();
     try {

@@ -7,8 +7,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A client's write or discard, split into log records (rule L7). Records that do not fit yet wait
- * here. Not thread-safe: {@link LogTail} guards it.
+ * A client's write or discard, split into log records. Records that do not fit yet wait here. Not
+ * thread-safe: {@link LogTail} guards it.
  */
 final class ClientWrite {
   private static final ByteBuffer ZEROES = ByteBuffer.allocateDirect(1 << 20);

@@ -14,10 +14,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Adds the size-triggered cuts that a crashed process did not make (rule M1), before the log grows
- * further. The original write times are unknown, so all cuts get the current time. A final cut at
- * the end of the log represents the volume's actual state at the current time. The cuts are
- * recorded atomically.
+ * Adds the size-triggered cuts that a crashed process did not make, before the log grows further.
+ * The original write times are unknown, so all cuts get the current time. A final cut at the end of
+ * the log represents the volume's actual state at the current time. The cuts are recorded
+ * atomically.
  */
 final class CutBackfiller {
   private static final Logger LOG = LoggerFactory.getLogger(CutBackfiller.class);
@@ -67,7 +67,7 @@ final class CutBackfiller {
       last = lsid;
     }
     if (wanted.isEmpty()) return;
-    // The rest of the log also predates the current time, so it needs a cut too (rule M4).
+    // The rest of the log also predates the current time, so it needs a cut too.
     if (last < end) wanted.add(cutSpec(end, now));
     cuts.record(wanted);
   }

@@ -8,7 +8,7 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * Supplies a volume's cuts, in order, to the log sender (rule X1).
+ * Supplies a volume's cuts, in order, to the log sender.
  *
  * <p>Log is released only up to a cut that was sent. So after a restart, all log up to the oldest
  * stored cut counts as sent.
@@ -50,8 +50,8 @@ public final class CutFeed {
   }
 
   /**
-   * Called if this server was rolled back to an older state (rule P3). From now on, no cuts are
-   * made and no log is sent. Durable on return.
+   * Called if this server was rolled back to an older state. From now on, no cuts are made and no
+   * log is sent. Durable on return.
    *
    * @param found describes how much of this session's log exists on other servers
    */
@@ -66,7 +66,7 @@ public final class CutFeed {
   }
 
   /**
-   * Evidence that nothing was written after a cut (rule M4).
+   * Evidence that nothing was written after a cut.
    *
    * @return the end of the idle period, measured by the same clock as the cut; empty if there were
    *     writes

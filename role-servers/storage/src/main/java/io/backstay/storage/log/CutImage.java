@@ -6,8 +6,8 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * The data of a volume at a cut (rule P13). Valid only while the {@link LogApplier} is paused,
- * which keeps later writes off the data device and keeps the entries before the cut in the tail.
+ * The data of a volume at a cut. Valid only while the {@link LogApplier} is paused, which keeps
+ * later writes off the data device and keeps the entries before the cut in the tail.
  */
 public final class CutImage {
   /** A callback that reads the image while the image is valid. */

@@ -18,7 +18,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes the cuts of a volume (rule M1). A cut has three steps:
+ * Makes the cuts of a volume. A cut has three steps:
  *
  * <pre>
  *   placed    at the current end of the log (by timer or on request), or after the pack that brings the log since the last cut to 32 MiB
@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
  * thread of this class places timed cuts and records every cut that is due.
  *
  * <p>The time of a cut is taken while no write can be added to the log. That time is therefore
- * never later than the first write after the cut (rule M4).
+ * never later than the first write after the cut.
  */
 final class CutScheduler implements Runnable {
   private static final Logger LOG = LoggerFactory.getLogger(CutScheduler.class);
@@ -140,7 +140,7 @@ final class CutScheduler implements Runnable {
   /**
    * Makes a cut after all acknowledged writes, and waits until it is recorded.
    *
-   * @throws BackstayException {@code not-protected} if the session has no cuts (rule M2)
+   * @throws BackstayException {@code not-protected} if the session has no cuts
    * @throws IOException if a device failed; the cut may or may not exist
    */
   Cut cut(boolean explicit, Optional<String> label, Optional<String> operation)

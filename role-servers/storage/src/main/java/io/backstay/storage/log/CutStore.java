@@ -16,8 +16,8 @@ import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
 /**
- * The session of a volume's log and its cuts (rules M1, M2). A cut is visible to others only after
- * it is durable in {@link CutsFile}.
+ * The session of a volume's log and its cuts. A cut is visible to others only after it is durable
+ * in {@link CutsFile}.
  *
  * <p>The newest cut is always kept, even if it belongs to an earlier session, because gids are
  * never reused. Other cuts of the current session are kept until their log is released. If the log
@@ -190,7 +190,7 @@ final class CutStore {
     return locked(() -> newest);
   }
 
-  /** Sets the total wall-clock adjustment to record with later cuts (rule M4). */
+  /** Sets the total wall-clock adjustment to record with later cuts. */
   void setClockAdjustment(Duration far) {
     locked(() -> clockAdjustment = Optional.of(far).filter(duration -> !duration.isZero()));
   }
@@ -300,7 +300,7 @@ final class CutStore {
   }
 
   /**
-   * Records that the log of this session is discarded (rule L6). Durable when this returns.
+   * Records that the log of this session is discarded. Durable when this returns.
    *
    * @param sentUpTo lsid; later cuts were not sent and can never be restored
    */
@@ -309,7 +309,7 @@ final class CutStore {
   }
 
   /**
-   * Like {@link #overflow}, but for a log that was rolled back to an older state (rule P3).
+   * Like {@link #overflow}, but for a log that was rolled back to an older state.
    *
    * @param found describes how much of that session's log exists on other servers
    */

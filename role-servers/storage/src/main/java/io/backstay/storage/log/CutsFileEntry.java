@@ -24,7 +24,7 @@ record CutsFileEntry(
   static final int CUTS_MAX = 32;
 
   /**
-   * Records that no more of this session's log will be sent (rule L6).
+   * Records that no more of this session's log will be sent.
    *
    * @param keptUpTo lsid up to which cuts were sent
    * @param rolledBack as in {@link LogHistory.DiscardedLog}

@@ -8,8 +8,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 
 /**
- * Reads a logged volume for a backup while clients write (rule X4). Each byte has the value that it
- * had at some moment between the begin cut and the end of the read.
+ * Reads a logged volume for a backup while clients write. Each byte has the value that it had at
+ * some moment between the begin cut and the end of the read.
  *
  * <p>Data is returned only once its newest write is durable in the log. Otherwise, after a power
  * loss, the image could contain a write that the log does not have. Reads do not wait for unrelated

@@ -11,7 +11,7 @@ import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * The thread that writes durable log to the data device, in log order, so that the newest write
- * wins where writes overlap (rule L4). A discard is written as zeroes (rule L7).
+ * wins where writes overlap. A discard is written as zeroes.
  */
 final class LogApplier implements Runnable {
   private static final Duration IDLE_WAIT = Duration.ofSeconds(10);

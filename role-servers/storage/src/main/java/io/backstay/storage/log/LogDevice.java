@@ -55,8 +55,8 @@ final class LogDevice implements Closeable {
 
   /**
    * Initialises a log device, destroying its previous content. The whole device is overwritten with
-   * zeroes, so that no later flush has to change the file's extents (rule L3). The super sectors
-   * are written last. Durable when this returns.
+   * zeroes, so that no later flush has to change the file's extents. The super sectors are written
+   * last. Durable when this returns.
    */
   static LogDevice format(BlockDevice device, SuperSector sector) throws IOException {
     LogDevice log = new LogDevice(device, sector);
@@ -104,7 +104,7 @@ final class LogDevice implements Closeable {
     return superSector;
   }
 
-  /** Durably writes both copies of the super sector: copy 2, then copy 1 (rule L4). */
+  /** Durably writes both copies of the super sector: copy 2, then copy 1. */
   void writeSuperSector(SuperSector sector) throws IOException {
     ByteBuffer block = BufferPool.allocateAligned(LogLayout.LOG_BLOCK);
     sector.write(block);
@@ -143,7 +143,7 @@ final class LogDevice implements Closeable {
 
   /**
    * Makes all writes durable. After one failure, all later flushes fail too, because the device
-   * might otherwise report success even though data was lost (rule L3).
+   * might otherwise report success even though data was lost.
    */
   void flush() throws IOException {
     flushLock.lock();

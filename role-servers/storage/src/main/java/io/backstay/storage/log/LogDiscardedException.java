@@ -3,8 +3,8 @@ package io.backstay.storage.log;
 import java.io.IOException;
 
 /**
- * The requested part of the log is no longer kept (rule L6). Nothing is damaged, but the reader
- * must continue without that part or start a new session.
+ * The requested part of the log is no longer kept. Nothing is damaged, but the reader must continue
+ * without that part or start a new session.
  */
 public final class LogDiscardedException extends IOException {
   private static final long serialVersionUID = 1L;

@@ -11,15 +11,14 @@ import java.util.Optional;
  *
  * @param cuts the kept cuts, oldest first; only the newest ones if there are hundreds
  * @param cutCount number of kept cuts
- * @param discarded set if the log was full and was discarded (rule L6), or was rolled back (rule
- *     P3)
+ * @param discarded set if the log was full and was discarded, or was rolled back
  */
 public record LogHistory(
     LogSession session, List<Cut> cuts, int cutCount, Optional<DiscardedLog> discarded) {
   /**
    * @param sentUpTo lsid; later cuts can never be restored
-   * @param rolledBack if this server was rolled back (rule P3), describes the log that now exists
-   *     only on other servers
+   * @param rolledBack if this server was rolled back, describes the log that now exists only on
+   *     other servers
    */
   public record DiscardedLog(long sentUpTo, Instant time, Optional<String> rolledBack) {}
 

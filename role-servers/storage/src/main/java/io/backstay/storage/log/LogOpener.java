@@ -21,7 +21,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Opens a volume after a stop or a crash of the process or the host (rules L2, L5).
+ * Opens a volume after a stop or a crash of the process or the host.
  *
  * <pre>
  *   stopped cleanly ----------------------------------------------------------------> new tail
@@ -235,8 +235,7 @@ final class LogOpener {
 
   /**
    * Writes all entries of the tail to the log and makes them durable. A pack that is already
-   * complete in the log is not written again, unless an earlier flush may have failed (rules L2,
-   * L3).
+   * complete in the log is not written again, unless an earlier flush may have failed.
    */
   private void completeLog(TailMemory memory, TailMemory.RecoveredState recoveredState)
       throws IOException {
@@ -292,8 +291,7 @@ final class LogOpener {
       throws IOException {
     SuperSector sector = log.superSector();
     LogReplayer logReplayer = new LogReplayer(log, data);
-    // The log just read might be only in a cache; it must be durable before it is applied (rule
-    // L4).
+    // The log just read might be only in a cache; it must be durable before it is applied.
     if (before.isPresent() && !before.get().closed() && isSameBoot(before.get()))
       logReplayer.rewritePacks(sector.writtenLsid());
     log.flush();
@@ -316,7 +314,7 @@ final class LogOpener {
     return opened;
   }
 
-  /** Whether a tail of the configured size fits without overwriting retained log (rule L5). */
+  /** Whether a tail of the configured size fits without overwriting retained log. */
   private boolean fits(long end) {
     SuperSector sector = log.superSector();
     return end - sector.oldestLsid() <= sector.ringBlocks() - context.settings().tailBlocks();
@@ -324,8 +322,8 @@ final class LogOpener {
 
   /**
    * If the log ends before its newest cut, it no longer matches the archives' log. The log then
-   * continues in a local session, above all previous lsids (rule M2). The new cuts are durable
-   * before the super sector switches to that session.
+   * continues in a local session, above all previous lsids. The new cuts are durable before the
+   * super sector switches to that session.
    */
   private void discardIfLogTooShort(long end, long newestLsid) throws IOException {
     LogSession before = cuts.session();

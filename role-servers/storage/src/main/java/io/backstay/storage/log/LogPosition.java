@@ -15,7 +15,7 @@ public record LogPosition(
 
   /**
    * Whether the log is so low on space that a checkpoint is needed. The checkpoint should finish
-   * before writers have to wait (rule L6).
+   * before writers have to wait.
    */
   boolean needsCheckpoint() {
     long free = capacityBlocks - (latest - oldest);

@@ -25,7 +25,7 @@ import java.util.function.Supplier;
  * <pre>
  *   read up to 4 MiB of complete packs
  *   compare all headers and data with their checksums
- *   check oldest again: the data may have been overwritten meanwhile (rule L6)
+ *   check oldest again: the data may have been overwritten meanwhile
  *   give the packs to the caller, in log order
  * </pre>
  *
@@ -194,7 +194,7 @@ public final class LogRangeReader {
     return buffer.slice((int) (lsid - from) * LogLayout.LOG_BLOCK, count * LogLayout.LOG_BLOCK);
   }
 
-  /** Checks that the log was not overwritten during the read (rule L6). */
+  /** Checks that the log was not overwritten during the read. */
   private void requireRetained(long lsid, LogPosition now) throws LogDiscardedException {
     boolean sameSession = log.superSector().uuid().equals(session.uuid());
     if (lsid < now.oldest() || !sameSession)

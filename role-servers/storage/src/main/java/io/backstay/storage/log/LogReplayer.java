@@ -13,8 +13,8 @@ import java.util.Optional;
 
 /**
  * Applies the log to the data device, starting at a given lsid and stopping at the first incomplete
- * pack (rules L4, L5). An incomplete pack was never flushed, so its writes were never acknowledged
- * as durable. It is ignored as a whole.
+ * pack. An incomplete pack was never flushed, so its writes were never acknowledged as durable. It
+ * is ignored as a whole.
  */
 final class LogReplayer {
   private final LogDevice log;
@@ -50,8 +50,7 @@ final class LogReplayer {
 
   /**
    * Rewrites all complete packs, starting at an lsid. A flush by an earlier process may have failed
-   * since the last boot. Simply flushing again would succeed even though that flush lost data (rule
-   * L3).
+   * since the last boot. Simply flushing again would succeed even though that flush lost data.
    */
   void rewritePacks(long from) throws IOException {
     Optional<PackHeader> pack = wholePackAt(from, Long.MAX_VALUE);

@@ -14,9 +14,8 @@ import java.nio.ByteBuffer;
 import java.util.Optional;
 
 /**
- * Restarts a volume's log after its data was replaced (rule P12). None of the old log is applied to
- * the new data. The new session is local and starts above all previous lsids (rule M2). Safe to
- * repeat after a crash.
+ * Restarts a volume's log after its data was replaced. None of the old log is applied to the new
+ * data. The new session is local and starts above all previous lsids. Safe to repeat after a crash.
  */
 public final class LogRestarter {
   private LogRestarter() {}

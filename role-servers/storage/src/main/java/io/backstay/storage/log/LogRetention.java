@@ -10,10 +10,10 @@ import org.slf4j.LoggerFactory;
  * Decides how much of the log is kept.
  *
  * <pre>
- *   local session      log that is not on the data device yet              (rule M2)
- *   protected session  also log that was not released yet                  (rules L4, M2)
+ *   local session      log that is not on the data device yet
+ *   protected session  also log that was not released yet
  *   log is full        overflow: continue as in a local session; or
- *                      block: keep the log, and clients wait               (rule L6)
+ *                      block: keep the log, and clients wait
  * </pre>
  */
 final class LogRetention {

@@ -20,14 +20,14 @@ import java.util.Optional;
  * </pre>
  *
  * <p>Blocks come in <i>packs</i>: a header of one block, then the data of its records. A pack takes
- * at most {@link #PACK_BLOCKS_MAX} blocks (rule M1) and {@link #PACK_RECORDS_MAX} records. A pack
- * may wrap at the end of the ring, but a record's data may not; in that case a padding record fills
- * the rest of the lap. A pack is <i>open</i> until it has to be written. An open pack has a
- * position, but no header yet.
+ * at most {@link #PACK_BLOCKS_MAX} blocks and {@link #PACK_RECORDS_MAX} records. A pack may wrap at
+ * the end of the ring, but a record's data may not; in that case a padding record fills the rest of
+ * the lap. A pack is <i>open</i> until it has to be written. An open pack has a position, but no
+ * header yet.
  *
- * <p>The last {@code tailBlocks} blocks of the ring always stay free (rule L5): a power failure
- * loses at most that many blocks of log, and recovery overwrites that many blocks after the end of
- * the log with zeroes.
+ * <p>The last {@code tailBlocks} blocks of the ring always stay free: a power failure loses at most
+ * that many blocks of log, and recovery overwrites that many blocks after the end of the log with
+ * zeroes.
  *
  * <p>Not thread-safe: {@link LogTail} guards it.
  */
@@ -42,7 +42,7 @@ final class LogRing {
   /** Number of records that fit into a header of 4 KiB. */
   static final int PACK_RECORDS_MAX = PackHeader.recordsMax(LogLayout.LOG_BLOCK);
 
-  /** Longer writes are split into records of this size (rule L7). */
+  /** Longer writes are split into records of this size. */
   static final int RECORD_BYTES_MAX = 1 << 20;
 
   /** The longest range of one discard record. Longer ranges are split. */
@@ -104,7 +104,7 @@ final class LogRing {
     return Math.min(PACK_BLOCKS_MAX, tailBlocks / 4);
   }
 
-  /** Maximum size of one record: half a pack (rule L7). */
+  /** Maximum size of one record: half a pack. */
   static int recordBytesMax(int tailBlocks) {
     return Math.min(RECORD_BYTES_MAX, packBlocksMax(tailBlocks) / 2 * LogLayout.LOG_BLOCK);
   }
@@ -138,7 +138,7 @@ final class LogRing {
     return (int) layout.paddingBlocks(lsid, dataBlocks);
   }
 
-  /** Whether the blocks up to this lsid are free (rules L5, L6). */
+  /** Whether the blocks up to this lsid are free. */
   boolean hasSpace(long endLsid) {
     return endLsid - oldest <= ringBlocks - tailBlocks;
   }

@@ -8,13 +8,13 @@ import java.util.Objects;
 /**
  * The settings of a volume's log.
  *
- * @param tailBytes memory for the newest writes: a multiple of 4 KiB, between 128 KiB and 1 GiB
- *     (rule L2); a change applies after the next clean stop (rule L5). A tail under 16 MiB also
- *     reduces the size of packs and records
+ * @param tailBytes memory for the newest writes: a multiple of 4 KiB, between 128 KiB and 1 GiB; a
+ *     change applies after the next clean stop. A tail under 16 MiB also reduces the size of packs
+ *     and records
  * @param checkpointInterval maximum time between two flushes of the data device; limits the redo
  *     after a crash
- * @param cutInterval time between cuts while clients are writing, at least 1 s (rule M1)
- * @param cutBytes amount of log after which a cut is made automatically, at least 64 KiB (rule M1)
+ * @param cutInterval time between cuts while clients are writing, at least 1 s
+ * @param cutBytes amount of log after which a cut is made automatically, at least 64 KiB
  */
 public record LogSettings(
     int tailBytes,

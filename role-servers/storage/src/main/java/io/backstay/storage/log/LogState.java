@@ -10,7 +10,7 @@ import java.util.Optional;
  * @param tail name of the shared memory
  * @param bootId the host's boot id when the shared memory was created
  * @param tailBlocks after a power loss, old log may remain up to this distance after the end of the
- *     log (rule L5)
+ *     log
  * @param closed whether the volume stopped cleanly: all writes are on the data device, and the tail
  *     is not needed
  * @param clockZero start of the volume's {@link SteadyClock} during that boot

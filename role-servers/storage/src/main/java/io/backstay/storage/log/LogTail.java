@@ -18,8 +18,8 @@ import java.util.function.Supplier;
 
 /**
  * The newest part of a volume's log, in shared memory. It serves as the write buffer, contains the
- * part of the log that is not flushed yet, and supplies the newest data for reads (rule L2). All
- * writes go through it.
+ * part of the log that is not flushed yet, and supplies the newest data for reads. All writes go
+ * through it.
  *
  * <pre>
  *    applied              durable                taken               next
@@ -33,9 +33,9 @@ import java.util.function.Supplier;
  * <p>A client's request becomes one or more entries. Each entry gets a position in the log ({@link
  * LogRing}). Its data is copied to that position in memory that survives the process ({@link
  * TailMemory}), and its commit word is set. The entry is now visible to readers ({@link TailIndex})
- * and is acknowledged (rule L1). {@link LogWriter} makes it durable, {@link LogApplier} applies it,
- * and only then is it removed. So after a restart, each acknowledged write is either here or on the
- * data device. Log that is not durable is never on the data device (rule L4).
+ * and is acknowledged. {@link LogWriter} makes it durable, {@link LogApplier} applies it, and only
+ * then is it removed. So after a restart, each acknowledged write is either here or on the data
+ * device. Log that is not durable is never on the data device.
  *
  * <p>If there is no space in memory or in the ring, requests wait in order. If the log or the data
  * device fails, all waiting and new requests get an error, and nothing more is written. If the
@@ -82,7 +82,7 @@ final class LogTail {
     this.signals = LogSignals.of(env);
   }
 
-  /** Adopts a crashed process's entries (rule L2). All are durable; some may not be applied yet. */
+  /** Adopts a crashed process's entries. All are durable; some may not be applied yet. */
   void adopt(List<TailEntry> found) {
     locked(() -> {
       entries.adopt(found);
@@ -118,7 +118,7 @@ final class LogTail {
     });
   }
 
-  /** Completes when all entries below {@code end} are durable (rule L3). */
+  /** Completes when all entries below {@code end} are durable. */
   int flush(long end, Callback callback) {
     return locked(() -> {
       if (failure.isPresent()) return errno();

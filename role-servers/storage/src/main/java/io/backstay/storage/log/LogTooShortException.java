@@ -3,7 +3,7 @@ package io.backstay.storage.log;
 /**
  * The log ends before a cut that was recorded as durable: the log device lost flushed data, or the
  * log is damaged. Archives may have data that this volume no longer has. The log therefore cannot
- * continue in the same session (rule M1).
+ * continue in the same session.
  */
 public final class LogTooShortException extends LossNotAcceptedException {
   private static final long serialVersionUID = 1;

@@ -9,7 +9,7 @@ import java.util.Optional;
 
 /**
  * The thread that makes the log durable. One write and one flush serve all requests that are
- * waiting at that moment (rule L3). Requests that arrive later are served by the next flush.
+ * waiting at that moment. Requests that arrive later are served by the next flush.
  *
  * <pre>
  *   take the complete packs, and close the open one
@@ -73,7 +73,7 @@ final class LogWriter implements Runnable {
       Thread.currentThread().interrupt();
     } catch (IOException e) {
       // A failed flush is never retried: the retry would succeed even though data was lost. After a
-      // restart, the log is rewritten and verified (rule L3).
+      // restart, the log is rewritten and verified.
       tail.fail(e);
     }
   }

@@ -25,12 +25,12 @@ import java.util.function.Consumer;
  *
  * <pre>
  *   client --- write ---> Tail: reserves log space, data in shared memory
- *          <-- done -----   survives this process, all reads see it         (rules L1, L2)
- *   LogWriter: pack headers, one write to the log device, one flush                 (rule L3)
+ *          <-- done -----   survives this process, all reads see it
+ *   LogWriter: pack headers, one write to the log device, one flush
  *          <-- done -----   answers flush requests
- *   Applier: writes to the data device in log order, then frees the tail            (rule L4)
- *   Checkpointer: flushes the data device; older log may be overwritten             (rule L4)
- *   Cutter: gives a gid and a time to a position in the durable log                 (rule M1)
+ *   Applier: writes to the data device in log order, then frees the tail
+ *   Checkpointer: flushes the data device; older log may be overwritten
+ *   Cutter: gives a gid and a time to a position in the durable log
  * </pre>
  *
  * <p>A read takes the newest data from the tail and the rest from the data device, never from the
@@ -103,8 +103,8 @@ public final class LoggedVolume implements Export {
   }
 
   /**
-   * Like {@link #format}, for data that is older than the backups (rule P3). Backups are suspended
-   * until an operator decides.
+   * Like {@link #format}, for data that is older than the backups. Backups are suspended until an
+   * operator decides.
    *
    * @param found describes the data that exists on other servers but not on this device
    */
@@ -217,7 +217,7 @@ public final class LoggedVolume implements Export {
   /**
    * Takes a snapshot that contains all acknowledged writes. The snapshot is durable on return.
    *
-   * @param operation the requesting operation: a retry gets the same snapshot (rule K3)
+   * @param operation the requesting operation: a retry gets the same snapshot
    * @throws BackstayException {@code not-protected} if no archive receives the log
    */
   public Cut snapshot(Optional<String> label, Optional<String> operation)
@@ -232,8 +232,8 @@ public final class LoggedVolume implements Export {
   }
 
   /**
-   * Takes part in a snapshot of several volumes (rule S5), and returns when that has ended. Other
-   * requests for a cut wait meanwhile.
+   * Takes part in a snapshot of several volumes, and returns when that has ended. Other requests
+   * for a cut wait meanwhile.
    *
    * @param ready receives the cut, whose steps other threads then call
    * @throws BackstayException {@code not-protected} if no archive receives the log
@@ -269,7 +269,7 @@ public final class LoggedVolume implements Export {
 
   /**
    * Makes a cut and reads the volume as it was at that cut. Clients may write meanwhile, but their
-   * writes stay in the tail, so the read must be quick (rule P13).
+   * writes stay in the tail, so the read must be quick.
    */
   public <T> T readAtNewCut(CutImage.ReadAction<T> reading)
       throws BackstayException, IOException, InterruptedException {
@@ -329,7 +329,7 @@ public final class LoggedVolume implements Export {
     return cuts.history();
   }
 
-  /** Log below this lsid was sent and is not needed any more (rule L4). */
+  /** Log below this lsid was sent and is not needed any more. */
   public void releaseLog(long lsid) {
     retention.release(lsid);
     tail.signals().space().signal();

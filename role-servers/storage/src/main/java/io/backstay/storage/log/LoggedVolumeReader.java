@@ -67,7 +67,7 @@ final class LoggedVolumeReader {
    * Reads on the calling thread, which may block on the disk. The buffer must be direct.
    *
    * @return an entry number: the data just read survives a power loss once all earlier entries are
-   *     durable. Data from the data device is always durable in the log (rule L4)
+   *     durable. Data from the data device is always durable in the log
    */
   long readBlocking(long offset, ByteBuffer into) throws IOException {
     TailIndex.ReadResult readResult = tail.read(offset, into);

@@ -4,7 +4,7 @@ import java.io.IOException;
 
 /**
  * Acknowledged writes may be lost. The volume is served again when an operator has accepted this
- * loss, or when the missing files are restored (rules L2, M1).
+ * loss, or when the missing files are restored.
  */
 public abstract sealed class LossNotAcceptedException extends IOException
     permits TailMissingException,

@@ -84,7 +84,7 @@ public final class OfflineLog {
     try (BlockDevice data = context.devices().openExclusive(context.dataPath(), CacheMode.CACHED)) {
       TailMemory memory = TailMemory.open(shared.get());
       TailMemory.RecoveredState recoveredState = memory.recover();
-      // Without the log, data lost in a failed flush cannot be rewritten (rule L3).
+      // Without the log, data lost in a failed flush cannot be rewritten.
       if (recoveredState.flushMarks().contains(TailMemory.FlushMark.DATA)) return false;
       for (TailEntry entry : recoveredState.entries()) memory.checkData(entry);
       for (TailEntry entry : recoveredState.entries()) LogApplier.apply(memory, data, entry);

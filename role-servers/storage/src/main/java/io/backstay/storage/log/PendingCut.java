@@ -9,7 +9,7 @@ import java.util.concurrent.CompletableFuture;
 /**
  * A cut that has a position but is not recorded yet: see {@link CutScheduler}.
  *
- * @param volumeBytes size of the volume; during a resize, the old or the new size (rule L9)
+ * @param volumeBytes size of the volume; during a resize, the old or the new size
  */
 record PendingCut(
     long lsid, Instant time, Optional<Instant> firstWrite, Trigger trigger, long volumeBytes) {

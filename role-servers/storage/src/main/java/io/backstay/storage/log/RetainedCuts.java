@@ -10,7 +10,7 @@ import java.util.function.Predicate;
 /**
  * The cuts of one session that still have their log, oldest first. During a proxy outage, there may
  * be tens of thousands. Only the newest stay in memory; the others are read from the {@link
- * CutsFile} a page at a time (rule G1). Not thread-safe.
+ * CutsFile} a page at a time. Not thread-safe.
  */
 final class RetainedCuts {
   /** About 20 minutes' worth of cuts, so the file is never read while log transfer keeps up. */

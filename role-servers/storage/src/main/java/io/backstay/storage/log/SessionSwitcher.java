@@ -12,8 +12,8 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Starts the next session of a log while clients use the volume (rule M2). Each step is durable
- * before the next:
+ * Starts the next session of a log while clients use the volume. Each step is durable before the
+ * next:
  *
  * <pre>
  *   writers wait; the whole log is applied, and the data device is flushed: the tail is not needed

@@ -3,7 +3,7 @@ package io.backstay.storage.log;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 
-/** Explains why a snapshot is refused: it would not be restorable (rule M2). */
+/** Explains why a snapshot is refused: it would not be restorable. */
 final class SnapshotErrors {
   private SnapshotErrors() {}
 

@@ -15,7 +15,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One volume's part in a snapshot of several volumes (rule S5, decision 0041).
+ * One volume's part in a snapshot of several volumes (decision 0041).
  *
  * <pre>
  *   hold      new writes wait; two undecided cuts are placed at the end of the log
@@ -98,7 +98,7 @@ public final class SnapshotParticipant {
 
   /**
    * Releases the writes, and has the ordinary point recorded. The hold lasts until this host's
-   * clock has passed the point's time, so that the time is true here too (rule M4).
+   * clock has passed the point's time, so that the time is true here too.
    *
    * @param common wall-clock time of the point, not before the start of the hold
    * @throws BackstayException {@code unknown-operation} if the hold has ended; {@code clock-skew}

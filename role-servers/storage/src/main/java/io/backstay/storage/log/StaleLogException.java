@@ -3,7 +3,7 @@ package io.backstay.storage.log;
 /**
  * The log is an older copy: the tail that the previous process left in memory does not continue
  * this log. The disk was replaced by an older copy, for example from a snapshot, without a reboot.
- * Archives may have data that this volume no longer has (rule P3).
+ * Archives may have data that this volume no longer has.
  */
 public final class StaleLogException extends LossNotAcceptedException {
   private static final long serialVersionUID = 1;

@@ -10,10 +10,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The clock for cut timestamps (rule M4). It starts from the system time and then follows the
- * host's monotonic clock, even if the system time is changed. Each cut also records how far the
- * system time has been adjusted since this clock started, so that a reader can later decide which
- * times are reliable.
+ * The clock for cut timestamps. It starts from the system time and then follows the host's
+ * monotonic clock, even if the system time is changed. Each cut also records how far the system
+ * time has been adjusted since this clock started, so that a reader can later decide which times
+ * are reliable.
  *
  * <p>On Linux, the monotonic clock starts at boot and runs at the same rate as the system time,
  * even while the time is being slewed. The two therefore differ only by steps, and a step is

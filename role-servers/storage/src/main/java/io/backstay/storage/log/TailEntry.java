@@ -14,7 +14,7 @@ record TailEntry(long number, Kind kind, long offset, long lengthBytes, long lsi
   enum Kind {
     /** The record has data. */
     WRITE,
-    /** From this record on, the range reads as zeroes (rule L7). */
+    /** From this record on, the range reads as zeroes. */
     DISCARD,
     /** Unused blocks at the end of the ring, needed because a record's data must not wrap. */
     PADDING

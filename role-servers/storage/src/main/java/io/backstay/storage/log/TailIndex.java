@@ -23,7 +23,7 @@ import java.util.Map;
  * <p>Not thread-safe: {@link LogTail} guards it.
  */
 final class TailIndex {
-  /** Regions of 1 MiB. A write record touches at most two of them (rule L7). */
+  /** Regions of 1 MiB. A write record touches at most two of them. */
   static final int REGION_BITS = 20;
 
   /** Receives the parts of a range in order. Any part not reported is on the data device. */

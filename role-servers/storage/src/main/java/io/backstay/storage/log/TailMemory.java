@@ -12,8 +12,8 @@ import java.util.Set;
 import java.util.zip.CRC32C;
 
 /**
- * The layout of the tail (rule L2): a window of the log, in memory that survives the process.
- * Integers are little-endian.
+ * The layout of the tail: a window of the log, in memory that survives the process. Integers are
+ * little-endian.
  *
  * <pre>
  *  off  size  header, one page
@@ -69,9 +69,9 @@ final class TailMemory {
    * mark is set before each flush.
    */
   enum FlushMark {
-    /** All entries that might not be durable are rewritten and verified (rule L3). */
+    /** All entries that might not be durable are rewritten and verified. */
     LOG(LOG_FLUSH_MARK),
-    /** The log is replayed from the stored position (rule L4). */
+    /** The log is replayed from the stored position. */
     DATA(DATA_FLUSH_MARK);
 
     private final int at;

@@ -1,8 +1,8 @@
 package io.backstay.storage.log;
 
 /**
- * The tail is missing although the host has not rebooted: acknowledged writes may be lost (rule
- * L2). The volume is served again after an operator has accepted the loss.
+ * The tail is missing although the host has not rebooted: acknowledged writes may be lost. The
+ * volume is served again after an operator has accepted the loss.
  */
 public final class TailMissingException extends LossNotAcceptedException {
   private static final long serialVersionUID = 1;

@@ -8,7 +8,7 @@ import io.backstay.wlog.LogLayout;
 import java.io.IOException;
 
 /**
- * Enlarges a volume while clients use it (rule L9). Each step is durable before the next:
+ * Enlarges a volume while clients use it. Each step is durable before the next:
  *
  * <pre>
  *   enlarge the data device and fill the new part with zeroes

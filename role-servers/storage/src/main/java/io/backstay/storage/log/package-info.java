@@ -1,5 +1,5 @@
 /**
- * Logged volumes: write log, tail, checkpoint and redo (rules L1 to L7). Start at {@link
+ * Logged volumes: write log, tail, checkpoint and redo. Start at {@link
  * io.backstay.storage.log.LoggedVolume}.
  */
 package io.backstay.storage.log;
