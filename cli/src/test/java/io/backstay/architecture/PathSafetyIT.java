@@ -64,6 +64,6 @@ class PathSafetyIT {
 
     assertThat(calls)
         .isNotEmpty()
-        .allMatch(call -> call.contains("\"-f\"") || call.contains("image.filename()"));
+        .allMatch(call -> call.contains("\"-f\"") || call.contains("image.qemuFilename()"));
   }
 }
