@@ -26,8 +26,8 @@ refuse() {
   say "$1"
   cat >&2 <<EOF
   What to do, one of these:
-    set GOPROXY to a proxy of Go modules that this machine can reach, and run this again
-    copy the file $cache from a machine that has it
+    set GOPROXY to a proxy of Go modules that this host can reach, and run this again
+    copy the file $cache from a host that has it
     set BACKSTAY_TEMPORAL to such a copy
     use a Temporal server of your own: --temporal HOST:PORT
 EOF

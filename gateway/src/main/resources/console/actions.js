@@ -1,7 +1,7 @@
-// Starts the runs that a pass allows.
+// Starts the runs that a token allows.
 
 import { useState } from '/vendor/hooks.js';
-import { may, send, useAnswer, volumePath } from './api.js';
+import { may, send, useQuery, volumePath } from './api.js';
 import { el } from './dom.js';
 import { SECOND, capital } from './format.js';
 import { failure } from './parts.js';
@@ -13,17 +13,17 @@ export function useActions(volume) {
   const [ended, setEnded] = useState(null);
   const { started, error, isStarting } = last;
   const isFollowed = started && ended?.runId !== started.runId;
-  const answer = useAnswer(isFollowed ? runPath(started) : null, { every: 2 * SECOND });
-  if (answer.isCurrent && answer.data?.ended) setEnded(answer.data);
-  const run = isFollowed ? answer.isCurrent && answer.data : ended;
+  const reply = useQuery(isFollowed ? runPath(started) : null, { every: 2 * SECOND });
+  if (reply.isCurrent && reply.data?.ended) setEnded(reply.data);
+  const run = isFollowed ? reply.isCurrent && reply.data : ended;
 
   async function start(action, gid) {
     setLast({ isStarting: true });
     try {
       const response = await send('POST', volumePath(volume, '/runs'), { body: { action, gid } });
       setLast({ started: await response.json() });
-    } catch (refusal) {
-      setLast({ error: refusal });
+    } catch (cause) {
+      setLast({ error: cause });
     }
   }
 
@@ -33,7 +33,7 @@ export function useActions(volume) {
       {
         disabled: !may('run'),
         'aria-disabled': isStarting,
-        title: may('run') ? undefined : 'Your pass does not allow you to start runs',
+        title: may('run') ? undefined : 'Your token does not allow you to start runs',
         onClick: () => isStarting || start(action, gid),
       },
       label,

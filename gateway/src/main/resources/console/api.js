@@ -7,11 +7,11 @@ import { query } from './route.js';
 export const PREFIX = '/api/v1';
 
 const TOKEN_KEY = 'backstay.token';
-const ANSWER_WITHIN = 60 * SECOND;
+const RESPONSE_TIMEOUT = 60 * SECOND;
 const RETRY_AFTER = 5 * SECOND;
 
 /**
- * token: null while nobody is signed in. pass and group: null until the gateway has described the
+ * token: null while nobody is signed in. claims and group: null until the gateway has described the
  * token. ended: the error that ended the last session or refused a link.
  */
 export const session = {
@@ -43,7 +43,7 @@ export class Failure extends Error {
   }
 
   /** Whether the same request may succeed later. */
-  get isPassing() {
+  get isTransient() {
     return this.status === 0 || this.status === 429 || this.status >= 500;
   }
 }
@@ -57,7 +57,7 @@ export async function send(method, path, { body, signal, token = session.token }
     method,
     headers,
     body: body && JSON.stringify(body),
-    signal: signal ?? AbortSignal.timeout(ANSWER_WITHIN),
+    signal: signal ?? AbortSignal.timeout(RESPONSE_TIMEOUT),
   }).catch(() => {
     throw new Failure({ code: 'unreachable', message: 'the gateway does not answer' });
   });
@@ -80,10 +80,10 @@ export async function signIn(link) {
   session.isSigningIn = true;
   changed();
   try {
-    const answer = await (await send('POST', '/session', { body: { link }, token: null })).json();
-    localStorage.setItem(TOKEN_KEY, answer.token);
-    Object.assign(session, { token: answer.token, ended: null });
-    described(answer);
+    const reply = await (await send('POST', '/session', { body: { link }, token: null })).json();
+    localStorage.setItem(TOKEN_KEY, reply.token);
+    Object.assign(session, { token: reply.token, ended: null });
+    described(reply);
   } catch (failure) {
     session.ended = failure;
   }
@@ -93,8 +93,8 @@ export async function signIn(link) {
 
 export async function describeSession() {
   const token = session.token;
-  const answer = await (await send('GET', '/session')).json();
-  if (token === session.token) described(answer);
+  const reply = await (await send('GET', '/session')).json();
+  if (token === session.token) described(reply);
 }
 
 function described({ claims, group, now }) {
@@ -103,14 +103,14 @@ function described({ claims, group, now }) {
   changed();
 }
 
-/** Revokes the pass. This browser forgets the token even if no gateway can be told. */
+/** Revokes the token. This browser forgets it even if no gateway can be told. */
 export async function signOut() {
   const { token, claims } = session;
   forget(null);
   await send('DELETE', '/session', { token }).catch(failure => {
     if (failure.status === 401) return;
     session.ended = new Failure({
-      message: 'this browser is signed out, but the pass could not be revoked',
+      message: 'this browser is signed out, but the token could not be revoked',
       found: failure.message,
       next: `backstay group token revoke ${claims?.id ?? 'ID'}`,
     });
@@ -132,7 +132,7 @@ addEventListener('storage', () => {
   changed();
 });
 
-/** Whether the pass has the right "see", "run" or "files" now. The servers check it again. */
+/** Whether the token has the right "see", "run" or "files" now. The servers check it again. */
 export const may = right => millis(session.claims?.until[right] ?? 0) > now();
 
 export const coversAll = () => session.claims?.volumes === '*';
@@ -145,8 +145,8 @@ export const coversAll = () => session.claims?.volumes === '*';
  * @param delay waits this long first, so that a path that changes quickly is read only once
  * @param within how long the answer may take
  */
-export function useAnswer(path, { every = 0, delay = 0, within = ANSWER_WITHIN } = {}) {
-  const [answer, setAnswer] = useState({});
+export function useQuery(path, { every = 0, delay = 0, within = RESPONSE_TIMEOUT } = {}) {
+  const [reply, setReply] = useState({});
   useEffect(() => {
     if (!path) return undefined;
     const left = new AbortController();
@@ -164,8 +164,8 @@ export function useAnswer(path, { every = 0, delay = 0, within = ANSWER_WITHIN }
             error => ({ error }),
           );
         if (left.signal.aborted) return;
-        setAnswer({ ...result, path });
-        if (result.error?.isPassing) next = RETRY_AFTER;
+        setReply({ ...result, path });
+        if (result.error?.isTransient) next = RETRY_AFTER;
       }
       if (next) timer = setTimeout(read, next);
     }
@@ -174,6 +174,6 @@ export function useAnswer(path, { every = 0, delay = 0, within = ANSWER_WITHIN }
       clearTimeout(timer);
     };
   }, [path, every, session.token]);
-  const isCurrent = answer.path === path;
-  return path ? { data: answer.data, error: isCurrent ? answer.error : undefined, isCurrent } : {};
+  const isCurrent = reply.path === path;
+  return path ? { data: reply.data, error: isCurrent ? reply.error : undefined, isCurrent } : {};
 }

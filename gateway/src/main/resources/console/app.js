@@ -18,23 +18,23 @@ import { findRow } from './rows.js';
 
 const LINK_PREFIX = '#bkl1.';
 
-/** "list" is the page without a name after it, and "one" the page with a name. */
+/** "list" is the page without a name after it, and "detail" the page with a name. */
 const PAGES = {
   '': { title: 'Overview', icon: 'home', list: Overview },
   findings: { title: 'Findings', list: Findings },
-  volumes: { title: 'Volumes', icon: 'vol', list: Volumes, one: lazy('./volume.js', 'Volume') },
+  volumes: { title: 'Volumes', icon: 'vol', list: Volumes, detail: lazy('./volume.js', 'Volume') },
   files: {
     title: 'Files',
     icon: 'dir',
     list: lazy('./files.js', 'ChooseVolume'),
-    one: lazy('./files.js', 'Files'),
+    detail: lazy('./files.js', 'Files'),
   },
   hosts: { title: 'Hosts', icon: 'host', list: lazy('./hosts.js', 'Hosts') },
   runs: {
     title: 'Runs',
     icon: 'run',
     list: lazy('./runs.js', 'Runs'),
-    one: lazy('./runs.js', 'Run'),
+    detail: lazy('./runs.js', 'Run'),
   },
   refused: { title: 'Download', list: lazy('./download.js', 'Refused') },
 };
@@ -49,10 +49,10 @@ addEventListener('hashchange', () => {
   draw();
 });
 changes.addEventListener('change', draw);
-setInterval(() => document.hidden || draw(), SECOND); // Ages grow, and old news becomes unknown.
+setInterval(() => document.hidden || draw(), SECOND); // Ages grow, and old states become unknown.
 draw();
 
-/** Removes the pass from the URL before anything else happens. */
+/** Removes the token from the URL before anything else happens. */
 function takeLink() {
   if (!location.hash.startsWith(LINK_PREFIX)) return;
   const text = location.hash.slice(1);
@@ -71,9 +71,9 @@ function brand() {
 
 function SignIn() {
   document.title = 'Sign in · Backstay';
-  if (session.isSigningIn) return el('main.door', loading('Signing in…'));
+  if (session.isSigningIn) return el('main.sign-in', loading('Signing in…'));
   return el(
-    'main#sign-in.door',
+    'main#sign-in.sign-in',
     brand(),
     el(
       'div.card',
@@ -129,17 +129,17 @@ function Frame() {
             el('span', { 'aria-hidden': true }, '/'),
           ),
         ),
-        news(),
+        liveIndicator(),
       ),
       session.ended &&
         el(
           'div.card',
           failure({
             message: `the link was not accepted: ${session.ended.message}`,
-            found: 'you are still signed in with your earlier pass',
+            found: 'you are still signed in with your earlier token',
           }),
         ),
-      h(Content, { key: place, page: route.name ? page.one : page.list, route }),
+      h(Content, { key: place, page: route.name ? page.detail : page.list, route }),
     ),
   );
 }
@@ -153,7 +153,7 @@ function Content({ page, route }) {
   if (error) return failure({ message: 'this page cannot be shown', found: error.message });
   if (!page) return hero('unknown', 'There is no such page', 'Choose one from the menu.');
   if (session.claims && !may('see')) {
-    return [hero('unknown', 'Your pass does not show the group'), missingRight('see')];
+    return [hero('unknown', 'Your token does not show the group'), missingRight('see')];
   }
   if (!live.overview) {
     return live.error
@@ -184,7 +184,7 @@ function menu(route) {
     findings.length > 0 &&
     el(
       'b.count',
-      { class: findings.some(one => one.level === 'CRITICAL') ? '' : 'mild' },
+      { class: findings.some(entry => entry.level === 'CRITICAL') ? '' : 'mild' },
       findings.length,
       el('span.unseen', ' findings'),
     );
@@ -206,31 +206,31 @@ function menu(route) {
 }
 
 function holder() {
-  const pass = session.claims;
+  const claims = session.claims;
   const isNear = time => Math.abs(millis(time) - now()) <= 12 * HOUR;
   const end = time => (isNear(time) ? minute(time, now()).replace(/ \d{4},/, ',') : date(time));
   return el(
     'div#who.who',
-    pass && [
-      el('b', pass.name),
+    claims && [
+      el('b', claims.name),
       el(
         'ul',
         Object.keys(RIGHTS)
-          .filter(right => pass.until[right])
+          .filter(right => claims.until[right])
           .map(right =>
             el(
               'li',
-              `${RIGHTS[right]} ${may(right) ? 'until' : 'ended'} ${end(pass.until[right])}`,
+              `${RIGHTS[right]} ${may(right) ? 'until' : 'ended'} ${end(claims.until[right])}`,
             ),
           ),
       ),
-      !coversAll() && el('p', `Only ${pass.volumes}`),
+      !coversAll() && el('p', `Only ${claims.volumes}`),
     ],
     el('button#sign-out.quiet', { onClick: signOut }, 'Sign out'),
   );
 }
 
-function news() {
+function liveIndicator() {
   if (!live.overview) return el('p#live.live.off', 'Connecting');
   const time = live.overview.time;
   if (isStale()) return el('p#live.live.off', `No news since ${moment(time, now())}`);

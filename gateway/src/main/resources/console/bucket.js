@@ -24,14 +24,14 @@ export function bucketsCard() {
 }
 
 function bucketRow(bucket) {
-  const volumes = new Set(bucket.volumes.filter(one => one.points > 0).map(one => one.volume));
-  const [why] = bucket.errors;
+  const volumes = new Set(bucket.volumes.filter(copy => copy.points > 0).map(copy => copy.volume));
+  const [reason] = bucket.errors;
   return {
     key: bucket.name,
     'data-name': bucket.name,
     cells: [
-      [el('b', bucket.name), el('p.why', { title: bucket.address }, bucket.address)],
-      [bucketState(bucket), why && el('p.why', { title: why }, sentence(why))],
+      [el('b', bucket.name), el('p.reason', { title: bucket.address }, bucket.address)],
+      [bucketState(bucket), reason && el('p.reason', { title: reason }, sentence(reason))],
       bucket.lockSeconds > 0 ? duration(bucket.lockSeconds * SECOND) : 'none',
       volumes.size.toLocaleString('en'),
       bytes(bucket.neededBytes + bucket.expiredBytes + (bucket.unknownBytes ?? 0)),
@@ -44,7 +44,7 @@ function bucketState(bucket) {
   if (isStale()) return state('unknown', 'Unknown');
   if (bucket.errors.length > 0) return state('bad', 'Failing');
   if (!bucket.writable) return state('warn', 'Read-only');
-  if (live.overview.findings.some(one => one.finding.server === bucket.name)) {
+  if (live.overview.findings.some(entry => entry.finding.server === bucket.name)) {
     return state('warn', 'Needs attention');
   }
   return bucket.checked ? state('ok', 'Healthy') : state('unknown', 'Not checked yet');
@@ -54,15 +54,15 @@ function bucketState(bucket) {
 export function inBuckets(volume) {
   return live.overview.buckets.flatMap(bucket =>
     bucket.volumes
-      .filter(one => one.volume === volume && one.newest)
-      .map(one =>
+      .filter(copy => copy.volume === volume && copy.newest)
+      .map(copy =>
         el(
           'p.note',
           { 'data-bucket': bucket.name },
           joined([
-            `Bucket ${bucket.name} has ${count(one.points, 'point')}`,
-            `the newest is from ${minute(one.newest, now())}`,
-            one.lockedUntil ? `locked until ${date(millis(one.lockedUntil))}` : 'not locked',
+            `Bucket ${bucket.name} has ${count(copy.points, 'point')}`,
+            `the newest is from ${minute(copy.newest, now())}`,
+            copy.lockedUntil ? `locked until ${date(millis(copy.lockedUntil))}` : 'not locked',
           ]),
         ),
       ),

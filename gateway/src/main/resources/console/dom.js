@@ -45,7 +45,7 @@ function code(character) {
 }
 
 function eachText(child, show) {
-  if (Array.isArray(child)) return child.map(one => eachText(one, show));
+  if (Array.isArray(child)) return child.map(item => eachText(item, show));
   return typeof child === 'string' ? show(child) : child;
 }
 

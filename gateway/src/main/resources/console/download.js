@@ -45,7 +45,7 @@ export function Refused({ parameters }) {
 }
 
 /** Why the last download of this page was refused, if it was. */
-export function refusal() {
+export function downloadError() {
   return (
     refused?.page === location.hash &&
     el(

@@ -2,9 +2,9 @@
 
 import { h } from '/vendor/preact.js';
 import { useEffect, useRef, useState } from '/vendor/hooks.js';
-import { may, now, session, useAnswer, volumePath } from './api.js';
+import { may, now, session, useQuery, volumePath } from './api.js';
 import { el, joined } from './dom.js';
-import { download, refusal } from './download.js';
+import { download, downloadError } from './download.js';
 import { SECOND, bytes, clock, count, date, full, minute, zone } from './format.js';
 import { live } from './live.js';
 import { momentField, useChosenPoint } from './moment.js';
@@ -25,7 +25,7 @@ import { findRow, rowLink } from './rows.js';
 import { diskChoice, noSuchVolume } from './volume.js';
 
 const PAGE_SIZE = 100;
-const VERSIONS_WITHIN = 600 * SECOND;
+const VERSIONS_TIMEOUT = 600 * SECOND;
 const ICONS = { directory: 'dir', file: 'file', link: 'link', other: 'file' };
 
 const join = (directory, name) => `${directory.replace(/\/$/, '')}/${name}`;
@@ -41,15 +41,15 @@ function partitionName(name) {
 /** Whether the archive starts a virtual machine for each point that it reads. */
 const isSlow = ({ place, partitions }) =>
   partitions.some(
-    one =>
-      one.name === place.partition && (one.name.includes('/') || /^(xfs|btrfs)$/.test(one.type)),
+    partition =>
+      partition.name === place.partition && (partition.name.includes('/') || /^(xfs|btrfs)$/.test(partition.type)),
   );
 
 /** A filter field, and the part of the items that is drawn. */
 function useFiltered(items, label) {
   const [filter, setFilter] = useState('');
   const [limit, setLimit] = useState(PAGE_SIZE);
-  const matching = items.filter(one => one.name.toLowerCase().includes(filter.toLowerCase()));
+  const matching = items.filter(item => item.name.toLowerCase().includes(filter.toLowerCase()));
   return {
     field: filterField(label, filter, setFilter),
     shown: matching.slice(0, limit),
@@ -66,7 +66,7 @@ function useFiltered(items, label) {
 export function ChooseVolume() {
   const rows = live.overview.rows
     .filter(row => row.restorable === 'YES')
-    .sort((one, other) => (one.name < other.name ? -1 : 1));
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
   const { field, shown, more } = useFiltered(rows, 'Filter by name');
   return [
     el(
@@ -74,13 +74,13 @@ export function ChooseVolume() {
       el(
         'div',
         el('h1', 'Get a file back'),
-        el('p', 'Choose the machine or volume that had it. Then you can go back in time.'),
+        el('p', 'Choose the VM or volume that had it. Then you can go back in time.'),
       ),
     ),
     missingRight('files'),
     card(
       'sources',
-      'Machines and volumes',
+      'VMs and volumes',
       field,
       shown.length === 0
         ? empty('There is no restore point to read.')
@@ -109,7 +109,7 @@ function PointFiles({ row, volume, parameters }) {
   const { point, found } = chosen;
   const { path = '/', partition, file } = parameters;
   const place = point && { gid: point.gid, archive: found.archive, partition };
-  const listing = useAnswer(
+  const listing = useQuery(
     place && may('files') ? volumePath(volume, '/files', { ...place, path }) : null,
   );
   const data = listing.isCurrent ? listing.data : undefined;
@@ -147,7 +147,7 @@ function PointFiles({ row, volume, parameters }) {
         momentField(chosen),
       ),
     ),
-    refusal(),
+    downloadError(),
     chosen.error ? el('div.card', failure(chosen.error)) : !point && loading(),
     missingRight('files'),
     point &&
@@ -251,23 +251,23 @@ function pathLinks(here, partitions) {
   return el(
     'nav.path',
     { 'aria-label': 'Path' },
-    links.map((one, i) => [i > 0 && el('span', '/'), one]),
+    links.map((link, i) => [i > 0 && el('span', '/'), link]),
   );
 }
 
 function partitionTable(here, partitions) {
   return table(
     [['Partition'], ['File system'], ['Size', 'r']],
-    partitions.map(one => ({
-      key: one.name,
+    partitions.map(partition => ({
+      key: partition.name,
       cells: [
         el(
           'a.i.vol',
-          { href: here.to({ partition: one.name, path: '' }) },
-          joined([partitionName(one.name), one.label]),
+          { href: here.to({ partition: partition.name, path: '' }) },
+          joined([partitionName(partition.name), partition.label]),
         ),
-        one.type ?? 'unknown',
-        bytes(one.sizeBytes),
+        partition.type ?? 'unknown',
+        bytes(partition.sizeBytes),
       ],
     })),
   );
@@ -303,7 +303,7 @@ function entryRow(here, entry, file) {
 
 function File({ here, data, name }) {
   const path = join(here.path, name);
-  const entry = data?.entries.find(one => one.name === name);
+  const entry = data?.entries.find(candidate => candidate.name === name);
   const panel = useRef();
   // On a narrow screen the panel is above the list, which may have been scrolled.
   useEffect(() => panel.current.scrollIntoView({ block: 'nearest' }), []);
@@ -337,34 +337,34 @@ function Versions({ here, path, entry }) {
   const [loaded, setLoaded] = useState([]);
   const [isWanted, setWanted] = useState(!isSlow(here));
   const gid = loaded.at(-1)?.gid ?? here.place.gid;
-  const { data, error, isCurrent } = useAnswer(
+  const { data, error, isCurrent } = useQuery(
     isWanted ? volumePath(here.volume, '/versions', { ...here.place, gid, path }) : null,
-    { within: VERSIONS_WITHIN },
+    { within: VERSIONS_TIMEOUT },
   );
   if (!isWanted)
     return [
       el('p.note', 'Reading earlier points of this file system can take a few minutes.'),
       el('button#show-versions', { onClick: () => setWanted(true) }, 'Read earlier points'),
     ];
-  const page = isCurrent && data ? data.filter(one => one.gid < gid) : [];
+  const page = isCurrent && data ? data.filter(version => version.gid < gid) : [];
   const versions = [];
-  for (const one of [{ gid: here.place.gid, entry }, ...loaded, ...page]) {
+  for (const version of [{ gid: here.place.gid, entry }, ...loaded, ...page]) {
     const text =
-      one.problem ??
-      (one.entry
+      version.problem ??
+      (version.entry
         ? joined([
-            bytes(one.entry.sizeBytes),
-            one.entry.modified && `modified ${modified(one.entry.modified)}`,
+            bytes(version.entry.sizeBytes),
+            version.entry.modified && `modified ${modified(version.entry.modified)}`,
           ]).join('')
         : 'Not there');
-    const identity = JSON.stringify([text, one.entry?.sizeBytes, one.entry?.modified]);
-    if (versions.at(-1)?.identity === identity) versions.at(-1).since = one.time;
-    else versions.push({ ...one, text, identity });
+    const identity = JSON.stringify([text, version.entry?.sizeBytes, version.entry?.modified]);
+    if (versions.at(-1)?.identity === identity) versions.at(-1).since = version.time;
+    else versions.push({ ...version, text, identity });
   }
   return [
     el(
       'ol#versions.versions',
-      versions.map((one, index) =>
+      versions.map((version, index) =>
         el(
           'li',
           { 'aria-current': index === 0 },
@@ -372,11 +372,11 @@ function Versions({ here, path, entry }) {
             ? el('b', 'This point')
             : el(
                 'button.quiet',
-                { onClick: () => change({ gid: one.gid, at: '' }) },
-                full(one.time),
+                { onClick: () => change({ gid: version.gid, at: '' }) },
+                full(version.time),
               ),
-          one.text,
-          one.since && el('p', `The same at ${full(one.since)}`),
+          version.text,
+          version.since && el('p', `The same at ${full(version.since)}`),
         ),
       ),
     ),
@@ -396,7 +396,7 @@ function Versions({ here, path, entry }) {
 
 /** The path must come from the gateway's answer: anybody can make a link with any text in it. */
 function terminal({ volume, place, partitions }, path) {
-  const isNamed = partitions.length > 1 && partitions.some(one => one.name === place.partition);
+  const isNamed = partitions.length > 1 && partitions.some(partition => partition.name === place.partition);
   return [
     el('h3', 'The same in a terminal'),
     command(

@@ -6,7 +6,7 @@ import { may, now, send, volumePath } from './api.js';
 import { el } from './dom.js';
 import { capital, count, duration, millis, minute, names } from './format.js';
 import { isStale, live } from './live.js';
-import { TONES, command, facts, failure, hero, localised, sentence } from './parts.js';
+import { TONES, command, propertyList, failure, hero, localised, sentence } from './parts.js';
 import { link } from './route.js';
 
 const PAGE_SIZE = 20;
@@ -21,7 +21,7 @@ const KINDS = {
   'archive-indexing': ['Archive S is still reading its index', 'Indexing'],
   'archive-lost': ['The files of archive S are gone', 'Copy lost'],
   'archive-outdated': ['Archive S is missing changes of V', 'Copy behind'],
-  'archive-unreachable': ['Archive S does not answer', 'Archive away'],
+  'archive-unreachable': ['Archive S does not answer', 'Archive unreachable'],
   'backup-incomplete': ['V has no complete backup yet', 'Incomplete'],
   'bucket-damaged': ['Some points of V in bucket S are damaged', 'Bucket damaged'],
   'bucket-failing': ['Bucket S cannot be used'],
@@ -71,7 +71,7 @@ const KINDS = {
   'pool-unavailable': ['Too many disks of S are missing', 'Disks missing'],
   'proxy-filling': ['Proxy S is filling up', 'Proxy filling'],
   'proxy-lost': ['The files of proxy S are gone', 'Proxy lost'],
-  'proxy-unreachable': ['Proxy S does not answer', 'Proxy away'],
+  'proxy-unreachable': ['Proxy S does not answer', 'Proxy unreachable'],
   'replicas-rebuilding': ['Copies on S are replaced elsewhere'],
   'restore-incomplete': ['The restore of V was not completed', 'Half restored'],
   'retention-unscheduled': ['Nothing removes the old points of V'],
@@ -89,12 +89,12 @@ const KINDS = {
   'source-moved': ['The source of V has moved', 'Source moved'],
   'source-unverified': ['V has not been verified since its disk was last closed', 'Unverified'],
   'standby-lost': ['The standby of V is lost', 'Standby lost'],
-  'standby-unreachable': ['Standby S does not answer', 'Standby away'],
+  'standby-unreachable': ['Standby S does not answer', 'Standby unreachable'],
   'storage-damaged': ['The log or metadata of X is damaged', 'Source damaged'],
   'storage-lost': ['The data of X is gone', 'Source lost'],
   'storage-not-serving': ['Clients cannot use V', 'Not served'],
   'storage-outdated': ['The data of X was rolled back', 'Rolled back'],
-  'storage-unreachable': ['Storage server S does not answer', 'Storage away'],
+  'storage-unreachable': ['Storage server S does not answer', 'Storage unreachable'],
   'supervisor-unreachable': ['A supervisor is not running'],
   'task-failing': ['A background task of S keeps failing'],
   'temporal-unreachable': ['Temporal does not answer, so no runs start'],
@@ -108,7 +108,7 @@ const KINDS = {
   'worker-unreachable': ['Worker S does not answer'],
 };
 
-export const stateWord = finding => KINDS[finding.kind]?.[1];
+export const stateLabel = finding => KINDS[finding.kind]?.[1];
 
 function heading({ kind, volume, server }) {
   const name = kind.startsWith('vm-') ? volume?.replace(/-definition$/, '') : volume;
@@ -161,7 +161,7 @@ function findingCard({ level, finding, host }, alike) {
     ),
     el(
       'div',
-      facts([
+      propertyList([
         ['Found', ...finding.evidence.map(sentence)],
         [
           'Affects',
@@ -172,9 +172,9 @@ function findingCard({ level, finding, host }, alike) {
                 6,
               ),
         ],
-        ['Likewise', names([...new Set(alike.map(one => one.finding.volume))], 6)],
+        ['Likewise', names([...new Set(alike.map(entry => entry.finding.volume))], 6)],
         ['Loses', ...losses(finding.loses).map(text => el('strong', text))],
-        ['Not possible', ...finding.ruledOut.map(one => sentence(one.reason))],
+        ['Not possible', ...finding.ruledOut.map(rejected => sentence(rejected.reason))],
         ['If it is lost', finding.otherwise.length > 0 && otherwise(finding.otherwise)],
       ]),
       el(
@@ -208,11 +208,11 @@ function BackUpNow({ volume }) {
   const [{ isStarted, error }, setOutcome] = useState({});
   const isRunning =
     !isStale() &&
-    live.overview.running.some(one => one.volume === volume && /backup/.test(one.kind));
+    live.overview.running.some(operation => operation.volume === volume && /backup/.test(operation.kind));
   const start = () => {
     setOutcome({ isStarted: true });
-    send('POST', volumePath(volume, '/runs'), { body: { action: 'backup' } }).catch(refusal =>
-      setOutcome({ error: refusal }),
+    send('POST', volumePath(volume, '/runs'), { body: { action: 'backup' } }).catch(cause =>
+      setOutcome({ error: cause }),
     );
   };
   if (isStarted || isRunning) {
@@ -249,11 +249,11 @@ function otherwise(remedies) {
     el('summary', `What to do for ${count(remedies.length, 'volume')} if it never comes back`),
     remedies
       .slice(0, OTHERWISE_MAX)
-      .map(one =>
+      .map(remedy =>
         el(
           'div.remedy',
-          el('p', el('b', one.volume), one.loses && [' loses ', el('strong', one.loses)]),
-          one.next && (one.next.startsWith('backstay ') ? command(one.next) : el('p', one.next)),
+          el('p', el('b', remedy.volume), remedy.loses && [' loses ', el('strong', remedy.loses)]),
+          remedy.next && (remedy.next.startsWith('backstay ') ? command(remedy.next) : el('p', remedy.next)),
         ),
       ),
     more > 0 && el('p.note', `'backstay doctor' shows the other ${more}.`),
@@ -289,7 +289,7 @@ export function Findings() {
           isKnown ? 'No findings' : 'The findings are unknown',
           "This page shows what 'backstay doctor' finds.",
         ),
-    findings.slice(0, shown).map(one => findingCard(one, [])),
+    findings.slice(0, shown).map(entry => findingCard(entry, [])),
     findings.length > shown &&
       el(
         'p',

@@ -23,8 +23,8 @@ export function bytes(size) {
 }
 
 /** "1 point", "12,000 points". */
-export function count(number, one, many = one + 's') {
-  return `${String(number).replace(/\B(?=(\d{3})+$)/g, ',')} ${number === 1 ? one : many}`;
+export function count(number, singular, plural = singular + 's') {
+  return `${String(number).replace(/\B(?=(\d{3})+$)/g, ',')} ${number === 1 ? singular : plural}`;
 }
 
 /** "4 s", "32 min", "5 h 32 min", "3 d". */

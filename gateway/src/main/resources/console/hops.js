@@ -2,7 +2,7 @@
 
 import { now } from './api.js';
 import { el, joined } from './dom.js';
-import { stateWord } from './findings.js';
+import { stateLabel } from './findings.js';
 import { SECOND, bytes, count, duration, millis, minute, moment } from './format.js';
 import { isStale, live } from './live.js';
 import { TONES, card, state } from './parts.js';
@@ -18,9 +18,9 @@ export function hops(volume) {
   const schedule = findRow(volume.name)?.backup;
   const stages = [
     ['', [storage(volume), ...volume.standbys.map(standby)]],
-    [rate, isLogged ? proxies.map(one => proxy(one, volume)) : []],
-    [isLogged ? 'diffs' : schedule, archives.map(one => archive(one, volume))],
-    ['replication', replicas.map(one => archive(one, volume))],
+    [rate, isLogged ? proxies.map(stage => proxy(stage, volume)) : []],
+    [isLogged ? 'diffs' : schedule, archives.map(copy => archive(copy, volume))],
+    ['replication', replicas.map(copy => archive(copy, volume))],
   ].filter(([, boxes]) => boxes.length > 0);
   const isPrompt = volume.protection === 'CONTINUOUS' && !isStale();
   return card(
@@ -35,7 +35,7 @@ export function hops(volume) {
           : `The primary archive is ${duration(volume.ageSeconds * SECOND)} behind`,
       ),
     el(
-      'div.way',
+      'div.pipeline',
       stages.map(([label, boxes], index) => [
         index > 0 && el('p.arrow', label),
         el('div.stage', { class: index > 0 && boxes.length > 1 && 'fork' }, boxes),
@@ -45,7 +45,7 @@ export function hops(volume) {
 }
 
 function hop(server, role, condition, ...details) {
-  const host = live.overview.servers.find(one => one.name === server)?.host;
+  const host = live.overview.servers.find(candidate => candidate.name === server)?.host;
   return el(
     'div.hop',
     { 'data-name': server },
@@ -80,9 +80,9 @@ function storageState(volume) {
   if (volume.state === 'UNKNOWN') return silent();
   const found = live.overview.findings.find(
     ({ finding }) =>
-      finding.volume === volume.name && finding.server === volume.storage && stateWord(finding),
+      finding.volume === volume.name && finding.server === volume.storage && stateLabel(finding),
   );
-  if (found) return state(TONES[found.level], stateWord(found.finding));
+  if (found) return state(TONES[found.level], stateLabel(found.finding));
   if (volume.kind === 'plain') return state('ok', 'Read at each backup');
   if (!volume.nbdUri) return state('warn', 'Not served');
   if (volume.hops.storage?.failingSince) return state('warn', 'Cannot send its log');
@@ -90,17 +90,17 @@ function storageState(volume) {
   return state('ok', 'Served');
 }
 
-function standby({ storage: server, state: word, nbdUri }) {
+function standby({ storage: server, state: status, nbdUri }) {
   return hop(
     server,
     'standby',
-    word === 'UNKNOWN' ? silent() : nbdUri ? state('ok', 'Served') : state('warn', 'Not served'),
+    status === 'UNKNOWN' ? silent() : nbdUri ? state('ok', 'Served') : state('warn', 'Not served'),
   );
 }
 
-function proxy({ server, state: word, since, spool }, volume) {
-  if (word !== 'UP') return hop(server, 'proxy', silent(since));
-  const stuck = spool?.deliveries.find(one => one.failingSince || one.lagSeconds > LATE_SECONDS);
+function proxy({ server, state: status, since, spool }, volume) {
+  if (status !== 'UP') return hop(server, 'proxy', silent(since));
+  const stuck = spool?.deliveries.find(delivery => delivery.failingSince || delivery.lagSeconds > LATE_SECONDS);
   const isInUse = volume.hops.storage?.proxy === server || spool?.diffs > 0;
   return hop(
     server,
@@ -121,7 +121,7 @@ function archive(copy, volume) {
   if (row && isLost(row, copy.server))
     return hop(copy.server, role, state('bad', 'Its files are gone'));
   if (copy.state !== 'UP') return hop(copy.server, role, silent(copy.since));
-  const isTroubled = live.overview.findings.some(
+  const hasFinding = live.overview.findings.some(
     ({ finding }) =>
       finding.volume === volume.name && (finding.server ?? volume.primary) === copy.server,
   );
@@ -130,7 +130,7 @@ function archive(copy, volume) {
     role,
     copy.upToDateAt
       ? state(
-          isTroubled || copy.chain?.missing ? 'warn' : 'ok',
+          hasFinding || copy.chain?.missing ? 'warn' : 'ok',
           `Up to ${moment(copy.upToDateAt, now())}`,
         )
       : state('bad', 'No restore point'),

@@ -23,7 +23,7 @@ const NODE_STATES = {
 };
 
 const roleOf = server => server.role.toLowerCase();
-const isAway = server => server.state !== 'UP';
+const isUnreachable = server => server.state !== 'UP';
 
 export function Hosts() {
   const { servers, findings, catalog, temporal } = live.overview;
@@ -31,11 +31,11 @@ export function Hosts() {
     return hero(
       'unknown',
       'Hosts are not shown',
-      'Your pass covers only some volumes. Hosts need a pass for all of them.',
+      'Your token covers only some volumes. Hosts need a token for all of them.',
     );
   }
   const hosts = [...Map.groupBy(servers, server => server.host)];
-  const ofServers = findings.filter(one => !one.finding.volume);
+  const ofServers = findings.filter(entry => !entry.finding.volume);
   const withData = servers.filter(server =>
     ['archive', 'storage', 'proxy'].includes(roleOf(server)),
   );
@@ -80,7 +80,7 @@ export function Hosts() {
       el('p', 'Servers on one file system show the same numbers'),
       el(
         'ul.rows',
-        withData.map(one => diskUse(one, `${roleOf(one)} on ${one.host}`)),
+        withData.map(server => diskUse(server, `${roleOf(server)} on ${server.host}`)),
       ),
     ),
   ];
@@ -96,13 +96,13 @@ export const noLeader = text =>
 
 function verdict(hosts, servers, findings, catalog) {
   const size = `${count(servers.length, 'server')} on ${count(hosts.length, 'host')}.`;
-  const away = servers.filter(isAway).map(server => server.name);
-  const isCritical = findings.some(one => one.level === 'CRITICAL');
+  const unreachable = servers.filter(isUnreachable).map(server => server.name);
+  const isCritical = findings.some(entry => entry.level === 'CRITICAL');
   const tone = TONES[isCritical ? 'CRITICAL' : 'WARNING'];
   if (isStale()) return hero('unknown', 'The state of the servers is unknown', size);
   if (catalog && !catalog.leader) return noLeader(size);
-  if (away.length > 0) {
-    return hero(tone, `${names(away)} ${away.length === 1 ? 'does' : 'do'} not answer`, size);
+  if (unreachable.length > 0) {
+    return hero(tone, `${names(unreachable)} ${unreachable.length === 1 ? 'does' : 'do'} not answer`, size);
   }
   if (findings.length > 0) return hero(tone, 'All servers answer, but something is wrong', size);
   return hero('ok', 'All servers answer', size);
@@ -126,7 +126,7 @@ function catalogCard({ leader, term, activeHost, externalTemporal, nodes }) {
 }
 
 function nodeRow({ name, host, role, state: condition, behind, since, error }) {
-  const [tone, word] = NODE_STATES[condition];
+  const [tone, status] = NODE_STATES[condition];
   const lasting = since ? ` since ${minute(since, now())}` : '';
   return {
     key: name,
@@ -136,8 +136,8 @@ function nodeRow({ name, host, role, state: condition, behind, since, error }) {
       host,
       isStale() ? '–' : capital(role),
       [
-        state(tone, condition === 'down' ? word + lasting : word),
-        error && el('p.why', { title: error }, sentence(error)),
+        state(tone, condition === 'down' ? status + lasting : status),
+        error && el('p.reason', { title: error }, sentence(error)),
       ],
       behind == null || isStale() ? '–' : count(behind, 'entry', 'entries') + lasting,
     ],
@@ -145,17 +145,17 @@ function nodeRow({ name, host, role, state: condition, behind, since, error }) {
 }
 
 function hostRow([host, servers]) {
-  const away = servers.filter(isAway).length;
-  const labels = servers.flatMap(server => Object.entries(server.labels).map(one => one.join(' ')));
+  const unreachable = servers.filter(isUnreachable).length;
+  const labels = servers.flatMap(server => Object.entries(server.labels).map(label => label.join(' ')));
   return {
     key: host,
     'data-name': host,
     cells: [
       el('b.i.host', host),
-      away === 0
+      unreachable === 0
         ? state('ok', 'Up')
-        : away < servers.length
-          ? state('warn', `${count(away, 'server')} away`)
+        : unreachable < servers.length
+          ? state('warn', `${count(unreachable, 'server')} unreachable`)
           : state('bad', 'No answer'),
       labels.length > 0 ? joined([...new Set(labels)]) : 'no labels',
       el(
@@ -168,18 +168,18 @@ function hostRow([host, servers]) {
 
 function serverRow(server) {
   const days = server.certificateDaysLeft;
-  const why = server.error ?? server.crashes?.detail;
+  const reason = server.error ?? server.crashes?.detail;
   return {
     key: server.name,
     'data-name': server.name,
     cells: [
       el('b', server.name),
       capital(roleOf(server)),
-      [serverState(server), why && el('p.why', { title: why }, sentence(why))],
+      [serverState(server), reason && el('p.reason', { title: reason }, sentence(reason))],
       server.host,
       el('code', server.address),
       server.software?.replace(/^backstay /, '') ?? '–',
-      server.started && !isAway(server) ? ago(server.started, '') : '–',
+      server.started && !isUnreachable(server) ? ago(server.started, '') : '–',
       days == null
         ? '–'
         : days < CERTIFICATE_DAYS_MIN
@@ -189,9 +189,9 @@ function serverRow(server) {
   };
 }
 
-function serverState({ state: word, since, crashes }) {
-  if (word === 'DOWN') return state('bad', 'Down');
-  if (word !== 'UP') {
+function serverState({ state: status, since, crashes }) {
+  if (status === 'DOWN') return state('bad', 'Down');
+  if (status !== 'UP') {
     return state('unknown', since ? `No answer since ${minute(since, now())}` : 'No answer');
   }
   return crashes

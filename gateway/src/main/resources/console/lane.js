@@ -1,7 +1,7 @@
 // Draws one lane of the timeline: points, gaps and marks between two times.
 
 import { useLayoutEffect, useRef, useState } from '/vendor/hooks.js';
-import { useAnswer, volumePath } from './api.js';
+import { useQuery, volumePath } from './api.js';
 import { el } from './dom.js';
 import { SECOND, clock, count, duration, full, millis } from './format.js';
 import { clamp, ticks } from './scale.js';
@@ -53,7 +53,7 @@ export function Lane({ volume, archive, lane, inner, point, moment, choose }) {
     const nearest = times =>
       times
         .filter(time => Math.abs(x(time) - at) <= SNAP_PIXELS)
-        .sort((one, other) => Math.abs(x(one) - at) - Math.abs(x(other) - at))[0];
+        .sort((a, b) => Math.abs(x(a) - at) - Math.abs(x(b) - at))[0];
     const isAbove = event.clientY - box.top < TRACK_TOP;
     return (
       (isAbove && nearest(marks.map(mark => mark.time))) ||
@@ -136,7 +136,7 @@ function useSummary(volume, archive, lane, width) {
     to: new Date(from + (steps + 1) * step).toISOString(),
     steps: steps + 1,
   });
-  return useAnswer(width > 0 ? path : null, { every: 15 * SECOND, delay: 60 }).data;
+  return useQuery(width > 0 ? path : null, { every: 15 * SECOND, delay: 60 }).data;
 }
 
 const bar = (left, right) => `M${left} ${TRACK_TOP + 5}H${right}v${TRACK_HEIGHT - 10}H${left}z`;
@@ -212,7 +212,7 @@ function tags(marks, gaps, x, width, cursor) {
     right < width + 20 &&
     taken.every(([from, to]) => right <= from || left >= to) &&
     taken.push([left, right]);
-  const word = (text, left) =>
+  const drawTag = (text, left) =>
     take(left, left + text.length * CHARACTER_PIXELS + 4) &&
     el('text.tag', { x: left + 2, y: 13 }, text);
   const kinds = Object.keys(SHAPES);
@@ -221,18 +221,18 @@ function tags(marks, gaps, x, width, cursor) {
     .flatMap(mark => {
       // One point can have all three marks.
       const others = marks.filter(
-        one => one.gid === mark.gid && kinds.indexOf(one.kind) < kinds.indexOf(mark.kind),
+        other => other.gid === mark.gid && kinds.indexOf(other.kind) < kinds.indexOf(mark.kind),
       );
       const at = x(mark.time) - 14 * others.length;
       return take(at - 6.5, at + 6.5) ? [{ ...mark, at }] : [];
     });
-  const words = { label: mark => shortened(mark.text), proof: () => 'Verified', lock: () => '' };
+  const tagTexts = { label: mark => shortened(mark.text), proof: () => 'Verified', lock: () => '' };
   return [
     shown.map(mark => [
       el('g', { transform: `translate(${mark.at})` }, markShape(mark.kind)),
-      words[mark.kind](mark) && word(words[mark.kind](mark), mark.at + 7),
+      tagTexts[mark.kind](mark) && drawTag(tagTexts[mark.kind](mark), mark.at + 7),
     ]),
-    gaps.map(gap => word(`Gap, ${duration(millis(gap.to) - millis(gap.from))}`, x(gap.from))),
+    gaps.map(gap => drawTag(`Gap, ${duration(millis(gap.to) - millis(gap.from))}`, x(gap.from))),
   ];
 }
 

@@ -46,7 +46,7 @@ async function keepConnected(stopped) {
   let pause = SECOND / 2;
   while (!stopped.aborted) {
     const before = live.overview;
-    // This also notices a pass that has ended, and takes the gateway's time.
+    // This also notices a token that has ended, and takes the gateway's time.
     describeSession().catch(() => {});
     const error = await readEvents(stopped).catch(failure => failure);
     if (stopped.aborted) return;
@@ -97,7 +97,7 @@ function receive(event) {
   changed();
 }
 
-function worstFirst(one, other) {
+function worstFirst(a, b) {
   const rank = row => 2 * RANKS[row.level] + (row.restorable === 'YES' ? 1 : 0);
-  return rank(one) - rank(other) || (one.name < other.name ? -1 : 1);
+  return rank(a) - rank(b) || (a.name < b.name ? -1 : 1);
 }

@@ -2,7 +2,7 @@
 
 import { h } from '/vendor/preact.js';
 import { useEffect, useRef, useState } from '/vendor/hooks.js';
-import { now, useAnswer, volumePath } from './api.js';
+import { now, useQuery, volumePath } from './api.js';
 import { el } from './dom.js';
 import { SECOND, full, millis, typed, zone } from './format.js';
 import { change } from './route.js';
@@ -28,13 +28,13 @@ export function useChosenPoint(volume, parameters, every = 5 * SECOND) {
   const { at, gid } = pending ?? parameters;
   const archive = parameters.archive;
   const isNewest = at === undefined && gid === undefined;
-  const { data, error, isCurrent } = useAnswer(
+  const { data, error, isCurrent } = useQuery(
     volumePath(volume, '/point', { at, gid, archive, maxGap: at && ANY_GAP }),
     { every: isNewest ? every : 0, delay: at ? 60 : 0 },
   );
   const isTooEarly = at !== undefined && error?.code === 'point-not-found';
   const [oldest] =
-    useAnswer(isTooEarly ? volumePath(volume, '/points', { archive, after: -1, limit: 1 }) : null)
+    useQuery(isTooEarly ? volumePath(volume, '/points', { archive, after: -1, limit: 1 }) : null)
       .data ?? [];
   const next = oldest ?? data?.next;
   const moment = millis(at ?? data?.point.time);

@@ -2,7 +2,7 @@
 // moment, and what must be done now.
 
 import { h } from '/vendor/preact.js';
-import { coversAll, now, useAnswer } from './api.js';
+import { coversAll, now, useQuery } from './api.js';
 import { el, joined } from './dom.js';
 import { firstFindings, unknownList } from './findings.js';
 import {
@@ -86,7 +86,7 @@ function verdict({ rows, findings, level, time, catalog, unprotected }) {
   if (rows.length === 0) {
     return level === 'UNKNOWN'
       ? hero('unknown', 'The state of the backups is unknown', todo)
-      : hero('unknown', 'Nothing is backed up yet', 'Add a machine or a volume to begin.');
+      : hero('unknown', 'Nothing is backed up yet', 'Add a VM or a volume to begin.');
   }
   const lost = rows.filter(hasNothing);
   const unsure = rows.filter(row => row.restorable !== 'YES' && !lost.includes(row));
@@ -94,8 +94,8 @@ function verdict({ rows, findings, level, time, catalog, unprotected }) {
   const reach = good.length > 0 && `up to ${moment(oldest(good), now())} or later`;
   const others = reach ? `${count(good.length, 'other')} can be restored ${reach}. ` : '';
   if (lost.length > 0) {
-    const doubt = unsure.length > 0 ? `No archive answers for ${list(unsure)}. ` : '';
-    return hero('bad', `${list(lost)} cannot be restored`, doubt, others, todo);
+    const caveat = unsure.length > 0 ? `No archive answers for ${list(unsure)}. ` : '';
+    return hero('bad', `${list(lost)} cannot be restored`, caveat, others, todo);
   }
   if (unsure.length > 0) {
     return hero(
@@ -105,12 +105,12 @@ function verdict({ rows, findings, level, time, catalog, unprotected }) {
       todo,
     );
   }
-  const troubled = rows.filter(row => row.level !== 'OK');
-  if (troubled.length > 0) {
-    const verb = troubled.length === 1 ? 'needs' : 'need';
+  const unhealthy = rows.filter(row => row.level !== 'OK');
+  if (unhealthy.length > 0) {
+    const verb = unhealthy.length === 1 ? 'needs' : 'need';
     return hero(
       TONES[level],
-      `${list(troubled)} ${verb} attention`,
+      `${list(unhealthy)} ${verb} attention`,
       `The backups of all volumes can be restored, ${reach}. `,
       todo,
     );
@@ -134,12 +134,12 @@ function verdict({ rows, findings, level, time, catalog, unprotected }) {
 }
 
 function inventory(rows) {
-  const machines = rows.filter(row => row.kind === 'VM').length;
-  const volumes = rows.length - machines;
+  const vms = rows.filter(row => row.kind === 'VM').length;
+  const volumes = rows.length - vms;
   return joined(
     [
-      machines > 0 && count(machines, 'virtual machine'),
-      (volumes > 0 || machines === 0) && count(volumes, 'volume'),
+      vms > 0 && count(vms, 'virtual machine'),
+      (volumes > 0 || vms === 0) && count(volumes, 'volume'),
     ],
     ' and ',
   ).join('');
@@ -186,25 +186,25 @@ function figures(rows) {
   );
 }
 
-function unprotected(machines) {
+function unprotected(vms) {
   return (
-    machines.length > 0 &&
+    vms.length > 0 &&
     card(
       'unprotected',
-      'Machines without a backup',
+      'VMs without a backup',
       null,
       el(
         'div.form.narrow',
         el(
           'p',
           names(
-            machines.map(one => `${one.name} on ${one.host}`),
+            vms.map(vm => `${vm.name} on ${vm.host}`),
             12,
           ),
           '.',
         ),
-        el('p.note', `To back up ${machines[0].name}:`),
-        command(commandLine('vm', 'add', machines[0].name, '--host', machines[0].host)),
+        el('p.note', `To back up ${vms[0].name}:`),
+        command(commandLine('vm', 'add', vms[0].name, '--host', vms[0].host)),
       ),
     )
   );
@@ -229,10 +229,10 @@ function archives(servers) {
 }
 
 function Running({ running }) {
-  const schedules = useAnswer(coversAll() ? '/schedules' : null, { every: 60 * SECOND }).data;
+  const schedules = useQuery(coversAll() ? '/schedules' : null, { every: 60 * SECOND }).data;
   const [next] = (schedules ?? [])
-    .filter(one => one.next && millis(one.next) > now())
-    .sort((one, other) => millis(one.next) - millis(other.next));
+    .filter(schedule => schedule.next && millis(schedule.next) > now())
+    .sort((a, b) => millis(a.next) - millis(b.next));
   const more = running.length - RUNNING_MAX;
   return card(
     'running',
@@ -252,8 +252,8 @@ function Running({ running }) {
 }
 
 function operation({ kind, volume, server, bytesDone, bytesTotal, waiting }) {
-  const words = capital(kind.replaceAll('-', ' '));
-  const name = `${words}${/backup|snapshot/.test(kind) ? ' of' : ''} ${volume}`;
+  const kindLabel = capital(kind.replaceAll('-', ' '));
+  const name = `${kindLabel}${/backup|snapshot/.test(kind) ? ' of' : ''} ${volume}`;
   return el(
     'li',
     el(
@@ -263,6 +263,6 @@ function operation({ kind, volume, server, bytesDone, bytesTotal, waiting }) {
       bytesTotal > 0 && el('span', `${bytes(bytesDone)} of ${bytes(bytesTotal)}`),
     ),
     el('progress', { max: bytesTotal || 1, value: bytesDone ?? 0, 'aria-label': name }),
-    waiting && el('p.trouble', state('warn', `Waits for ${localised(waiting.text)}`)),
+    waiting && el('p.problem', state('warn', `Waits for ${localised(waiting.text)}`)),
   );
 }

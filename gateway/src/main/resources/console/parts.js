@@ -12,10 +12,10 @@ export const TONES = { OK: 'ok', WARNING: 'warn', CRITICAL: 'bad', UNKNOWN: 'unk
 
 const RIGHTS = { run: 'start runs', files: 'read files', see: 'see the group' };
 
-/** A state as a shape and a word. Without recent news it is unknown, whatever it was (W5). */
-export function state(tone, word, extraClass = '') {
-  const [shownTone, shownWord] = isStale() ? ['unknown', 'Unknown'] : [tone, word];
-  return el('span.state', { class: `${shownTone} ${extraClass}` }, shownWord);
+/** A state as a shape and a word. Without a recent update it is unknown, whatever it was (W5). */
+export function state(tone, label, extraClass = '') {
+  const [shownTone, shownLabel] = isStale() ? ['unknown', 'Unknown'] : [tone, label];
+  return el('span.state', { class: `${shownTone} ${extraClass}` }, shownLabel);
 }
 
 /** The answer at the top of a page. */
@@ -65,12 +65,12 @@ export function table(columns, rows) {
 }
 
 /** A list of [term, ...descriptions]. Terms without a description are left out. */
-export function facts(entries) {
+export function propertyList(entries) {
   return el(
-    'dl.facts',
+    'dl.properties',
     entries.map(([term, ...descriptions]) => {
       const given = descriptions.filter(Boolean);
-      return given.length > 0 && [el('dt', term), given.map(one => el('dd', one))];
+      return given.length > 0 && [el('dt', term), given.map(value => el('dd', value))];
     }),
   );
 }
@@ -130,7 +130,7 @@ export function diskUse(server, ...description) {
       value: used,
       'aria-label': `Used space on the disk of ${server.name}`,
     }),
-    disk.error && el('p.trouble', state('warn', capital(disk.error))),
+    disk.error && el('p.problem', state('warn', capital(disk.error))),
   );
 }
 
@@ -146,7 +146,7 @@ export function failure(error) {
   );
 }
 
-/** Why the pass does not allow something, and how to get one that does. */
+/** Why the token does not allow something, and how to get one that does. */
 export function missingRight(right) {
   if (may(right) || !session.claims) return null;
   const end = session.claims.until[right];
@@ -157,7 +157,7 @@ export function missingRight(right) {
       'p.note',
       end
         ? `Your right to ${RIGHTS[right]} ended at ${minute(end, now())}.`
-        : `Your pass does not allow you to ${RIGHTS[right]}.`,
+        : `Your token does not allow you to ${RIGHTS[right]}.`,
       ' An operator gets a new link with:',
     ),
     command(commandLine('console')),

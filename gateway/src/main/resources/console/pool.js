@@ -47,7 +47,7 @@ function diskRow(disk, pool) {
       el('code', disk.path),
       [
         state(...DISK_STATES[disk.state]),
-        disk.detail && el('p.why', { title: disk.detail }, sentence(disk.detail)),
+        disk.detail && el('p.reason', { title: disk.detail }, sentence(disk.detail)),
       ],
       disk.totalBytes > 0 ? `${bytes(disk.usedBytes)} of ${bytes(disk.totalBytes)}` : '–',
       pool.state === 'UNAVAILABLE' ? '–' : disk.shards.toLocaleString('en'),

@@ -21,8 +21,8 @@ export function Restore({ row, volume, chosen }) {
   const [how, setHow] = useState('files');
   const actions = useActions(volume.name);
   const point = chosen.point;
-  const ways = point ? waysToRestore(row, volume, chosen, actions) : [];
-  const way = ways.find(one => one.id === how);
+  const options = point ? restoreOptions(row, volume, chosen, actions) : [];
+  const selected = options.find(option => option.id === how);
   return card(
     'restore',
     'Restore',
@@ -36,30 +36,30 @@ export function Restore({ row, volume, chosen }) {
         el(
           'div.choices',
           { role: 'radiogroup', 'aria-label': 'How to restore' },
-          ways.map(one =>
+          options.map(option =>
             el(
               'label',
               el('input', {
                 type: 'radio',
                 name: 'how',
-                value: one.id,
-                checked: one === way,
-                onChange: () => setHow(one.id),
+                value: option.id,
+                checked: option === selected,
+                onChange: () => setHow(option.id),
               }),
-              el('b', one.title),
-              one.line && el('span.i.term', 'Terminal'),
-              one.text,
+              el('b', option.title),
+              option.line && el('span.i.term', 'Terminal'),
+              option.text,
             ),
           ),
         ),
         // While another point is being looked up, nothing may be done with the previous one.
         el(
-          'div#way.chosen-way',
+          'div#way.chosen-option',
           { inert: !chosen.isCurrent },
-          way.control,
-          way.line && command(way.line),
-          way.note && el('p.note', way.note),
-          way.right && missingRight(way.right),
+          selected.control,
+          selected.line && command(selected.line),
+          selected.note && el('p.note', selected.note),
+          selected.right && missingRight(selected.right),
         ),
         actions.outcome,
       ],
@@ -90,7 +90,7 @@ function description({ point, found }) {
   );
 }
 
-function waysToRestore(row, volume, { point, archive, found }, actions) {
+function restoreOptions(row, volume, { point, archive, found }, actions) {
   const name = volume.name;
   const gid = point.gid;
   const which = ['--gid', gid, archive && ['--archive', archive]].flat();
@@ -122,7 +122,7 @@ function waysToRestore(row, volume, { point, archive, found }, actions) {
           'button#download-point',
           {
             disabled: !may('files'),
-            title: may('files') ? undefined : 'Your pass does not allow you to read files',
+            title: may('files') ? undefined : 'Your token does not allow you to read files',
             onClick: () => download(name, { gid, archive: found.archive }),
           },
           'Download the image',
@@ -136,8 +136,8 @@ function waysToRestore(row, volume, { point, archive, found }, actions) {
     },
     isVm
       ? {
-          id: 'new-machine',
-          title: 'As a new machine',
+          id: 'new-vm',
+          title: 'As a new VM',
           text: 'With all its disks',
           line: commandLine('vm', 'restore', row.name, '--as', `${row.name}-restored`, at),
           note: 'Add --host HOST for another host, and --start to boot it at once.',
@@ -157,7 +157,7 @@ function waysToRestore(row, volume, { point, archive, found }, actions) {
         ? commandLine('vm', 'restore', row.name, '--in-place', at)
         : commandLine('restore', name, '--in-place', which),
       note: isVm
-        ? 'Shut the machine down first.'
+        ? 'Shut the VM down first.'
         : 'The terminal shows what would be lost, and asks first.',
     },
   ];

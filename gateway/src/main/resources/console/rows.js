@@ -1,9 +1,9 @@
-// The table of machines and volumes, worst first.
+// The table of VMs and volumes, worst first.
 
 import { useState } from '/vendor/hooks.js';
-import { useAnswer } from './api.js';
+import { useQuery } from './api.js';
 import { el, joined } from './dom.js';
-import { stateWord } from './findings.js';
+import { stateLabel } from './findings.js';
 import { MINUTE, bytes, count } from './format.js';
 import { isStale, live } from './live.js';
 import {
@@ -33,7 +33,7 @@ const COLUMNS = [
   ['Size', 'x r'],
 ];
 
-/** The row with this id, or the one that has a volume or a machine of this name. */
+/** The row with this id, or the one that has a volume or a VM of this name. */
 export function findRow(name) {
   const rows = live.overview.rows;
   return (
@@ -69,7 +69,7 @@ export function hasNothing(row) {
 export function stateOf(row) {
   if (row.restorable === 'NO') return ['bad', 'No restore point'];
   if (hasNothing(row)) return ['bad', 'No copy left'];
-  if (row.restorable === 'UNKNOWN') return ['unknown', 'Archive away'];
+  if (row.restorable === 'UNKNOWN') return ['unknown', 'Archive unreachable'];
   if (row.level === 'OK') return ['ok', 'Restorable'];
   const all = findingsOf(row);
   const lost = row.copies.filter(archive => isLost(row, archive)).length;
@@ -77,10 +77,10 @@ export function stateOf(row) {
   if (lost > 0 && all.length === lost && row.protection !== 'UNKNOWN') {
     return ['warn', `${count(row.copies.length - lost, 'copy', 'copies')} left`];
   }
-  const found = all.filter(one => stateWord(one.finding));
-  const worst = found.find(one => one.level === row.level) ?? found[0];
+  const found = all.filter(entry => stateLabel(entry.finding));
+  const worst = found.find(entry => entry.level === row.level) ?? found[0];
   const otherwise = row.level === 'UNKNOWN' ? 'Unknown' : 'Needs attention';
-  return [TONES[row.level], worst ? stateWord(worst.finding) : otherwise];
+  return [TONES[row.level], worst ? stateLabel(worst.finding) : otherwise];
 }
 
 export const rowLink = (row, page = 'volumes') =>
@@ -94,13 +94,13 @@ export const rowLink = (row, page = 'volumes') =>
 export function Rows({ first = PAGE_SIZE }) {
   const [filter, setFilter] = useState('');
   const [limit, setLimit] = useState(first);
-  const history = useAnswer('/history', { every: MINUTE }).data?.volumes ?? {};
+  const history = useQuery('/history', { every: MINUTE }).data?.volumes ?? {};
   const all = live.overview.rows;
   const matching = all.filter(row => row.name.toLowerCase().includes(filter.trim().toLowerCase()));
   const left = matching.length - limit;
   return card(
     'rows',
-    'Machines and volumes',
+    'VMs and volumes',
     all.length > 0 && filterField('Filter by name', filter, setFilter),
     matching.length > 0
       ? table(
@@ -133,15 +133,15 @@ function nothing(all) {
 }
 
 function tableRow(row, history) {
-  const [tone, word] = stateOf(row);
-  const isToldByCopies = row.copies.some(archive => isLost(row, archive));
-  const why = tone !== 'ok' && !isToldByCopies && !isStale() && row.reason && sentence(row.reason);
+  const [tone, status] = stateOf(row);
+  const isShownByCopies = row.copies.some(archive => isLost(row, archive));
+  const reason = tone !== 'ok' && !isShownByCopies && !isStale() && row.reason && sentence(row.reason);
   return {
     key: row.id,
     'data-name': row.name,
     cells: [
       rowLink(row),
-      [state(tone, word), why && el('p.why', { title: why }, why)],
+      [state(tone, status), reason && el('p.reason', { title: reason }, reason)],
       row.upTo ? ago(row.upTo, '') : hasNothing(row) ? 'none' : 'unknown',
       strip(row.restorable === 'YES' && history[row.volumes[0]]),
       row.backup,
@@ -155,8 +155,8 @@ function tableRow(row, history) {
 function copy(row, archive) {
   if (row.level === 'OK') return archive;
   if (isLost(row, archive)) return [el('s', archive), ' lost'];
-  const server = live.overview.servers.find(one => one.name === archive);
-  return server && server.state !== 'UP' ? `${archive} away` : archive;
+  const server = live.overview.servers.find(candidate => candidate.name === archive);
+  return server && server.state !== 'UP' ? `${archive} unreachable` : archive;
 }
 
 /** Draws one character of GET /history in each 2.5 pixels. */

@@ -2,7 +2,7 @@
 
 import { h } from '/vendor/preact.js';
 import { useState } from '/vendor/hooks.js';
-import { coversAll, now, useAnswer } from './api.js';
+import { coversAll, now, useQuery } from './api.js';
 import { el, joined } from './dom.js';
 import { SECOND, bytes, capital, count, duration, full, millis, minute, names } from './format.js';
 import { isStale } from './live.js';
@@ -11,7 +11,7 @@ import {
   command,
   commandLine,
   empty,
-  facts,
+  propertyList,
   failure,
   filterField,
   loading,
@@ -21,7 +21,7 @@ import {
 } from './parts.js';
 import { link, query } from './route.js';
 
-const EVERY = 5 * SECOND;
+const POLL_INTERVAL = 5 * SECOND;
 const LISTED_MAX = 200;
 const PAGE_SIZE = 12;
 
@@ -31,7 +31,7 @@ const FOLLOWED_MAX = 6;
 /** Other types are shown as their words: "SetRetention" as "Set retention". */
 const TYPES = {
   AddVolume: 'Add',
-  ClearVolume: 'Clear',
+  DeleteVolume: 'Delete',
   DeletePoint: 'Delete a point of',
   FullBackup: 'Full backup of',
   HashBackup: 'Back up',
@@ -51,13 +51,13 @@ const FLAGS = {
   PAUSED: 'Paused',
 };
 
-const words = name => capital(name.replace(/(?<=[a-z])(?=[A-Z])|[_-]/g, ' ').toLowerCase());
+const humanize = name => capital(name.replace(/(?<=[a-z])(?=[A-Z])|[_-]/g, ' ').toLowerCase());
 const hasFailed = run => ['FAILED', 'TIMED_OUT', 'TERMINATED'].includes(run.state);
 const took = run => duration(millis(run.ended ?? now()) - millis(run.started));
 
 function title({ type, workflowType, volume, workflowId }) {
   const kind = type ?? workflowType;
-  if (kind !== 'ForEachVolume') return `${TYPES[kind] ?? words(kind)} ${volume ?? ''}`.trim();
+  if (kind !== 'ForEachVolume') return `${TYPES[kind] ?? humanize(kind)} ${volume ?? ''}`.trim();
   // Only the id tells what such a run does: "for-each-volume/TYPE/VOLUMES", or a schedule's name.
   const [, name, volumes] = workflowId.split('/');
   return volumes && workflowId.startsWith('for-each-volume/')
@@ -72,10 +72,10 @@ export function runLink({ workflowId, runId }, text) {
 /** How a run ended stays true without news, but not that it is running. */
 export function runState(run) {
   if (run.state === 'COMPLETED') return el('span.state.ok', 'Done');
-  if (hasFailed(run)) return el('span.state.bad', words(run.state));
-  if (run.ended) return el('span.state.unknown', words(run.state));
-  if (run.flags.length > 0) return state('warn', FLAGS[run.flags[0]] ?? words(run.flags[0]));
-  return run.waiting?.length > 0 ? state('warn', 'Waiting') : state('busy', words(run.state));
+  if (hasFailed(run)) return el('span.state.bad', humanize(run.state));
+  if (run.ended) return el('span.state.unknown', humanize(run.state));
+  if (run.flags.length > 0) return state('warn', FLAGS[run.flags[0]] ?? humanize(run.flags[0]));
+  return run.waiting?.length > 0 ? state('warn', 'Waiting') : state('busy', humanize(run.state));
 }
 
 /** The step, the rate, the remaining time, and what the run waits for. */
@@ -93,21 +93,21 @@ export function progress({ step, progress: done, bytesPerSecond, secondsLeft, wa
         secondsLeft != null && `${duration(secondsLeft * SECOND)} left`,
       ]),
     ),
-    waiting.map(one => el('p', `Waits for ${localised(one.text)}`)),
+    waiting.map(wait => el('p', `Waits for ${localised(wait.text)}`)),
     alarm && el('p', el('strong', alarm)),
   ];
 }
 
 export function Runs({ parameters: { volume } }) {
   const [filter, setFilter] = useState('');
-  const all = useAnswer(`/runs${query({ volume, limit: LISTED_MAX })}`, { every: EVERY });
-  const open = useAnswer(`/runs${query({ volume, open: true })}`, { every: EVERY });
+  const all = useQuery(`/runs${query({ volume, limit: LISTED_MAX })}`, { every: POLL_INTERVAL });
+  const open = useQuery(`/runs${query({ volume, open: true })}`, { every: POLL_INTERVAL });
   const matches = run => title(run).toLowerCase().includes(filter.trim().toLowerCase());
   const running = (open.data ?? []).filter(matches);
   const ended = (all.data ?? [])
     .filter(run => run.ended && matches(run))
-    .sort((one, other) => millis(other.ended) - millis(one.ended));
-  const pending = answer => (answer.error ? failure(answer.error) : !answer.data && loading());
+    .sort((a, b) => millis(b.ended) - millis(a.ended));
+  const pending = reply => (reply.error ? failure(reply.error) : !reply.data && loading());
   return [
     el(
       'div.title',
@@ -170,7 +170,7 @@ export function Runs({ parameters: { volume } }) {
 
 function OpenRun({ run, isFollowed }) {
   const path = `/run${query({ id: run.workflowId, runId: run.runId })}`;
-  const { data } = useAnswer(isFollowed && run.workflowId ? path : null, { every: EVERY });
+  const { data } = useQuery(isFollowed && run.workflowId ? path : null, { every: POLL_INTERVAL });
   return el(
     'tr',
     el('td', runLink(run, title(run))),
@@ -221,8 +221,8 @@ function Ended({ ended, pending }) {
 }
 
 function Schedules() {
-  const schedules = useAnswer('/schedules', { every: 6 * EVERY });
-  const policies = useAnswer(coversAll() ? '/policies' : null, { every: 6 * EVERY }).data ?? [];
+  const schedules = useQuery('/schedules', { every: 6 * POLL_INTERVAL });
+  const policies = useQuery(coversAll() ? '/policies' : null, { every: 6 * POLL_INTERVAL }).data ?? [];
   return [
     policies.length > 0 &&
       card(
@@ -237,14 +237,14 @@ function Schedules() {
             ['Keeps', 'w long'],
             ['Copies to', 'w'],
           ],
-          policies.map(one => ({
-            key: one.policy,
+          policies.map(policy => ({
+            key: policy.policy,
             cells: [
-              el('b', one.policy),
-              names(one.covers, 5) || `none match ${one.volumes}`,
-              one.when,
-              one.keep ?? 'all points',
-              joined(one.copies),
+              el('b', policy.policy),
+              names(policy.covers, 5) || `none match ${policy.volumes}`,
+              policy.when,
+              policy.keep ?? 'all points',
+              joined(policy.copies),
             ],
           })),
         ),
@@ -278,37 +278,37 @@ function Schedules() {
   ];
 }
 
-function scheduleRow(one) {
-  const { outcome } = one;
+function scheduleRow(schedule) {
+  const { outcome } = schedule;
   const isFine = outcome === 'completed';
   const last = !outcome
-    ? el('span.unknown', one.last ? 'Unknown' : 'None yet')
+    ? el('span.unknown', schedule.last ? 'Unknown' : 'None yet')
     : outcome === 'running'
       ? state('busy', 'Running')
       : el(
           'span',
           { class: isFine ? 'ok' : outcome.startsWith('completed') ? 'warn' : 'bad' },
-          `${outcome.startsWith('completed') ? 'Done' : 'Failed'}, ${minute(one.last, now())}`,
+          `${outcome.startsWith('completed') ? 'Done' : 'Failed'}, ${minute(schedule.last, now())}`,
         );
-  const why = joined([
+  const reason = joined([
     !isFine && outcome !== 'running' && outcome,
-    one.missed > 0 && `${count(one.missed, 'run')} missed`,
+    schedule.missed > 0 && `${count(schedule.missed, 'run')} missed`,
   ]).join('');
   return {
-    key: one.schedule,
+    key: schedule.schedule,
     cells: [
-      el('b', one.schedule),
-      one.run,
-      names(one.volumes.split(','), 5),
-      one.when,
-      [last, why && el('p.why', { title: why }, why)],
-      one.paused ? el('span.warn', 'Paused') : one.next ? minute(one.next, now()) : 'unknown',
+      el('b', schedule.schedule),
+      schedule.run,
+      names(schedule.volumes.split(','), 5),
+      schedule.when,
+      [last, reason && el('p.reason', { title: reason }, reason)],
+      schedule.paused ? el('span.warn', 'Paused') : schedule.next ? minute(schedule.next, now()) : 'unknown',
     ],
   };
 }
 
 export function Run({ name, parameters: { runId } }) {
-  const { data: run, error } = useAnswer(`/run${query({ id: name, runId })}`, { every: EVERY });
+  const { data: run, error } = useQuery(`/run${query({ id: name, runId })}`, { every: POLL_INTERVAL });
   if (!run)
     return [el('div.title', el('h1', name)), error ? el('div.card', failure(error)) : loading()];
   const json = value =>
@@ -336,7 +336,7 @@ export function Run({ name, parameters: { runId } }) {
       'run',
       'Details',
       el('p', el('code', run.workflowId)),
-      facts([
+      propertyList([
         ['Progress', !run.ended && progress(run)],
         [
           'Volume',

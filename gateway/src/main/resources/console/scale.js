@@ -24,7 +24,7 @@ const TICKS = [
   ...[1, 2, 3, 6, 12].flatMap(factor => [factor * HOUR, factor * MONTH]),
   ...[1, 2, 4, 7, 14].map(factor => factor * DAY),
   ...[24, 60, 120, 600].map(factor => factor * MONTH),
-].sort((one, other) => one - other);
+].sort((a, b) => a - b);
 
 export const clamp = (value, min, max) => Math.max(min, Math.min(max, value));
 

@@ -2,7 +2,7 @@
 
 import { h } from '/vendor/preact.js';
 import { useEffect, useRef, useState } from '/vendor/hooks.js';
-import { now, useAnswer, volumePath } from './api.js';
+import { now, useQuery, volumePath } from './api.js';
 import { el, joined } from './dom.js';
 import { MINUTE, SECOND, bytes, capital, count, duration, full, millis, zone } from './format.js';
 import { Lane, markShape } from './lane.js';
@@ -23,7 +23,7 @@ export function Timeline({ volume, chosen }) {
   const [isList, setList] = useState(false);
   const [zoom, setZoom] = useState(0);
   const archive = chosen.archive;
-  const whole = useAnswer(volumePath(volume.name, '/timeline', { archive, steps: 1 }), {
+  const whole = useQuery(volumePath(volume.name, '/timeline', { archive, steps: 1 }), {
     every: 15 * SECOND,
   });
   const data = whole.data;
@@ -82,7 +82,7 @@ function usualSpan(volume, whole) {
 }
 
 function archiveChoice(volume, archive, chosen) {
-  const all = [...volume.hops.archives, ...volume.hops.replicas].map(one => one.server);
+  const all = [...volume.hops.archives, ...volume.hops.replicas].map(copy => copy.server);
   return (
     all.length > 1 &&
     el(
@@ -175,13 +175,13 @@ function PointList({ volume, archive, chosen, whole }) {
   useEffect(() => {
     if (chosen.isNewest) setPage({});
   }, [chosen.isNewest]);
-  const { data, error } = useAnswer(
+  const { data, error } = useQuery(
     volumePath(volume, '/points', { archive, limit: LIST_SIZE, ...page }),
     { every: 15 * SECOND },
   );
   if (!data) return error ? failure(error) : loading();
   const [oldest, newest] = [data[0], data.at(-1)];
-  const verified = new Set(whole.marks.filter(one => one.kind === 'proof').map(one => one.gid));
+  const verified = new Set(whole.marks.filter(mark => mark.kind === 'proof').map(mark => mark.gid));
   const rows = data
     .toReversed()
     .map(point => ({
@@ -236,7 +236,7 @@ function notable(name, all, describe) {
       el('summary', count(all.length, name)),
       el(
         'ul',
-        all.toReversed().map(one => el('li', describe(one))),
+        all.toReversed().map(item => el('li', describe(item))),
       ),
     )
   );

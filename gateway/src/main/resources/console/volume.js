@@ -2,10 +2,10 @@
 
 import { h } from '/vendor/preact.js';
 import { useActions } from './actions.js';
-import { may, now, useAnswer, volumePath } from './api.js';
+import { may, now, useQuery, volumePath } from './api.js';
 import { inBuckets } from './bucket.js';
 import { el, joined } from './dom.js';
-import { refusal } from './download.js';
+import { downloadError } from './download.js';
 import { firstFindings } from './findings.js';
 import { SECOND, bytes, count, duration, millis, names } from './format.js';
 import { hops } from './hops.js';
@@ -29,15 +29,15 @@ export const noSuchVolume = name =>
   hero(
     'unknown',
     `${name} is not known`,
-    'There is no such volume, your pass does not cover it, or the catalog does not answer.',
+    'There is no such volume, your token does not cover it, or the catalog does not answer.',
   );
 
 function OneVolume({ row, name, parameters }) {
-  const { data: volume, error } = useAnswer(volumePath(name), { every: 5 * SECOND });
+  const { data: volume, error } = useQuery(volumePath(name), { every: 5 * SECOND });
   const chosen = useChosenPoint(name, parameters);
   const actions = useActions(name);
   const gid = chosen.isNewest ? undefined : chosen.point?.gid;
-  const [tone, word] = stateOf(row);
+  const [tone, status] = stateOf(row);
   const reach = row.upTo && `up to ${duration(now() - millis(row.upTo))} ago`;
   return [
     el(
@@ -48,7 +48,7 @@ function OneVolume({ row, name, parameters }) {
           'h1',
           row.name,
           ' ',
-          state(tone, tone === 'ok' && reach ? `${word} ${reach}` : word, 'pill'),
+          state(tone, tone === 'ok' && reach ? `${status} ${reach}` : status, 'pill'),
         ),
         el(
           'p',
@@ -75,9 +75,9 @@ function OneVolume({ row, name, parameters }) {
     !may('run') &&
       el(
         'p#run-note.note',
-        "Your pass does not allow you to start runs. 'backstay console' prints a link that does.",
+        "Your token does not allow you to start runs. 'backstay console' prints a link that does.",
       ),
-    refusal(),
+    downloadError(),
     actions.outcome && el('div#action.card', actions.outcome),
     firstFindings(findingsOf(row), FINDINGS_MAX),
     error
@@ -92,7 +92,7 @@ function OneVolume({ row, name, parameters }) {
   ];
 }
 
-/** Switches between the disks of a machine. Its definition is its last volume. */
+/** Switches between the disks of a VM. Its definition is its last volume. */
 export function diskChoice(row, volume, page, parameters) {
   const disks = row.volumes.filter(name => name === volume || !name.endsWith('-definition'));
   return (
@@ -111,7 +111,7 @@ export function diskChoice(row, volume, page, parameters) {
 
 function summary(row, volume) {
   const disks = row.volumes.filter(name => !name.endsWith('-definition')).length;
-  const primary = volume?.hops.archives.find(one => one.server === volume.primary);
+  const primary = volume?.hops.archives.find(copy => copy.server === volume.primary);
   return joined([
     row.kind === 'VM'
       ? `Virtual machine with ${count(disks, 'disk')}`
@@ -130,10 +130,10 @@ function summary(row, volume) {
 /** From the options of 'retention set' to "keeps points: all for 2d, 14 daily and 12 monthly". */
 function retention(options) {
   if (!options) return 'keeps all points';
-  const words = (kind, amount) =>
+  const describeRule = (kind, amount) =>
     ({ last: `the last ${amount}`, within: `all for ${amount}` })[kind] ?? `${amount} ${kind}`;
-  const kept = [...options.matchAll(/--keep-(\w+) (\S+)/g)].map(([, kind, amount]) =>
-    words(kind, amount),
+  const rules = [...options.matchAll(/--keep-(\w+) (\S+)/g)].map(([, kind, amount]) =>
+    describeRule(kind, amount),
   );
-  return `keeps points: ${names(kept, kept.length)}`;
+  return `keeps points: ${names(rules, rules.length)}`;
 }

@@ -57,7 +57,7 @@ replace_servers() {
   restores_to "$logged" second.img
 }
 
-clear_and_undelete() {
+delete_and_undelete() {
   for volume in old "$logged"; do
     backstay volume delete "$volume" --yes
     backstay volume undelete "$volume"
@@ -70,7 +70,7 @@ clear_and_undelete() {
 
 all() {
   start_group --storages 2 --archives 2
-  for part in convert use_retired_volumes replace_servers clear_and_undelete; do
+  for part in convert use_retired_volumes replace_servers delete_and_undelete; do
     step $part
     $part
   done

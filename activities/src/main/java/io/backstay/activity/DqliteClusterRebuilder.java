@@ -161,7 +161,7 @@ final class DqliteClusterRebuilder {
             .exception("cannot determine which cluster node this directory belongs to")
             .attempted("recover %s at %s".formatted(place.path(), place.server()))
             .found("the nodes " + String.join(", ", members.stream().sorted().toList()))
-            .next("prefix the path with the node's address: ADDRESS=NODE:/path");
+            .next("prefix the path with the node's address: ADDRESS=HOST:/path");
       addresses.add(address);
     }
     if (new HashSet<>(addresses).size() == addresses.size()) return addresses;

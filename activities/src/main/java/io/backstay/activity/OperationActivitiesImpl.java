@@ -224,7 +224,7 @@ public final class OperationActivitiesImpl implements OperationActivities {
     SignalSender.send(
         context,
         env,
-        "news",
+        "progress",
         new ProgressUpdate(scheduled, notified.times(), progress.formatProgress(now), error));
     return progress.withThrottle(notified);
   }

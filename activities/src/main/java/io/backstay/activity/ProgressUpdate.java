@@ -4,8 +4,8 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import java.time.Instant;
 
 /**
- * The payload of the {@code news} signal, which updates a run on its current step. The run shows it
- * in the web UI.
+ * The payload of the {@code progress} signal, which updates a run on its current step. The run
+ * shows it in the web UI.
  *
  * @param scheduled when the activity was scheduled; identifies late updates from an earlier step
  * @param number increases with each update, because updates may arrive out of order

@@ -42,7 +42,7 @@ public interface ReservationActivities {
   SignedContent writeVolumeRecord(long epoch, VolumeRecord record);
 
   /**
-   * Recreates the record of a cleared volume, preserving the volume's identity.
+   * Recreates the record of a deleted volume, preserving the volume's identity.
    *
    * @param epoch the highest epoch that any server has seen for this name
    */

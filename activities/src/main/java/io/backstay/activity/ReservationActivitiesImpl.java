@@ -99,7 +99,7 @@ public final class ReservationActivitiesImpl implements ReservationActivities {
   @Override
   public SignedContent adopt(VolumeRecord record, long epoch) {
 
-    // An earlier attempt may have written the record, or the volume was only partly cleared.
+    // An earlier attempt may have written the record, or the volume was only partly deleted.
     for (SignedContent known :
         calls
             .call(ServerRpc.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class)

@@ -84,7 +84,7 @@ public final class ShortActivityInterceptor extends WorkerInterceptorBase {
                   since.truncatedTo(ChronoUnit.SECONDS),
                   OperationActivitiesImpl.failureReason(failure));
       SignalSender.send(
-          context, env, "news", new ProgressUpdate(since, info.getAttempt(), null, waiting));
+          context, env, "progress", new ProgressUpdate(since, info.getAttempt(), null, waiting));
     }
   }
 

@@ -35,7 +35,7 @@ final class MemoryServer {
   /** Each request for the progress advances an operation by this many bytes. */
   static final long STEP_BYTES = 1 << 20;
 
-  /** Suffix of the names of cleared volumes. */
+  /** Suffix of the names of deleted volumes. */
   static final String DELETED = "~2026-12-23";
 
   final ServerRecord record;
@@ -248,9 +248,9 @@ final class MemoryServer {
         if (known && !volumes.get(start.volume()).equals(read(add.record())))
           throw ErrorCode.WRONG_STATE.exception("another " + start.volume());
       }
-      case Work.ClearVolume clear -> {
+      case Work.DeleteVolume deletion -> {
         if (record.role() != Role.PROXY) requireVolume(start.volume());
-        if (!points.of(start.volume()).isEmpty()) requireGrant(clear.grant());
+        if (!points.of(start.volume()).isEmpty()) requireGrant(deletion.grant());
         for (Hold hold : holds.values())
           throw ErrorCode.HELD.exception("held by " + hold.operation());
       }
@@ -353,11 +353,11 @@ final class MemoryServer {
         volumes.put(volume, read(set.record()));
         operation.end(new WorkResult.VolumeSet(volumes.get(volume).version()));
       }
-      case Work.ClearVolume _ -> {
+      case Work.DeleteVolume _ -> {
         int destroyed = points.of(volume).size();
         volumes.remove(volume);
         points.forget(volume);
-        operation.end(new WorkResult.VolumeCleared(destroyed, destroyed * total));
+        operation.end(new WorkResult.VolumeDeleted(destroyed, destroyed * total));
       }
       case Work.Snapshot snapshot -> {
         Cut cut = group.receiver(volumes.get(volume)).sendSnapshot(snapshot, operation);

@@ -20,7 +20,7 @@ import java.util.TreeSet;
 import java.util.function.BiPredicate;
 
 /**
- * A group in memory: catalog c0, storage s0, proxy p0 and archive a0 on node n0, storage s1 on n1.
+ * A group in memory: catalog c0, storage s0, proxy p0 and archive a0 on host n0, storage s1 on n1.
  * A test can stop servers, lose replies, refuse commands and stop operations. It can also inspect
  * the received commands and the remaining state.
  */
@@ -109,7 +109,7 @@ public final class MemoryServers implements ServerRpc {
     for (int i = 0; i < points; i++) server("a0").addPoint(volume);
   }
 
-  /** Adds a volume that was cleared and can be recovered (rule U13). */
+  /** Adds a volume that was deleted and can be recovered (rule U13). */
   public synchronized void protectDeleted(String volume) {
     protect(volume, 1);
     VolumeRecord record = catalog.record(volume);

@@ -91,7 +91,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
     synopsisSubcommandLabel = "COMMAND",
     footer = {
       "  backstay demo                         see it work, in about a minute",
-      "  backstay up                           start a group on this machine",
+      "  backstay up                           start a group on this host",
       "  backstay volume add vol0 --kind plain --device /srv/disk.img",
       "  backstay backup vol0",
       "  backstay restore vol0 --to /srv/restored.img",

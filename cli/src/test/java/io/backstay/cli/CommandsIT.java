@@ -16,7 +16,7 @@ import io.backstay.wire.Cbor;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.restore.RestoreWorkflow;
 import io.backstay.workflow.volume.AddVolumeWorkflow;
-import io.backstay.workflow.volume.ClearVolumeWorkflow;
+import io.backstay.workflow.volume.DeleteVolumeWorkflow;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -502,19 +502,19 @@ class CommandsIT {
 
   @Test
   @Order(11)
-  void clearingAVolumeNeedsApproval() throws Exception {
+  void deletingAVolumeNeedsApproval() throws Exception {
     assertThat(group.backstay("volume", "delete", "vol0").exitCode()).as("rule K5").isEqualTo(12);
-    assertThat(group.backstay("run", "approve", "clear-volume/vol0").exitCode())
+    assertThat(group.backstay("run", "approve", "delete-volume/vol0").exitCode())
         .as("nothing waits")
         .isEqualTo(6);
-    startInTemporal(new ClearVolumeWorkflow.Input("vol0", null, null));
+    startInTemporal(new DeleteVolumeWorkflow.Input("vol0", null, null));
     Await.until(
         "it waits for an operator (rule U3)",
-        () -> show("clear-volume/vol0").contains("backstay run approve clear-volume/vol0"));
+        () -> show("delete-volume/vol0").contains("backstay run approve delete-volume/vol0"));
     assertThat(points("vol0")).isPositive();
-    assertThat(group.backstay("run", "approve", "clear-volume/vol0").exitCode()).isEqualTo(12);
-    group.backstay("run", "approve", "clear-volume/vol0", "--yes").successJson("run-approve");
-    group.backstay("run", "wait", "clear-volume/vol0").successJson("volume-delete");
+    assertThat(group.backstay("run", "approve", "delete-volume/vol0").exitCode()).isEqualTo(12);
+    group.backstay("run", "approve", "delete-volume/vol0", "--yes").successJson("run-approve");
+    group.backstay("run", "wait", "delete-volume/vol0").successJson("volume-delete");
     assertThat(group.backstay("volume", "list").successJson("volume-list")).isEmpty();
     assertThat(source).exists();
   }
@@ -522,7 +522,7 @@ class CommandsIT {
   /** Rule U13. */
   @Test
   @Order(12)
-  void aVolumeClearedByMistakeCanBeRecovered() throws Exception {
+  void aVolumeDeletedByMistakeCanBeRecovered() throws Exception {
     JsonNode kept =
         group.backstay("volume", "list", "--deleted").successJson("volume-list-deleted").path(0);
     assertThat(kept.path("volume").asText()).isEqualTo("vol0");

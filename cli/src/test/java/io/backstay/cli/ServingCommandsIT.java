@@ -336,11 +336,11 @@ class ServingCommandsIT {
         assertThat(commandResult.error().path("found").asText())
             .contains("used is in use by java (pid " + ProcessHandle.current().pid());
       }
-      JsonNode clear =
+      JsonNode deletion =
           group
               .backstay("volume", "delete", "used", "--dry-run")
               .successJson("volume-delete-dry-run");
-      assertThat(clear.at("/obstacles/0/code").asText()).isEqualTo("in-use");
+      assertThat(deletion.at("/obstacles/0/code").asText()).isEqualTo("in-use");
       client.writeAndWait(0, new byte[512]);
       group.backstay("volume", "stop", "used", "--yes").successJson("volume-serving");
       assertThatThrownBy(() -> client.writeAndWait(0, new byte[512]))
@@ -409,7 +409,7 @@ class ServingCommandsIT {
   /** Rule U13: the points, the data and the log backup are all recovered. */
   @Test
   @Tag("system")
-  void aClearedVolumeIsServedAgainWithItsData() throws Exception {
+  void aDeletedVolumeIsServedAgainWithItsData() throws Exception {
     add("vol13", "--size", "8M");
     byte[] written = new byte[4096];
     Arrays.fill(written, (byte) 6);

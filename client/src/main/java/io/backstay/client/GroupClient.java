@@ -110,7 +110,7 @@ public final class GroupClient {
     return new PoolClient(connection);
   }
 
-  /** Passes for the web console and the HTTP API. */
+  /** Tokens for the web console and the HTTP API. */
   public ConsoleClient console() {
     return new ConsoleClient(connection);
   }

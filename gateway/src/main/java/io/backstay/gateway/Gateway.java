@@ -26,7 +26,7 @@ import java.security.KeyPair;
 
 /**
  * Serves the web console and the HTTP API. A gateway stores nothing and has no operator key: it
- * queries the servers, and forwards its users' passes to the servers that act on them.
+ * queries the servers, and forwards its users' tokens to the servers that act on them.
  *
  * <p>A request passes through {@link WebServer} to one of the routes in {@link ApiRoutes}. Most
  * routes answer from the latest of the {@link SurveyPoller}, so that a slow server never delays a

@@ -130,7 +130,7 @@ class GatewayIT {
             throw new UncheckedIOException(e);
           }
         });
-    assertThat(session(gateway, token).error()).isEqualTo("401 the pass was revoked");
+    assertThat(session(gateway, token).error()).isEqualTo("401 the token was revoked");
   }
 
   @Test
@@ -282,7 +282,7 @@ class GatewayIT {
     group.later = Duration.ofDays(29);
     assertThat(session("g0", token).status()).isEqualTo(200);
     group.later = Duration.ofDays(30);
-    assertThat(session("g0", token).error()).isEqualTo("401 the pass has expired");
+    assertThat(session("g0", token).error()).isEqualTo("401 the token has expired");
   }
 
   @Test
@@ -308,7 +308,7 @@ class GatewayIT {
                         "Authorization: Bearer " + lacking.get(route.access().right().get()))
                     .error())
             .as(line)
-            .startsWith("403 the pass does not include the right");
+            .startsWith("403 the token does not include the right");
       if (!route.filtersVolumes())
         assertThat(group.send("g0", line, "", form, "Authorization: Bearer " + others).status())
             .as(line)
@@ -411,7 +411,7 @@ class GatewayIT {
     HttpResult foreign = group.send("g0", line, form, type, navigate, "Sec-Fetch-Site: cross-site");
 
     assertThat(own.status()).isEqualTo(303);
-    assertThat(own.head()).contains("Location: /#/refused?message=the+pass+does+not+include");
+    assertThat(own.head()).contains("Location: /#/refused?message=the+token+does+not+include");
     assertThat(foreign.status()).isEqualTo(403);
     assertThat(group.send("g0", line, form, type).status()).isEqualTo(403);
   }

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * The primary archive of two volumes is lost while a client writes. Both volumes get a new copy
- * without a command, but not while a second of the three archives is away too (rule Q12).
+ * without a command, but not while a second of the three archives is unreachable too (rule Q12).
  */
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
 @Tag("kill")

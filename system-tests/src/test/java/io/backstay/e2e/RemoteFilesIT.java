@@ -202,7 +202,7 @@ class RemoteFilesIT {
                 .runChecked("group", "log")
                 .valueStream()
                 .anyMatch(entry ->
-                    entry.path("user").asText().startsWith("bob (pass")
+                    entry.path("user").asText().startsWith("bob (token")
                         && entry.path("command").asText().equals("download v --gid 0 /a.txt")));
   }
 
@@ -225,7 +225,7 @@ class RemoteFilesIT {
               network,
               new HelloHandshake(stolen.group(), "g0", "thief", Optional::empty, Env.system()));
       assertThat(downloadError(dialer.dial("a1", address), Optional.empty(), () -> {}))
-          .contains("requires an operator key or a pass");
+          .contains("requires an operator key or an access token");
       assertThat(
               downloadError(
                   dialer.dial("a1", address), signed(token("see", "--may", "see")), () -> {}))

@@ -34,10 +34,9 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Two hypervisors and an operator's machine, all installed from the package, with Debian's libvirt.
- * A Linux guest with UEFI, a TPM and its root on LVM runs on h2, which also has its primary
- * archive. Then h2 is destroyed (rules V11 to V15 and V17). Prints the times for the benchmarks
- * page.
+ * Two hypervisors and an operator's host, all installed from the package, with Debian's libvirt. A
+ * Linux guest with UEFI, a TPM and its root on LVM runs on h2, which also has its primary archive.
+ * Then h2 is destroyed (rules V11 to V15 and V17). Prints the times for the benchmarks page.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -188,7 +187,7 @@ class VmHostDiesIT {
           await("the start", () -> on("h1", "virsh list --name").contains("timed"));
         });
     timed("its guest has booted", () -> awaitAgent("h1", "timed"));
-    operator("run wait restore-machine/web/s0/timed");
+    operator("run wait restore-vm/web/s0/timed");
     on("h1", "virsh destroy timed", "virsh undefine timed --nvram");
 
     Iterator<String> servers =
@@ -200,7 +199,7 @@ class VmHostDiesIT {
               .formatted(seconds));
       if (hasRun()) kill(servers.next());
     }
-    JsonNode restored = operator("run wait restore-machine/web");
+    JsonNode restored = operator("run wait restore-vm/web");
 
     assertThat(restored.path("warnings").toString())
         .contains("a0 is now the primary archive")
@@ -216,7 +215,7 @@ class VmHostDiesIT {
   }
 
   private boolean hasRun() throws Exception {
-    return asOperator("run show restore-machine/web").exit() != ErrorCode.NOT_FOUND.exitCode();
+    return asOperator("run show restore-vm/web").exit() != ErrorCode.NOT_FOUND.exitCode();
   }
 
   private void kill(String server) throws Exception {
@@ -273,7 +272,7 @@ class VmHostDiesIT {
     operator("schedule trigger boots");
     await("a drill", () -> !lastDrill().isEmpty());
     assertThat(lastDrill()).isEqualTo("BOOTED");
-    System.out.println("a drill: " + operator("run wait machine-drill/web"));
+    System.out.println("a drill: " + operator("run wait vm-drill/web"));
 
     inGuest("h1", "dd if=/dev/zero of=/dev/vda1 bs=1M count=32; sync");
     operator("backup hash vm:web");

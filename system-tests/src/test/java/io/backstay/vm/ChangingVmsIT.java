@@ -200,7 +200,7 @@ class ChangingVmsIT {
     Await.until(
         "the drill",
         () -> group.backstay("vm", "list").successJson("vm-list").findValue("drill") != null);
-    group.backstay("run", "wait", "machine-drill/mute");
+    group.backstay("run", "wait", "vm-drill/mute");
     LiveGroup.CommandResult drill =
         group.backstay("drill", "restore", "--vm", "mute", "--timeout", "2s");
 

@@ -221,7 +221,7 @@ class GuestAgentIT {
               List.of(),
               Optional.of(scratch.toString()),
               Optional.ofNullable(limitMib).map(mib -> mib << 20));
-      new VmSettingsStore(server.resolve("machines"))
+      new VmSettingsStore(server.resolve("vms"))
           .update(all -> all.choices().put(uuid, backupSelection));
       String busy = new VmDisk(uuid, "vdb").pseudoPath();
       DeviceProvider devices = TestVm.devices(host.path(), server);
@@ -240,7 +240,7 @@ class GuestAgentIT {
       assertThatThrownBy(() -> devices.freeze(busy, List.of(busy)))
           .isInstanceOf(CannotFreezeException.class)
           .hasMessageContaining(reason);
-      var shortage = new VmSettingsStore(server.resolve("machines")).get().shortages().get(uuid);
+      var shortage = new VmSettingsStore(server.resolve("vms")).get().shortages().get(uuid);
       assertThat(shortage.failures()).isOne();
       assertThat(shortage.neededBytes()).isBetween(256L * MIB, 1024L * MIB);
       for (int poll = 0; scratch.toFile().list().length > (isFilled ? 1 : 0); poll++)

@@ -183,8 +183,7 @@ class RunningVmIT {
     // A guest that is switched off before its data has arrived gets that data all the same.
     vm.virsh("destroy", "now");
     CompletableFuture<LiveGroup.CommandResult> repeated =
-        CompletableFuture.supplyAsync(
-            () -> group.backstay("run", "wait", "restore-machine/web/s0/now"));
+        CompletableFuture.supplyAsync(() -> group.backstay("run", "wait", "restore-vm/web/s0/now"));
     Await.until("the paused start", () -> vm.isActive("now"));
     Files.delete(held);
     repeated.join().successJson("vm-restore");

@@ -166,7 +166,7 @@ public final class SignatureVerifier {
   }
 
   /**
-   * Returns the pass, if a current operator of this group signed it. The caller must check its
+   * Returns the token, if a current operator of this group signed it. The caller must check its
    * rights and expiry, and that it was not revoked.
    *
    * @throws BackstayException not-authorised, wrong-group

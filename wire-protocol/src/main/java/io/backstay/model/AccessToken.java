@@ -12,10 +12,10 @@ import java.util.regex.Pattern;
 
 /**
  * An operator's permission to use the console and the HTTP API. It is the content of a {@link
- * SignedContent}. Each server that acts on a pass verifies it, so a gateway cannot invent one.
+ * SignedContent}. Each server that acts on a token verifies it, so a gateway cannot invent one.
  *
  * @param id 16 random hex digits; not a secret
- * @param name the person or script that uses the pass
+ * @param name the person or script that uses the token
  * @param volumes names separated by commas; {@code *} matches any characters
  * @param until when each right expires; not empty
  */
@@ -29,7 +29,7 @@ public record AccessToken(
   private static final Pattern ID = Pattern.compile("[0-9a-f]{16}");
   private static final Pattern VOLUMES = Pattern.compile("[A-Za-z0-9_*,-]{1,256}");
 
-  /** How a pass reaches its holder. */
+  /** How a token reaches its holder. */
   public enum Kind {
     /** In a link, which a browser exchanges once for a token. */
     LINK,
@@ -68,8 +68,8 @@ public record AccessToken(
 
   public AccessToken {
     if (id == null || !isValidId(id))
-      throw new IllegalArgumentException("the id of a pass must have 16 hex digits");
-    Names.requireValidNew("pass", name);
+      throw new IllegalArgumentException("the id of a token must have 16 hex digits");
+    Names.requireValidNew("token", name);
     Objects.requireNonNull(use, "use");
     Objects.requireNonNull(issued, "issued");
     if (volumes == null || !VOLUMES.matcher(volumes).matches())
@@ -77,7 +77,7 @@ public record AccessToken(
           "'%s' is not a list of volumes: use names and '*', separated by commas, at most 256 characters"
               .formatted(volumes));
     if (until == null || until.isEmpty())
-      throw new IllegalArgumentException("a pass must have at least one right");
+      throw new IllegalArgumentException("a token must have at least one right");
     until = Collections.unmodifiableMap(new EnumMap<>(until));
     until.forEach((right, end) -> {
       if (end.isAfter(issued.plus(right.maxLifetime(use))))
@@ -103,9 +103,9 @@ public record AccessToken(
     return volumes.equals(ALL_VOLUMES);
   }
 
-  /** Identifies the pass in logs and messages: "alice (pass 3f2a9c01d4e5b6a7)". */
+  /** Identifies the token in logs and messages: "alice (token 3f2a9c01d4e5b6a7)". */
   public String displayName() {
-    return "%s (pass %s)".formatted(name, id);
+    return "%s (token %s)".formatted(name, id);
   }
 
   /**
@@ -121,15 +121,15 @@ public record AccessToken(
   }
 
   /**
-   * @throws BackstayException {@code not-authorised} if the pass has expired or was revoked
+   * @throws BackstayException {@code not-authorised} if the token has expired or was revoked
    */
   public void requireValid(RevocationList revoked, Instant now) throws BackstayException {
-    if (revoked.isRevoked(this)) throw accessDenied("the pass was revoked", "");
+    if (revoked.isRevoked(this)) throw accessDenied("the token was revoked", "");
     if (!expiry().isAfter(now))
-      throw accessDenied("the pass has expired", "it expired at " + expiry());
+      throw accessDenied("the token has expired", "it expired at " + expiry());
     if (issued.isAfter(now.plus(LINK_VALID_FOR)))
       throw accessDenied(
-          "the pass was issued in the future; check the clocks of both hosts",
+          "the token was issued in the future; check the clocks of both hosts",
           "it was issued at %s, but this server's time is %s".formatted(issued, now));
   }
 
@@ -140,25 +140,25 @@ public record AccessToken(
     Instant end = until.get(right);
     if (end == null)
       throw accessDenied(
-          "the pass does not include the right '%s'".formatted(right.externalName()), "");
+          "the token does not include the right '%s'".formatted(right.externalName()), "");
     if (!end.isAfter(now))
       throw accessDenied(
           "the right '%s' has expired".formatted(right.externalName()), "it expired at " + end);
   }
 
   /**
-   * @throws BackstayException {@code not-authorised} if the pass is for other volumes
+   * @throws BackstayException {@code not-authorised} if the token is for other volumes
    */
   public void requireAccess(String volume) throws BackstayException {
     if (!coversVolume(volume))
-      throw accessDenied("the pass does not cover this volume", "it is for " + volumes);
+      throw accessDenied("the token does not cover this volume", "it is for " + volumes);
   }
 
-  /** A refusal that tells the holder how to get a new pass. */
+  /** A refusal that tells the holder how to get a new token. */
   public BackstayException accessDenied(String message, String found) {
     return ErrorCode.NOT_AUTHORISED
         .exception(message)
-        .attempted("use the pass of " + name)
+        .attempted("use the token of " + name)
         .found(found)
         .next(
             use == Kind.LINK

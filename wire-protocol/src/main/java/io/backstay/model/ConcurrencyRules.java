@@ -48,7 +48,7 @@ public final class ConcurrencyRules {
     allow(HEAL, RESTORE, VERIFY, FULL_BACKUP, HASH_BACKUP, RESIZE, SET_VOLUME);
     // Replication reads held points, like a restore. The other archive protects its own data.
     for (OperationKind kind : OperationKind.values())
-      if (kind != CLEAR_VOLUME && kind != ADD_VOLUME) {
+      if (kind != DELETE_VOLUME && kind != ADD_VOLUME) {
         allow(REPLICATE, kind);
         allow(BUCKET, kind);
       }

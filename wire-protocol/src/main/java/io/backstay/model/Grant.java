@@ -12,12 +12,12 @@ import java.util.Optional;
  * the expiry again for that operation.
  *
  * @param run original run id: no other run can use the grant
- * @param command the permitted work: "clear-volume", "restore" (overwriting), "delete-point",
+ * @param command the permitted work: "delete-volume", "restore" (overwriting), "delete-point",
  *     "apply", "merge"
  * @param createdVersion version of the volume's first record, so that the grant is not valid for a
  *     later volume with the same name; empty if no volume is destroyed
- * @param target the data to be destroyed: NODE:/path; a gid in decimal (for an apply, the oldest
- *     point to keep); "FROM-TO" for a merge; "data" when clearing a volume also deletes its data;
+ * @param target the data to be destroyed: HOST:/path; a gid in decimal (for an apply, the oldest
+ *     point to keep); "FROM-TO" for a merge; "data" when a volume is deleted with its data;
  *     otherwise ""
  * @param server the only server that may destroy the data; empty for any server that has the target
  */

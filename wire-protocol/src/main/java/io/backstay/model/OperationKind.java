@@ -9,7 +9,7 @@ import java.util.Locale;
  */
 public enum OperationKind {
   ADD_VOLUME,
-  CLEAR_VOLUME,
+  DELETE_VOLUME,
   FULL_BACKUP,
   HASH_BACKUP,
   DELETE_POINT,
@@ -49,7 +49,7 @@ public enum OperationKind {
    */
   public boolean isDestructive() {
     return switch (this) {
-      case CLEAR_VOLUME, RESTORE_SOURCE, DELETE_POINT, APPLY, MERGE -> true;
+      case DELETE_VOLUME, RESTORE_SOURCE, DELETE_POINT, APPLY, MERGE -> true;
       default -> false;
     };
   }
@@ -64,11 +64,11 @@ public enum OperationKind {
   }
 
   /**
-   * Whether the operation is refused for a volume without a record. Clearing is exempt, because a
-   * server that was unreachable must finish clearing after the record has been deleted.
+   * Whether the operation is refused for a volume without a record. Deleting is exempt, because a
+   * server that was unreachable must finish the deletion after the record is gone.
    */
   public boolean needsRecord() {
-    return this != ADD_VOLUME && this != CLEAR_VOLUME;
+    return this != ADD_VOLUME && this != DELETE_VOLUME;
   }
 
   @JsonValue

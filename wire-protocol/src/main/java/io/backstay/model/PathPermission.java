@@ -10,7 +10,7 @@ import java.util.Optional;
  * never expires, so that a recovery can use the paths again. It does not allow destroying data: see
  * {@link Grant}.
  *
- * @param paths each as NODE:/absolute/path
+ * @param paths each as HOST:/absolute/path
  * @param movedFrom the lost host that owned these paths, if the permission comes from a takeover
  */
 public record PathPermission(
@@ -32,7 +32,7 @@ public record PathPermission(
     return volume.equals(ofVolume) && paths.contains(hostPath(host, path));
   }
 
-  /** Formats a path as NODE:/absolute/path. */
+  /** Formats a path as HOST:/absolute/path. */
   public static String hostPath(String host, String path) {
     return host + ":" + path;
   }

@@ -8,22 +8,22 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * The passes that were ended early. Every server has them in its copy of the catalog, so a
+ * The tokens that were ended early. Every server has them in its copy of the catalog, so a
  * revocation stays in effect while the catalog is unreachable.
  *
- * @param upTo all passes issued up to this time are revoked
- * @param tokens later passes that were revoked individually, at most {@link #TOKENS_MAX}
+ * @param upTo all tokens issued up to this time are revoked
+ * @param tokens later tokens that were revoked individually, at most {@link #TOKENS_MAX}
  */
 public record RevocationList(Instant upTo, List<RevokedToken> tokens) {
   public static final RevocationList NONE = new RevocationList(Instant.EPOCH, List.of());
 
-  /** Beyond this number, the oldest entry is replaced by revoking all passes up to its time. */
+  /** Beyond this number, the oldest entry is replaced by revoking all tokens up to its time. */
   public static final int TOKENS_MAX = 256;
 
   /**
-   * @param id the id of a pass; or a name, for all passes that were issued to it until {@code
+   * @param id the id of a token; or a name, for all tokens that were issued to it until {@code
    *     issued}
-   * @param end when the pass would have expired
+   * @param end when the token would have expired
    */
   public record RevokedToken(String id, Instant issued, Instant end) {
     boolean matches(AccessToken token) {
@@ -41,7 +41,7 @@ public record RevocationList(Instant upTo, List<RevokedToken> tokens) {
         || tokens.stream().anyMatch(revokedToken -> revokedToken.matches(token));
   }
 
-  /** These revocations, plus one pass. */
+  /** These revocations, plus one token. */
   public RevocationList withRevoked(RevokedToken token, Instant now) {
     List<RevokedToken> all = new ArrayList<>(tokens);
     all.removeIf(revokedToken -> revokedToken.id().equals(token.id()));
@@ -54,7 +54,7 @@ public record RevocationList(Instant upTo, List<RevokedToken> tokens) {
         : next;
   }
 
-  /** These revocations, plus all passes issued up to the given time. */
+  /** These revocations, plus all tokens issued up to the given time. */
   public RevocationList withAllUpTo(Instant time) {
     if (!time.isAfter(upTo)) return this;
     return new RevocationList(

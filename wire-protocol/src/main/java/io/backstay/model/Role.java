@@ -10,7 +10,7 @@ public enum Role {
   PROXY,
   ARCHIVE,
   WORKER,
-  /** Serves the web console and the HTTP API. May only query, and forward passes. */
+  /** Serves the web console and the HTTP API. May only query, and forward tokens. */
   GATEWAY,
   /** A human operator. May send any command, and signs grants with a second certificate. */
   OPERATOR,

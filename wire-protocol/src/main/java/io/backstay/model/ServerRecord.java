@@ -109,7 +109,7 @@ public record ServerRecord(
     });
     if (labels.containsKey(HOST_LABEL))
       throw new IllegalArgumentException(
-          "'node' is a reserved label: Backstay already knows each server's host");
+          "'host' is a reserved label: Backstay already knows each server's host");
     if (labels.size() > LABELS_MAX)
       throw new IllegalArgumentException(
           "a server can have at most %d labels, not %d".formatted(LABELS_MAX, labels.size()));

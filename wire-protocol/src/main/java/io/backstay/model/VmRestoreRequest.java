@@ -48,7 +48,7 @@ public record VmRestoreRequest(
     List<String> approved,
     Optional<Duration> timeout) {
   /** The command in the {@link Grant}. */
-  public static final String GRANT = "restore-machine";
+  public static final String GRANT = "restore-vm";
 
   /** Which VM gets the restored disks. */
   public enum Purpose {

@@ -14,7 +14,7 @@ import java.util.stream.Stream;
  * version that it has seen.
  *
  * @param version increases by one with each change. For a given volume name it never decreases,
- *     even if the volume is cleared and added again. A new volume is sent to the catalog with
+ *     even if the volume is deleted and added again. A new volume is sent to the catalog with
  *     version 1, and the catalog assigns the real version
  * @param sizeBytes a multiple of 512
  * @param device absolute path of the source (for a logged volume, the data device) on the storage
@@ -27,7 +27,7 @@ import java.util.stream.Stream;
  * @param source identity of {@code device}, to detect a different disk at the same path
  * @param replicas additional archives that receive their points from another archive
  * @param standbys other storage servers, to which clients write the same data
- * @param createdVersion version of the volume's first record. It distinguishes a cleared volume
+ * @param createdVersion version of the volume's first record. It distinguishes a deleted volume
  *     from a later one with the same name. Empty until the catalog has signed the record
  * @param history id of the group's history in which the catalog signed the record. It tells a
  *     server which history its data belongs to, even if the server has lost its copy of the catalog
@@ -130,7 +130,7 @@ public record VolumeRecord(
     return toBuilder().volume(name).build();
   }
 
-  /** Whether the other record belongs to a later volume that reused this cleared volume's name. */
+  /** Whether the other record belongs to a later volume that reused this deleted volume's name. */
   public boolean isSucceededBy(VolumeRecord other) {
     return !other.createdVersion.equals(createdVersion) && other.version > version;
   }

@@ -120,22 +120,22 @@ public sealed interface Work {
    *
    * @param deleteData whether to also delete the data file, if the storage server created it
    */
-  record ClearVolume(Optional<SignedContent> grant, boolean deleteData)
+  record DeleteVolume(Optional<SignedContent> grant, boolean deleteData)
       implements StorageWork, ArchiveWork {
 
     /** Creates a request that keeps the data. */
-    public ClearVolume(Optional<SignedContent> grant) {
+    public DeleteVolume(Optional<SignedContent> grant) {
       this(grant, false);
     }
 
     @Override
     public OperationKind kind() {
-      return OperationKind.CLEAR_VOLUME;
+      return OperationKind.DELETE_VOLUME;
     }
 
     @Override
     public Work withGrant(Optional<SignedContent> given) {
-      return new ClearVolume(given, deleteData);
+      return new DeleteVolume(given, deleteData);
     }
 
     /** The target in the {@link Grant}. */

@@ -26,19 +26,19 @@ public sealed interface WorkResult {
    * @param recoverableUntil for an archive: until this time, the points still use disk space and
    *     can be undeleted; empty if they are gone
    */
-  record VolumeCleared(
+  record VolumeDeleted(
       long pointsDestroyed,
       long bytesFreed,
       Optional<String> data,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> recoverableUntil)
       implements WorkResult {
     /** The result reported by a storage server. */
-    public VolumeCleared(Optional<String> data) {
+    public VolumeDeleted(Optional<String> data) {
       this(0, 0, data, Optional.empty());
     }
 
     /** The result reported by a proxy. */
-    public VolumeCleared(long pointsDestroyed, long bytesFreed) {
+    public VolumeDeleted(long pointsDestroyed, long bytesFreed) {
       this(pointsDestroyed, bytesFreed, Optional.empty(), Optional.empty());
     }
   }

@@ -24,7 +24,7 @@ import java.util.Optional;
  *     stored copy
  * @param signed the signed records by volume, to be sent to servers unchanged
  * @param paths the signed path permissions of the volumes
- * @param revocations the console passes that were ended early
+ * @param revocations the console tokens that were ended early
  * @param isCopy true if the catalog did not respond and these are its last known records
  * @param nodes see {@link Membership}
  * @param active see {@link Membership}

@@ -679,7 +679,7 @@ public sealed interface Command {
   record ShowSchedules() implements ForConsole {}
 
   /**
-   * Start a run for the holder of a pass. The worker verifies the pass.
+   * Start a run for the holder of a token. The worker verifies the token.
    *
    * @param gid the point to verify or restore; empty for the newest
    */
@@ -950,7 +950,7 @@ public sealed interface Command {
 
   /**
    * After a dqlite cluster is recovered, revoke the permission to use its directories. Does not
-   * affect volumes: they keep their paths until cleared. Idempotent. Answered by {@link
+   * affect volumes: they keep their paths until deleted. Idempotent. Answered by {@link
    * Reply.Done}.
    */
   record RevokePaths(String cluster) implements ForCatalog {
@@ -969,7 +969,7 @@ public sealed interface Command {
     }
   }
 
-  /** Revoke a pass because its holder signs out. Idempotent. Answered by {@link Reply.Done}. */
+  /** Revoke a token because its holder signs out. Idempotent. Answered by {@link Reply.Done}. */
   record SignOut(SignedContent token) implements ForCatalog {
     public SignOut {
       Objects.requireNonNull(token, "token");
@@ -977,18 +977,18 @@ public sealed interface Command {
   }
 
   /**
-   * Revoke passes at an operator's request. Idempotent. Answered by {@link Reply.Done}.
+   * Revoke tokens at an operator's request. Idempotent. Answered by {@link Reply.Done}.
    *
-   * @param id the id of a pass, or a name for all its passes; empty for all passes issued so far
+   * @param id the id of a token, or a name for all its tokens; empty for all tokens issued so far
    */
   record RevokeTokens(Optional<String> id) implements ForCatalog {
     public RevokeTokens {
       id.filter(given -> !AccessToken.isValidId(given))
-          .ifPresent(name -> Names.requireValid("pass", name));
+          .ifPresent(name -> Names.requireValid("token", name));
     }
   }
 
-  /** List the recorded passes that are still valid. Answered by {@link Reply.Tokens}. */
+  /** List the recorded tokens that are still valid. Answered by {@link Reply.Tokens}. */
   record ListTokens() implements ForCatalog {}
 
   /** Fetch an operator's grant for a run. Answered by {@link Reply.GrantLookup}. */

@@ -45,10 +45,10 @@ public record ReplicaRepairInfo(
   public record ActiveCopy(String volume, String from, String to) {}
 
   /**
-   * @param why the reason and the next step, for people
+   * @param message the reason and the next step, for people
    * @param volumes the first 20 of the {@code count} volumes
    */
-  public record WaitingVolumes(Reason reason, String why, int count, List<String> volumes) {
+  public record WaitingVolumes(Reason reason, String message, int count, List<String> volumes) {
     public WaitingVolumes {
       volumes = List.copyOf(volumes);
     }

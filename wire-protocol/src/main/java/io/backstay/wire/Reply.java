@@ -686,7 +686,7 @@ public sealed interface Reply {
    * @param schedules included so that a new catalog can start from a copy
    * @param paths the path permissions of the volumes
    * @param proof a {@link CatalogDigest} of these records, signed by the leader
-   * @param revocations the console passes that were ended early; empty if none
+   * @param revocations the console tokens that were ended early; empty if none
    * @param nodes the operator's {@link NodeList}; empty if the group has never had a second node
    * @param active empty if the first host has always been the active one
    */

@@ -14,10 +14,10 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * A cleared volume or a deleted point that an archive can still recover.
+ * A deleted volume or a deleted point that an archive can still recover.
  *
  * @param gid gid of the point; empty for a whole volume
- * @param copy name under which the points of a cleared volume can now be restored, such as
+ * @param copy name under which the points of a deleted volume can now be restored, such as
  *     "vol0~2026-12-23"; for a point, the volume name
  * @param deleted when the operator deleted it
  * @param until when it is purged; earlier if the disk is full
@@ -52,7 +52,7 @@ public record TrashEntry(
     return all;
   }
 
-  /** The most recently cleared volume whose name or copy name matches. */
+  /** The most recently deleted volume whose name or copy name matches. */
   public static Optional<TrashEntry> volume(List<TrashEntry> newestFirst, String name) {
     return newestFirst.stream()
         .filter(trash -> trash.gid().isEmpty())
@@ -73,7 +73,7 @@ public record TrashEntry(
   }
 
   /**
-   * Looks up a cleared volume's record by the name of its retained copy. The catalog may no longer
+   * Looks up a deleted volume's record by the name of its retained copy. The catalog may no longer
    * know the volume, or may have another volume with the same name.
    *
    * @return empty only if every archive reports that it has no such copy

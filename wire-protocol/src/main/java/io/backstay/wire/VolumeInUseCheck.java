@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 
-/** Refuses to clear or restore a logged volume that has NBD clients, or whose device is in use. */
+/** Refuses to delete or restore a logged volume that has NBD clients, or whose device is in use. */
 public final class VolumeInUseCheck {
   private VolumeInUseCheck() {}
 

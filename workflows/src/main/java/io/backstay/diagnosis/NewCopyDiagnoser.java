@@ -70,6 +70,6 @@ public final class NewCopyDiagnoser {
         waiting.count() > names.size()
             ? "%s and %d more".formatted(names.getFirst(), waiting.count() - 1)
             : Names.summarize(names);
-    return "no new copy of %s yet: %s".formatted(which, waiting.why());
+    return "no new copy of %s yet: %s".formatted(which, waiting.message());
   }
 }

@@ -30,7 +30,14 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /** Converts the {@link io.backstay.diagnosis.RemedyKind} of repairing a copy into steps. */
-record RemedyBuilder(VolumeEvidence evidence, RemedyContext site) {
+final class RemedyBuilder {
+  private final VolumeEvidence evidence;
+  private final RemedyContext site;
+
+  RemedyBuilder(VolumeEvidence evidence, RemedyContext site) {
+    this.evidence = evidence;
+    this.site = site;
+  }
 
   Remedy build(VolumeCopy finding, RemedyChoice choice) {
     VolumeCopy from = choice.from();

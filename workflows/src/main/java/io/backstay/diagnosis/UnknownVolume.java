@@ -11,11 +11,11 @@ import java.util.TreeMap;
 
 /**
  * A volume that exists on servers but is unknown to the catalog: the catalog has been replaced by
- * an older copy, or the volume was cleared while a server was unreachable.
+ * an older copy, or the volume was deleted while a server was unreachable.
  *
  * @param servers storage servers and archives that have the volume
- * @param isServed whether a storage server has the volume. If so, the volume was not cleared,
- *     because the storage server is cleared last
+ * @param isServed whether a storage server has the volume. If so, the volume was not deleted,
+ *     because the storage server deletes it last
  */
 public record UnknownVolume(String name, List<String> servers, boolean isServed) {
   public UnknownVolume {
@@ -65,7 +65,7 @@ public record UnknownVolume(String name, List<String> servers, boolean isServed)
             "",
             isServed
                 ? ""
-                : "no storage server has the volume. If it was cleared on purpose, adopt it"
+                : "no storage server has the volume. If it was deleted on purpose, adopt it"
                     + " and delete it again"),
         List.of(),
         List.of());

@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** Determines which servers can recover a cleared volume. */
+/** Determines which servers can recover a deleted volume. */
 final class UndeletePlanner {
   private final ActivityRpcClient calls;
 
@@ -77,7 +77,7 @@ final class UndeletePlanner {
         .exception("no archive can undelete '%s'".formatted(input.name()))
         .attempted(input.summary())
         .found(
-            "the volume was never cleared, was cleared more than 7 days ago, or was"
+            "the volume was never deleted, was deleted more than 7 days ago, or was"
                 + " purged because the disk filled up")
         .next("to list everything that can be undeleted: backstay volume list --deleted");
   }
@@ -94,13 +94,13 @@ final class UndeletePlanner {
   }
 
   private static BackstayException nameTakenError(
-      UndeleteWorkflow.Input input, TrashEntry cleared) {
+      UndeleteWorkflow.Input input, TrashEntry deleted) {
     return ErrorCode.ALREADY_EXISTS
         .exception("another volume now has this name")
         .attempted(input.summary())
-        .found("%s was cleared at %s".formatted(cleared.copy(), cleared.deleted()))
+        .found("%s was deleted at %s".formatted(deleted.copy(), deleted.deleted()))
         .next(
-            "restore the cleared volume's data to a file: backstay restore %s --archive %s --to PATH"
-                .formatted(cleared.copy(), cleared.archive()));
+            "restore the deleted volume's data to a file: backstay restore %s --archive %s --to PATH"
+                .formatted(deleted.copy(), deleted.archive()));
   }
 }

@@ -15,8 +15,8 @@ import io.backstay.wire.Reply;
 import io.backstay.workflow.core.HostPath;
 import io.backstay.workflow.volume.AddVolumePlan;
 import io.backstay.workflow.volume.AddVolumeWorkflow;
-import io.backstay.workflow.volume.ClearVolumePlan;
-import io.backstay.workflow.volume.ClearVolumeWorkflow;
+import io.backstay.workflow.volume.DeleteVolumePlan;
+import io.backstay.workflow.volume.DeleteVolumeWorkflow;
 import io.backstay.workflow.volume.ResizePlan;
 import io.backstay.workflow.volume.ResizeWorkflow;
 import io.backstay.workflow.volume.SetVolumePlan;
@@ -54,7 +54,7 @@ public final class VolumePlanActivitiesImpl implements VolumePlanActivities {
   }
 
   @Override
-  public ClearVolumePlan planClearVolume(ClearVolumeWorkflow.Input input) {
+  public DeleteVolumePlan planDeleteVolume(DeleteVolumeWorkflow.Input input) {
     VolumeRecord record = calls.lookUpVolume(input.volume());
     TreeSet<String> servers = new TreeSet<>(record.allArchives());
     servers.addAll(record.storages().stream().limit(1).toList());
@@ -62,10 +62,10 @@ public final class VolumePlanActivitiesImpl implements VolumePlanActivities {
         new HashSet<>(queries.volumeInfo(input.volume(), List.copyOf(servers)).keySet());
     if (input.keepPoints() != null)
       return decide(() ->
-          ClearVolumePlan.retire(context.head(), record, serversWithVolume, context.env().now()));
+          DeleteVolumePlan.retire(context.head(), record, serversWithVolume, context.env().now()));
     calls.catalog().servers(Role.PROXY).forEach(proxy -> serversWithVolume.add(proxy.name()));
     List<String> left = queries.formerArchives(calls.catalog(), record);
-    return decide(() -> ClearVolumePlan.choose(context.head(), record, serversWithVolume, left));
+    return decide(() -> DeleteVolumePlan.choose(context.head(), record, serversWithVolume, left));
   }
 
   @Override

@@ -73,7 +73,7 @@ public final class PlacementPolicy {
    *
    * @param storage the volume's storage server
    * @param named archives that the user chose; they always get copies
-   * @param apart {@code node}, or a label whose value must differ for each copy
+   * @param apart {@code host}, or a label whose value must differ for each copy
    * @throws BackstayException {@code too-few-archives}, which names what is missing
    */
   public List<ServerRecord> choose(
@@ -255,7 +255,7 @@ public final class PlacementPolicy {
         record.kind() == VolumeKind.LOGGED && record.replicas().isEmpty());
   }
 
-  /** Such as "in rack r1", "on node n0". */
+  /** Such as "in rack r1", "on host n0". */
   private static String in(String label, ServerRecord server) {
     return "%s %s %s".formatted(preposition(label), label, server.labelValue(label).orElseThrow());
   }

@@ -73,7 +73,7 @@ public record ServerResolver(CatalogView view) {
             .collect(Collectors.toCollection(TreeSet::new));
     if (name.isEmpty() && hosts.size() == 1) return hosts.first();
     if (name.isPresent() && hosts.contains(name.get())) return name.get();
-    String found = hosts.isEmpty() ? "no nodes" : "nodes " + String.join(", ", hosts);
+    String found = hosts.isEmpty() ? "no hosts" : "hosts " + String.join(", ", hosts);
     throw new BackstayException(
         name.isPresent()
             ? view.notFoundError(
@@ -82,7 +82,7 @@ public record ServerResolver(CatalogView view) {
                     .found(found))
             : ErrorInfo.of(
                     ErrorCode.BAD_INPUT,
-                    "there are several hosts: specify the path as NODE:/absolute/path")
+                    "there are several hosts: specify the path as HOST:/absolute/path")
                 .found(found));
   }
 

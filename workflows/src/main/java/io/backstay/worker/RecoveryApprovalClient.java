@@ -71,7 +71,7 @@ public final class RecoveryApprovalClient {
   private Optional<RecoverWorkflow.ApprovalRequest> pendingRequest(RunKey run) {
     try {
       return Optional.ofNullable(
-          runs.stub(run).query("question", RecoverWorkflow.ApprovalRequest.class));
+          runs.stub(run).query("approvalRequest", RecoverWorkflow.ApprovalRequest.class));
     } catch (WorkflowException | StatusRuntimeException e) {
       return Optional.empty(); // No worker responded, or the run has finished.
     }
@@ -97,7 +97,7 @@ public final class RecoveryApprovalClient {
       throws BackstayException, UnreachableException {
     RunKey run = find(approvalRequest.volume());
     try {
-      runs.stub(run).update("answer", Void.class, response);
+      runs.stub(run).update("respond", Void.class, response);
     } catch (WorkflowUpdateException e) {
       throw error(e);
     } catch (WorkflowException | StatusRuntimeException e) {

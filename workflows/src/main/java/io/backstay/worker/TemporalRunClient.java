@@ -249,7 +249,7 @@ public final class TemporalRunClient implements AutoCloseable {
         .attempted("start " + input.summary())
         .found("this host still uses " + temporal.getOptions().getTarget())
         .next(
-            "on a host of the group, repeat 'backstay temporal move'; on an operator's machine, use a new directory from 'backstay group operator add'");
+            "on a host of the group, repeat 'backstay temporal move'; on an operator's host, use a new directory from 'backstay group operator add'");
   }
 
   /**

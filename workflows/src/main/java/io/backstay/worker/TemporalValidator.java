@@ -74,7 +74,7 @@ public final class TemporalValidator implements AutoCloseable {
     try {
       String version =
           stub().getSystemInfo(GetSystemInfoRequest.getDefaultInstance()).getServerVersion();
-      pass(CheckKind.CONNECTION, access.address());
+      recordPassed(CheckKind.CONNECTION, access.address());
       checkVersion(version);
     } catch (StatusRuntimeException e) {
       checkConnection(e);
@@ -93,7 +93,7 @@ public final class TemporalValidator implements AutoCloseable {
     return temporal.blockingStub().withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS);
   }
 
-  private void pass(CheckKind checkKind, String found) {
+  private void recordPassed(CheckKind checkKind, String found) {
     findings.add(new Finding(checkKind, found, Optional.empty()));
   }
 
@@ -142,7 +142,7 @@ public final class TemporalValidator implements AutoCloseable {
           CheckKind.VERSION,
           "server " + version,
           "upgrade the server to 1.%d or newer".formatted(MINOR_MIN));
-    else pass(CheckKind.VERSION, "server " + version);
+    else recordPassed(CheckKind.VERSION, "server " + version);
   }
 
   private Optional<DescribeNamespaceResponse> checkNamespace() {
@@ -157,7 +157,7 @@ public final class TemporalValidator implements AutoCloseable {
             CheckKind.NAMESPACE,
             "%s belongs to group %s".formatted(name, owner.get()),
             "choose another namespace: --namespace NAME");
-      else pass(CheckKind.NAMESPACE, name);
+      else recordPassed(CheckKind.NAMESPACE, name);
       return Optional.of(found);
     } catch (StatusRuntimeException e) {
       if (e.getStatus().getCode() == Status.Code.NOT_FOUND)
@@ -189,14 +189,14 @@ public final class TemporalValidator implements AutoCloseable {
           "histories are kept for %d days".formatted(days),
           "temporal operator namespace update --namespace %s --retention %dd"
               .formatted(groupNamespace.name(), wanted));
-    else pass(CheckKind.RETENTION, "%d days".formatted(days));
+    else recordPassed(CheckKind.RETENTION, "%d days".formatted(days));
   }
 
   private void checkSearchAttributes() {
     List<String> names = RunAttributes.ALL.stream().map(key -> key.getName()).toList();
     try {
       if (new SearchAttributeRegistrar(temporal, groupNamespace.name()).areRegistered()) {
-        pass(CheckKind.SEARCH_ATTRIBUTES, String.join(", ", names));
+        recordPassed(CheckKind.SEARCH_ATTRIBUTES, String.join(", ", names));
         return;
       }
       fail(
@@ -228,10 +228,10 @@ public final class TemporalValidator implements AutoCloseable {
                       WorkflowExecution.newBuilder().setWorkflowId("backstay-temporal-check"))
                   .setSignalName("check")
                   .build());
-      pass(CheckKind.PERMISSIONS, "runs can be started");
+      recordPassed(CheckKind.PERMISSIONS, "runs can be started");
     } catch (StatusRuntimeException e) {
       if (e.getStatus().getCode() == Status.Code.NOT_FOUND)
-        pass(CheckKind.PERMISSIONS, "runs can be started");
+        recordPassed(CheckKind.PERMISSIONS, "runs can be started");
       else
         fail(
             CheckKind.PERMISSIONS,

@@ -73,8 +73,8 @@ import io.backstay.workflow.vm.VmDrillWorkflow;
 import io.backstay.workflow.vm.VmDrillWorkflowImpl;
 import io.backstay.workflow.volume.AddVolumeWorkflow;
 import io.backstay.workflow.volume.AddVolumeWorkflowImpl;
-import io.backstay.workflow.volume.ClearVolumeWorkflow;
-import io.backstay.workflow.volume.ClearVolumeWorkflowImpl;
+import io.backstay.workflow.volume.DeleteVolumeWorkflow;
+import io.backstay.workflow.volume.DeleteVolumeWorkflowImpl;
 import io.backstay.workflow.volume.ResizeWorkflow;
 import io.backstay.workflow.volume.ResizeWorkflowImpl;
 import io.backstay.workflow.volume.SetVolumeWorkflow;
@@ -100,7 +100,7 @@ public record RunType(Class<? extends RunInput<?>> input, Class<?> workflow) {
           new RunType(ChangePrimaryWorkflow.Input.class, ChangePrimaryWorkflowImpl.class),
           new RunType(ChangeStandbyWorkflow.Input.class, ChangeStandbyWorkflowImpl.class),
           new RunType(CheckObjectsWorkflow.Input.class, CheckObjectsWorkflowImpl.class),
-          new RunType(ClearVolumeWorkflow.Input.class, ClearVolumeWorkflowImpl.class),
+          new RunType(DeleteVolumeWorkflow.Input.class, DeleteVolumeWorkflowImpl.class),
           new RunType(CloseGapWorkflow.Input.class, CloseGapWorkflowImpl.class),
           new RunType(CommonSnapshotWorkflow.Input.class, CommonSnapshotWorkflowImpl.class),
           new RunType(DeletePointWorkflow.Input.class, DeletePointWorkflowImpl.class),

@@ -70,7 +70,7 @@ class UnknownVolumeTest {
   }
 
   @Test
-  void clearedAndProxyOnlyVolumesAreIgnored() {
+  void deletedAndProxyOnlyVolumesAreIgnored() {
     assertThat(
             UnknownVolume.findAll(
                 Set.of(),

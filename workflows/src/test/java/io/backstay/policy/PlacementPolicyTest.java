@@ -169,7 +169,7 @@ class PlacementPolicyTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "one machine          | a0 n0 - -, a1 n0 - -, a2 n0 - -   | ",
+        "one host             | a0 n0 - -, a1 n0 - -, a2 n0 - -   | ",
         "nothing is better    | a0 n0 - r1, a1 n1 - r1, a2 n2 - r1 | ",
         "nobody knows         | a0 n0 - r1, a1 n1 - -, a2 n2 - r2 | ",
         "other datacenters    | a0 n0 tokyo r1, a1 n1 osaka r1, a2 n2 tokyo r2 | ",

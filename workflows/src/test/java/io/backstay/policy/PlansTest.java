@@ -43,8 +43,8 @@ class PlansTest {
       new Point(
           7, Instant.EPOCH, Optional.empty(), true, 4096, 4096, Point.ConsistencyProof.FROZEN);
 
-  private static ServerRecord server(String name, Role role, String node) {
-    return new ServerRecord(name, role, node, name + ":1", "");
+  private static ServerRecord server(String name, Role role, String host) {
+    return new ServerRecord(name, role, host, name + ":1", "");
   }
 
   private static VolumeRecord record(long bytes, String storage, String... archives) {
@@ -95,9 +95,9 @@ class PlansTest {
         () -> FullBackupPlan.choose(HEAD, view, record(4096, "s0", "a0"), Optional.of("a1"), 0));
   }
 
-  private static RestorePlan restore(CatalogView view, String node) throws BackstayException {
+  private static RestorePlan restore(CatalogView view, String host) throws BackstayException {
     return RestorePlan.choose(
-        HEAD, view, RECORD, "a0", ChosenPoint.exact(POINT), Optional.ofNullable(node), "/x", 0);
+        HEAD, view, RECORD, "a0", ChosenPoint.exact(POINT), Optional.ofNullable(host), "/x", 0);
   }
 
   @Test

@@ -86,7 +86,7 @@ class BadInputTest {
     "Restore",
     "VerifyRestore",
     "AddVolume",
-    "ClearVolume",
+    "DeleteVolume",
     "DeletePoint",
     "Resize",
     "SetVolume"
@@ -122,7 +122,7 @@ class BadInputTest {
     GROUP.servers.pauseOperations();
     StartResult run = GROUP.startRaw("FullBackup", "signals", "{\"volume\":\"vol0\"}");
     GROUP.until(() -> GROUP.status(run).operation() != null);
-    for (String signal : List.of("alarm", "news", "approve")) {
+    for (String signal : List.of("alarm", "progress", "approve")) {
       GROUP.signal(run, signal);
       GROUP.signal(run, signal, 7);
       GROUP.signal(run, signal, Map.of("scheduled", "soon"));

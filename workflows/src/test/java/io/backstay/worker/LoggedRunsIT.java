@@ -160,7 +160,7 @@ class LoggedRunsIT {
   }
 
   @Test
-  void theWaitEndsIfTheVolumeIsCleared() throws Exception {
+  void theWaitEndsIfTheVolumeIsDeleted() throws Exception {
     group.servers.pauseOperations();
     StartResult started = group.startRun(snapshot(null, null));
     group.until(() -> group.servers.operations("s0").size() == 1);

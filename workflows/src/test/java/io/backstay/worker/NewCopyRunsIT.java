@@ -187,7 +187,7 @@ class NewCopyRunsIT {
 
     ReplicaRepairInfo paused = pollAfter(Duration.ZERO);
     assertThat(paused.completed()).isOne();
-    assertThat(paused.waiting().getFirst().why()).contains("it is stopped");
+    assertThat(paused.waiting().getFirst().message()).contains("it is stopped");
     assertThat(group.runs.find(AUTOMATIC)).isEqualTo(first);
 
     group.servers.clearCallHooks();

@@ -170,7 +170,7 @@ class RealTemporalIT {
                   .runs
                   .stub(asking)
                   .update(
-                      "answer", Void.class, new RecoverWorkflow.ApprovalResponse("another", true)))
+                      "respond", Void.class, new RecoverWorkflow.ApprovalResponse("another", true)))
           .cause()
           .hasMessageContaining("not the recovery's pending question");
       recoveries.reject(question(recoveries).orElseThrow());

@@ -164,7 +164,7 @@ class RecoverRunsTest {
   }
 
   private static void assertRefused(WorkflowStub run, String reason, Object... answer) {
-    assertThatThrownBy(() -> run.update("answer", Void.class, answer))
+    assertThatThrownBy(() -> run.update("respond", Void.class, answer))
         .isInstanceOf(WorkflowUpdateException.class)
         .cause()
         .hasMessageContaining(reason);

@@ -66,7 +66,7 @@ record ReplayCase(String name, List<Scenario> scenarios, Driver play) {
                   FULL_BACKUP,
                   Scenario.RESTORE,
                   Scenario.VERIFY,
-                  Scenario.CLEAR_VOLUME,
+                  Scenario.DELETE_VOLUME,
                   Scenario.DELETE_POINT,
                   Scenario.RESIZE,
                   Scenario.SET_VOLUME,
@@ -80,7 +80,7 @@ record ReplayCase(String name, List<Scenario> scenarios, Driver play) {
               List.of(
                   FULL_BACKUP,
                   ADD_VOLUME,
-                  Scenario.CLEAR_VOLUME,
+                  Scenario.DELETE_VOLUME,
                   Scenario.DELETE_POINT,
                   Scenario.RESIZE,
                   Scenario.SET_VOLUME,

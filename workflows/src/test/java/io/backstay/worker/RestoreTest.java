@@ -232,7 +232,7 @@ class RestoreTest {
   @Test
   void aTargetWithAnUnknownOrAmbiguousHostIsRefused() throws Exception {
     assertThat(group.expectError(to("/x")).code()).isEqualTo(ErrorCode.BAD_INPUT);
-    assertThat(group.expectError(to("n7:/x")).found()).isEqualTo("nodes n0, n1");
+    assertThat(group.expectError(to("n7:/x")).found()).isEqualTo("hosts n0, n1");
   }
 
   /** Rule K6: a target on another host is written by that host's storage. */

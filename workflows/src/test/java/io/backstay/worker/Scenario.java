@@ -44,7 +44,7 @@ import io.backstay.workflow.verification.VerifyAllWorkflow;
 import io.backstay.workflow.verification.VerifyRestoreWorkflow;
 import io.backstay.workflow.verification.VerifySourceWorkflow;
 import io.backstay.workflow.volume.AddVolumeWorkflow;
-import io.backstay.workflow.volume.ClearVolumeWorkflow;
+import io.backstay.workflow.volume.DeleteVolumeWorkflow;
 import io.backstay.workflow.volume.ResizeWorkflow;
 import io.backstay.workflow.volume.SetVolumeWorkflow;
 import io.backstay.workflow.volume.UndeleteWorkflow;
@@ -153,10 +153,10 @@ record Scenario(
                   && !servers.hasVolume("s0", "vol1")
                   && !servers.hasVolume("a0", "vol1"));
 
-  static final Scenario CLEAR_VOLUME =
+  static final Scenario DELETE_VOLUME =
       new Scenario(
-          "clear-volume",
-          new ClearVolumeWorkflow.Input("vol0", null, null),
+          "delete-volume",
+          new DeleteVolumeWorkflow.Input("vol0", null, null),
           servers ->
               !servers.isProtected("vol0")
                   && !servers.hasVolume("s0", "vol0")
@@ -414,7 +414,7 @@ record Scenario(
           CHANGE_DISK,
           CHECK_OBJECTS,
           ADD_VOLUME,
-          CLEAR_VOLUME,
+          DELETE_VOLUME,
           UNDELETE,
           DELETE_POINT,
           RESIZE,

@@ -10,7 +10,7 @@ import io.backstay.model.Work;
 import io.backstay.wire.Command;
 import io.backstay.workflow.standby.ChangeStandbyWorkflow;
 import io.backstay.workflow.standby.SwitchTargetWorkflow;
-import io.backstay.workflow.volume.ClearVolumeWorkflow;
+import io.backstay.workflow.volume.DeleteVolumeWorkflow;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -55,8 +55,8 @@ class SwitchTargetRunsIT {
     assertThat(record("s0")).isEqualTo(record("c0")).isEqualTo(record("s1"));
     assertThat(record("c0").storages()).containsExactly("s0", "s1");
     assertThat(add().version()).as("again").isEqualTo(record("c0").version());
-    ErrorInfo cleared = group.expectError(new ClearVolumeWorkflow.Input("log0", null, null));
-    assertThat(cleared.next()).contains("backstay volume standby remove log0 --server s1");
+    ErrorInfo deleted = group.expectError(new DeleteVolumeWorkflow.Input("log0", null, null));
+    assertThat(deleted.next()).contains("backstay volume standby remove log0 --server s1");
     assertThat(group.expectResult(removal(null), ChangeStandbyWorkflow.Result.class).removed())
         .isTrue();
     assertThat(record("c0").standbys()).isEmpty();

@@ -348,7 +348,7 @@ final class TestGroup implements AutoCloseable {
 
   /** Sends a progress update to the run, as its activities do. */
   void sendProgress(StartResult started, ProgressUpdate update) {
-    client().newUntypedWorkflowStub(started.run().workflowId()).signal("news", update);
+    client().newUntypedWorkflowStub(started.run().workflowId()).signal("progress", update);
   }
 
   /** Sends a signal like a user of the web UI. */

@@ -9,7 +9,7 @@ import io.backstay.workflow.volume.UndeleteWorkflow;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
-/** An unreachable archive does not prove that a cleared volume is gone (rules U13 and K4). */
+/** An unreachable archive does not prove that a deleted volume is gone (rules U13 and K4). */
 class UndeleteRunsTest {
   private static final UndeleteWorkflow.Input INPUT = new UndeleteWorkflow.Input("gone", null);
 

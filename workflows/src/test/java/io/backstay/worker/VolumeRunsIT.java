@@ -10,14 +10,14 @@ import io.backstay.wire.Command;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import io.backstay.workflow.retention.DeletePointWorkflow;
 import io.backstay.workflow.volume.AddVolumeWorkflow;
-import io.backstay.workflow.volume.ClearVolumeWorkflow;
+import io.backstay.workflow.volume.DeleteVolumeWorkflow;
 import io.temporal.common.WorkflowExecutionHistory;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** The AddVolume, ClearVolume and DeletePoint runs (rules K2, K5, L10). */
+/** The AddVolume, DeleteVolume and DeletePoint runs (rules K2, K5, L10). */
 class VolumeRunsIT {
   private final TestGroup group = TestGroup.start();
 
@@ -107,13 +107,13 @@ class VolumeRunsIT {
 
   /** Otherwise the storage would report the volume to a proxy again. */
   @Test
-  void aLoggedVolumeIsClearedAtItsProxiesLast() throws Exception {
+  void aLoggedVolumeIsDeletedAtItsProxiesLast() throws Exception {
     group.expectResult(
         new AddVolumeWorkflow.Input("vol1", VolumeKind.LOGGED, MemoryServers.DEVICE, "s0", null),
         AddVolumeWorkflow.Result.class);
     int before = group.servers.journal().size();
     group.expectResult(
-        new ClearVolumeWorkflow.Input("vol1", null, null), ClearVolumeWorkflow.Result.class);
+        new DeleteVolumeWorkflow.Input("vol1", null, null), DeleteVolumeWorkflow.Result.class);
     assertThat(group.servers.journal().subList(before, group.servers.journal().size()))
         .filteredOn(call -> call.endsWith(" StartOperation"))
         .containsExactly("a0 StartOperation", "s0 StartOperation", "p0 StartOperation");
@@ -123,7 +123,7 @@ class VolumeRunsIT {
   @Test
   void aRetiredVolumeLeavesOnlyItsStorageServerAndGetsNoMoreBackups() throws Exception {
     group.expectResult(
-        new ClearVolumeWorkflow.Input("vol0", null, true), ClearVolumeWorkflow.Result.class);
+        new DeleteVolumeWorkflow.Input("vol0", null, true), DeleteVolumeWorkflow.Result.class);
     assertThat(group.servers.hasVolume("s0", "vol0")).isFalse();
     assertThat(group.servers.hasVolume("a0", "vol0")).isTrue();
     assertThat(group.servers.isProtected("vol0")).isTrue();
@@ -133,10 +133,10 @@ class VolumeRunsIT {
   }
 
   @Test
-  void aClearDestroysThePointsAndRemovesTheRecord() throws Exception {
-    ClearVolumeWorkflow.Result result =
+  void aDeletionDestroysThePointsAndRemovesTheRecord() throws Exception {
+    DeleteVolumeWorkflow.Result result =
         group.expectResult(
-            new ClearVolumeWorkflow.Input("vol0", null, null), ClearVolumeWorkflow.Result.class);
+            new DeleteVolumeWorkflow.Input("vol0", null, null), DeleteVolumeWorkflow.Result.class);
     assertThat(result.pointsDestroyed()).isEqualTo(2);
     assertThat(group.servers.isProtected("vol0")).isFalse();
     assertThat(group.servers.hasVolume("s0", "vol0")).isFalse();
@@ -149,13 +149,13 @@ class VolumeRunsIT {
   @Test
   void aDestructiveRunWaitsUntilAnOperatorApprovesIt() throws Exception {
     group.servers.approve(false);
-    StartResult run = group.startRun(new ClearVolumeWorkflow.Input("vol0", null, null));
+    StartResult run = group.startRun(new DeleteVolumeWorkflow.Input("vol0", null, null));
     awaitQuestion(run);
     assertThat(group.servers.reservations()).isEmpty();
     assertThat(group.servers.points("vol0")).hasSize(2);
     group.servers.approve(true);
-    group.expectResult(run, ClearVolumeWorkflow.Result.class);
-    assertThat(WorkflowExecutionHistory.fromJson(group.history("clear-volume/vol0")).getEvents())
+    group.expectResult(run, DeleteVolumeWorkflow.Result.class);
+    assertThat(WorkflowExecutionHistory.fromJson(group.history("delete-volume/vol0")).getEvents())
         .as("what others could use, too")
         .noneMatch(event -> event.toString().contains(MemoryServers.GRANT_IN_JSON));
   }
@@ -165,24 +165,24 @@ class VolumeRunsIT {
         group
             .status(run)
             .step()
-            .equals("waiting for approval: backstay run approve clear-volume/vol0"));
+            .equals("waiting for approval: backstay run approve delete-volume/vol0"));
   }
 
   @Test
   void aRunThatIsCancelledBeforeItsApprovalCanNeverBeApproved() throws Exception {
     group.servers.approve(false);
-    StartResult run = group.startRun(new ClearVolumeWorkflow.Input("vol0", null, null));
+    StartResult run = group.startRun(new DeleteVolumeWorkflow.Input("vol0", null, null));
     awaitQuestion(run);
-    group.cancel("clear-volume/vol0");
+    group.cancel("delete-volume/vol0");
     assertThat(group.awaitOutcome(run)).isInstanceOf(RunOutcome.Cancelled.class);
     assertThat(group.servers.endedRuns()).containsExactly(run.run().runId());
   }
 
   /** Rule X10: a held point is refused before anything is deleted. */
   @Test
-  void aClearOfAHeldVolumeChangesNothing() throws Exception {
+  void aDeletionOfAHeldVolumeChangesNothing() throws Exception {
     group.servers.call("a0", new Command.TakeHold("run9/restore", "vol0", 0, Duration.ofHours(1)));
-    assertThat(group.expectError(new ClearVolumeWorkflow.Input("vol0", null, null)).code())
+    assertThat(group.expectError(new DeleteVolumeWorkflow.Input("vol0", null, null)).code())
         .isEqualTo(ErrorCode.HELD);
     assertThat(group.servers.points("vol0")).hasSize(2);
     assertThat(group.servers.hasVolume("s0", "vol0")).isTrue();
@@ -190,10 +190,10 @@ class VolumeRunsIT {
   }
 
   @Test
-  void aClearThatStoppedHalfwayIsCompleted() throws Exception {
+  void aDeletionThatStoppedHalfwayIsCompleted() throws Exception {
     group.servers.protectOnlyAt("s0", "vol1");
     group.expectResult(
-        new ClearVolumeWorkflow.Input("vol1", null, null), ClearVolumeWorkflow.Result.class);
+        new DeleteVolumeWorkflow.Input("vol1", null, null), DeleteVolumeWorkflow.Result.class);
     assertThat(group.servers.isProtected("vol1")).isFalse();
     assertThat(group.servers.hasVolume("s0", "vol1")).isFalse();
   }

@@ -82,7 +82,7 @@ public final class CatalogCommands {
       description =
           "Give hosts of the group a catalog node and a worker, while the group runs. Name two hosts"
               + " the first time: three nodes vote. A further node is a standby, which follows the log and"
-              + " replaces a voter that is away for ten minutes. Whoever controls a node can read and stop all"
+              + " replaces a voter that is unreachable for ten minutes. Whoever controls a node can read and stop all"
               + " backups. If the command is interrupted, run it again.",
       footer = {"  backstay catalog add h2 h3", "  backstay catalog add h4 --spare"})
   static final class Add extends ShellCommand {

@@ -46,7 +46,7 @@ import io.backstay.workflow.verification.VerifySourceWorkflow;
 import io.backstay.workflow.vm.RestoreVmWorkflow;
 import io.backstay.workflow.vm.VmDrillWorkflow;
 import io.backstay.workflow.volume.AddVolumeWorkflow;
-import io.backstay.workflow.volume.ClearVolumeWorkflow;
+import io.backstay.workflow.volume.DeleteVolumeWorkflow;
 import io.backstay.workflow.volume.ResizeWorkflow;
 import io.backstay.workflow.volume.SetVolumeWorkflow;
 import io.backstay.workflow.volume.UndeleteWorkflow;
@@ -85,7 +85,7 @@ public final class ResultFormatter {
           case ChangeStandbyWorkflow.Result r ->
               "%s: %s is now a standby, with its data in %s; the target is %s"
                   .formatted(r.volume(), r.storage(), r.device(), r.target());
-          case ClearVolumeWorkflow.Result r -> text(r, "");
+          case DeleteVolumeWorkflow.Result r -> text(r, "");
           case DeletePointWorkflow.Result r when r.recoverableUntil() == null ->
               "%s: point %d destroyed, %s freed"
                   .formatted(r.volume(), r.gid(), bytes(r.bytesFreed()));
@@ -290,7 +290,7 @@ public final class ResultFormatter {
   /**
    * @param aboutData text to print after the path of the volume's data
    */
-  public static String text(ClearVolumeWorkflow.Result r, String aboutData) {
+  public static String text(DeleteVolumeWorkflow.Result r, String aboutData) {
     String destroyed =
         "%d points destroyed, %s freed".formatted(r.pointsDestroyed(), bytes(r.bytesFreed()));
     if (Names.isQuarantined(r.volume()))

@@ -19,7 +19,7 @@ import picocli.CommandLine.Mixin;
     description = {
       "Print a link and a QR code that open the web console.",
       "",
-      "The link signs one browser in, and must be opened within 5 minutes. It carries a pass: 'see' lasts at most 30 days, 'run' 12 hours and 'files' 1 hour."
+      "The link signs one browser in, and must be opened within 5 minutes. It carries an access token: 'see' lasts at most 30 days, 'run' 12 hours and 'files' 1 hour."
     },
     footer = {
       "  backstay console",
@@ -27,7 +27,7 @@ import picocli.CommandLine.Mixin;
       "  backstay group token revoke bob"
     })
 public final class ConsoleCommand extends ShellCommand {
-  @Mixin private PassOptions options;
+  @Mixin private TokenOptions options;
 
   @Override
   public Integer call() throws Exception {
@@ -36,7 +36,7 @@ public final class ConsoleCommand extends ShellCommand {
         client
             .console()
             .issueLink(
-                options.pass(shell, AccessToken.Kind.LINK),
+                options.tokenRequest(shell, AccessToken.Kind.LINK),
                 client.probe().host().servers().stream().map(ServerRecord::name).toList());
     ConsoleClient.SignInLink link = result.value();
     if (shell.isStderrTerminal() && shell.output().format() == OutputFormat.TEXT)
@@ -44,7 +44,7 @@ public final class ConsoleCommand extends ShellCommand {
     print(link, ConsoleClient.SignInLink::url);
     link.otherUrls().forEach(url -> shell.printProgress("or, at another gateway: " + url));
     shell.printProgress(
-        "open the link within 5 minutes; it works once. " + PassOptions.describe(link.claims()));
+        "open the link within 5 minutes; it works once. " + TokenOptions.describe(link.claims()));
     URI address = URI.create(link.url());
     if (WebAddress.isLoopback(ServerRecord.hostOf(address.getAuthority())) && address.getPort() > 0)
       shell.printProgress(

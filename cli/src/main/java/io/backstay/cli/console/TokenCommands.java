@@ -37,14 +37,14 @@ public final class TokenCommands {
         "  curl -H \"Authorization: Bearer $TOKEN\" URL/api/v1/status"
       })
   static final class Add extends ShellCommand {
-    @Mixin private PassOptions options;
+    @Mixin private TokenOptions options;
 
     @Override
     public Integer call() throws Exception {
       ConsoleClient.IssuedToken token =
-          shell.client().console().issueToken(options.pass(shell, AccessToken.Kind.SCRIPT));
+          shell.client().console().issueToken(options.tokenRequest(shell, AccessToken.Kind.SCRIPT));
       print(token, ConsoleClient.IssuedToken::token);
-      shell.printProgress(PassOptions.describe(token.claims()));
+      shell.printProgress(TokenOptions.describe(token.claims()));
       return 0;
     }
   }
@@ -52,53 +52,53 @@ public final class TokenCommands {
   @Command(
       name = "list",
       description =
-          "List the passes in use: tokens and console links. A link is listed once it has been opened.",
+          "List the access tokens in use, including those of console links. A link is listed once it has been opened.",
       footer = "  backstay group token list")
   static final class ListAll extends ShellCommand {
     @Override
     public Integer call() throws Exception {
-      List<AccessToken> passes = shell.client().console().listTokens();
+      List<AccessToken> tokens = shell.client().console().listTokens();
       Table table = new Table("id", "name", "use", "volumes", "may");
-      passes.forEach(token ->
+      tokens.forEach(token ->
           table.addRow(
               token.id(),
               token.name(),
               token.use().externalName(),
               token.volumes(),
-              PassOptions.rights(token)));
+              TokenOptions.rights(token)));
       shell
           .output()
-          .printList(passes, () -> passes.isEmpty() ? "no passes are in use" : table.toString());
+          .printList(tokens, () -> tokens.isEmpty() ? "no tokens are in use" : table.toString());
       return 0;
     }
   }
 
   @Command(
       name = "revoke",
-      description = "End passes within a minute.",
+      description = "Revoke access tokens within a minute.",
       footer = {"  backstay group token revoke bob", "  backstay group token revoke --all"})
   static final class Revoke extends ShellCommand {
     @Parameters(
-        paramLabel = "PASS",
+        paramLabel = "ID|NAME",
         arity = "0..1",
-        description = "The id of a pass, or a name to revoke all its passes.")
-    private String pass;
+        description = "The id of a token, or a name to revoke all its tokens.")
+    private String idOrName;
 
-    @Option(names = "--all", description = "Revoke every pass issued so far.")
+    @Option(names = "--all", description = "Revoke every token issued so far.")
     private boolean all;
 
     @Override
     public Integer call() throws Exception {
-      if (all == (pass != null))
-        throw new IllegalArgumentException("specify either a pass or --all");
+      if (all == (idOrName != null))
+        throw new IllegalArgumentException("specify either the id or name of a token, or --all");
       ConsoleClient console = shell.client().console();
-      print(all ? console.revokeAll() : console.revoke(pass), this::text);
+      print(all ? console.revokeAll() : console.revoke(idOrName), this::text);
       return 0;
     }
 
     private String text(ConsoleClient.RevokeResult revoked) {
-      if (all) return "revoked all passes";
-      if (revoked.tokens().isEmpty()) return "revoked %s, which was not in use".formatted(pass);
+      if (all) return "revoked all tokens";
+      if (revoked.tokens().isEmpty()) return "revoked %s, which was not in use".formatted(idOrName);
       return "revoked "
           + Names.summarize(revoked.tokens().stream().map(AccessToken::displayName).toList());
     }

@@ -85,7 +85,7 @@ public final class DqliteCommands {
         arity = "1..*",
         description =
             "A copy of one node's directory. Ideally, specify one for each surviving node."
-                + " With --in-place: the directory itself, as [ADDRESS=]MACHINE:PATH. Specify the"
+                + " With --in-place: the directory itself, as [ADDRESS=]HOST:PATH. Specify the"
                 + " node's address, such as 10.0.0.1:8443, if Backstay cannot determine it.")
     private List<String> directories;
 

@@ -81,7 +81,7 @@ public final class DrillCommands {
                 + " storage server has no record of the volume), volume-lost (the volume's data is"
                 + " lost), disks-lost (two of the six disks of a pool fail, and return later), or 'all'.",
             "",
-        "'leader-lost' starts three hosts on this machine, and kills the leader of their catalog."
+        "'leader-lost' starts three hosts on this computer, and kills the leader of their catalog."
                 + " It runs about 15 processes, so 'all' does not include it."
       },
       footer = {"  backstay drill run archive-lost", "  backstay drill run all"})
@@ -301,7 +301,7 @@ public final class DrillCommands {
             "restored volume",
             "time",
             "archive",
-            "machine",
+            "host",
             "took",
             "point was",
             "compared",

@@ -73,7 +73,7 @@ public class ScratchGroup {
     return env;
   }
 
-  /** Another host on this machine. Its directory is this one's, with the host's name appended. */
+  /** Another host on this computer. Its directory is this one's, with the host's name appended. */
   ScratchGroup siblingHost(String host) {
     Path other = directory().resolveSibling(directory().getFileName() + "-" + host);
     return new ScratchGroup(commands, environment, other, env);

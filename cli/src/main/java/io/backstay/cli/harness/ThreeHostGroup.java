@@ -16,7 +16,7 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /**
- * A test group with catalog nodes on three hosts. Each host is a directory on this machine, with a
+ * A test group with catalog nodes on three hosts. Each host is a directory on this computer, with a
  * loopback address of its own. All of them stop when this process exits.
  */
 public final class ThreeHostGroup {

@@ -260,8 +260,8 @@ public final class JoinCommand extends ShellCommand {
   }
 
   /**
-   * A node uses the first host's port if it can. A machine whose copy of the catalog predates the
-   * node then still finds it, by trying that port on every host.
+   * A node uses the first host's port if it can. A host whose copy of the catalog predates the node
+   * then still finds it, by trying that port on every host.
    */
   private static Optional<Integer> catalogPort(GroupFile group) {
     return Optional.of(GroupFile.parsePort(group.firstCatalogNode().address()))

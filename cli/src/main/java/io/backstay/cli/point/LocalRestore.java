@@ -22,7 +22,7 @@ import java.util.Optional;
 
 /**
  * A restore in which the command itself writes the file, and there is no run: on an operator's own
- * machine, or on any host while Temporal is not available.
+ * host, or on any host while Temporal is not available.
  */
 final class LocalRestore {
   private final Shell shell;

@@ -41,7 +41,7 @@ public final class ReplicateCommand extends VolumeCommand {
 
   @Option(
       names = "--seed",
-      paramLabel = "[NODE:]PATH",
+      paramLabel = "[HOST:]PATH",
       converter = ServerPathConverter.class,
       description =
           "A file or device that already contains most of the volume, such as a restored copy"

@@ -65,10 +65,10 @@ public final class RestoreCommand extends VolumeCommand {
   static final class DestinationOptions {
     @Option(
         names = "--to",
-        paramLabel = "[NODE:]PATH",
+        paramLabel = "[HOST:]PATH",
         converter = ServerPathConverter.class,
         description =
-            "Target file or block device: a path on this host, or NODE:/path on another host.")
+            "Target file or block device: a path on this host, or HOST:/path on another host.")
     private String to;
 
     @Option(

@@ -181,7 +181,7 @@ public final class RunCommands {
           "Allow a waiting run to continue. A recovery waits before any step that loses data. A"
               + " run started in Temporal waits before it destroys data or uses a new path. Asks"
               + " you to type the volume's name if data would be lost.",
-      footer = {"  backstay run approve recover/vol0", "  backstay run approve clear-volume/vol0"})
+      footer = {"  backstay run approve recover/vol0", "  backstay run approve delete-volume/vol0"})
   static final class Approve extends ShellCommand {
     @Parameters(paramLabel = "ID", description = "Workflow id, as shown by 'run list'.")
     private String id;

@@ -26,7 +26,7 @@ public final class ListServersCommand extends ShellCommand {
 
   static String text(List<StatusClient.ServerSummary> servers) {
     Table table =
-        new Table("server", "role", "node", "labels", "address", "state", "last seen", "volumes");
+        new Table("server", "role", "host", "labels", "address", "state", "last seen", "volumes");
     for (StatusClient.ServerSummary server : servers)
       table.addRow(
           server.name(),

@@ -68,17 +68,17 @@ public final class AddVolumeCommand extends ShellCommand {
 
   @Option(
       names = {"--device", "--data"},
-      paramLabel = "[NODE:]PATH",
+      paramLabel = "[HOST:]PATH",
       converter = ServerPathConverter.class,
       description =
-          "The file or block device that holds the data: a path on this host, or NODE:/path"
+          "The file or block device that holds the data: a path on this host, or HOST:/path"
               + " on another host. For a logged volume, the device must be as large as the volume.")
   private String device;
 
   @Option(
       names = "--devices",
       arity = "1..*",
-      paramLabel = "[NAME=][NODE:]PATH",
+      paramLabel = "[NAME=][HOST:]PATH",
       description =
           "Add one volume for each of these files or block devices. By default, a volume's"
               + " name is the last part of its path, minus any extension such as .img.")
@@ -156,7 +156,7 @@ public final class AddVolumeCommand extends ShellCommand {
       paramLabel = "LABEL",
       description =
           "Put each copy in a different location. Specify rack, datacenter, another server"
-              + " label (see 'backstay server set'), or 'node' for different hosts.")
+              + " label (see 'backstay server set'), or 'host' for different hosts.")
   private String spread;
 
   @Option(

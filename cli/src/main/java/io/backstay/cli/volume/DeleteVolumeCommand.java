@@ -9,9 +9,9 @@ import io.backstay.cli.command.VolumeCommand;
 import io.backstay.cli.command.YesOption;
 import io.backstay.client.GroupClient;
 import io.backstay.client.connection.PreconditionErrors;
-import io.backstay.client.volume.ClearPreview;
+import io.backstay.client.volume.DeleteVolumePreview;
 import io.backstay.model.Names;
-import io.backstay.workflow.volume.ClearVolumeWorkflow;
+import io.backstay.workflow.volume.DeleteVolumeWorkflow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -47,9 +47,9 @@ public final class DeleteVolumeCommand extends VolumeCommand {
 
   @Override
   public Integer call() throws Exception {
-    var input = new ClearVolumeWorkflow.Input(volume, deleteData, null);
+    var input = new DeleteVolumeWorkflow.Input(volume, deleteData, null);
     GroupClient client = shell.client();
-    ClearPreview effect = client.volumes().previewClear(input);
+    DeleteVolumePreview effect = client.volumes().previewDelete(input);
     if (dryRun.isSet()) {
       print(effect, DeleteVolumeCommand::text);
       return 0;
@@ -67,10 +67,10 @@ public final class DeleteVolumeCommand extends VolumeCommand {
     return 0;
   }
 
-  private static String text(ClearPreview effect) {
+  private static String text(DeleteVolumePreview effect) {
     List<String> lines = new ArrayList<>();
     lines.add("deleting %s:".formatted(effect.volume()));
-    for (ClearPreview.PointCount points : effect.points())
+    for (DeleteVolumePreview.PointCount points : effect.points())
       lines.add(
           "  points at %s: %s"
               .formatted(
@@ -90,13 +90,14 @@ public final class DeleteVolumeCommand extends VolumeCommand {
     return String.join("\n", lines);
   }
 
-  private static String neverWrittenNote(ClearPreview effect, ClearVolumeWorkflow.Result result) {
-    return effect.data() == ClearPreview.DataDisposition.RENAMED && result.data() == null
+  private static String neverWrittenNote(
+      DeleteVolumePreview effect, DeleteVolumeWorkflow.Result result) {
+    return effect.data() == DeleteVolumePreview.DataDisposition.RENAMED && result.data() == null
         ? "; the volume was never written to, so no data remains"
         : "";
   }
 
-  private static String disposition(ClearPreview effect) {
+  private static String disposition(DeleteVolumePreview effect) {
     return switch (effect.data()) {
       case KEPT -> "stays in " + effect.path();
       case RENAMED ->

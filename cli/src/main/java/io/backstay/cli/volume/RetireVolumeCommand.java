@@ -9,8 +9,8 @@ import io.backstay.client.connection.PreconditionErrors;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.workflow.volume.ClearVolumePlan;
-import io.backstay.workflow.volume.ClearVolumeWorkflow;
+import io.backstay.workflow.volume.DeleteVolumePlan;
+import io.backstay.workflow.volume.DeleteVolumeWorkflow;
 import java.io.IOException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -28,10 +28,10 @@ final class RetireVolumeCommand extends VolumeCommand {
 
   @Override
   public Integer call() throws Exception {
-    var input = new ClearVolumeWorkflow.Input(volume, null, true);
+    var input = new DeleteVolumeWorkflow.Input(volume, null, true);
     GroupClient client = shell.client();
-    ClearVolumePlan.requireRetirable(client.volumes().record(volume));
-    PreconditionErrors.requireNone(client.volumes().previewClear(input).obstacles());
+    DeleteVolumePlan.requireRetirable(client.volumes().record(volume));
+    PreconditionErrors.requireNone(client.volumes().previewDelete(input).obstacles());
     client.runs().requireAvailable();
     if (!yes.isSet()) confirm();
     print(new RunPrinter(shell).follow(client.runs().start(input)), run -> text(run.result()));
@@ -48,7 +48,7 @@ final class RetireVolumeCommand extends VolumeCommand {
                 "not confirmed: this would end the backups of " + volume));
   }
 
-  private static String text(ClearVolumeWorkflow.Result result) {
+  private static String text(DeleteVolumeWorkflow.Result result) {
     return "%s: retired; its restore points are kept%s"
         .formatted(
             result.volume(),

@@ -202,7 +202,7 @@ class ConsoleRequestHandlerIT {
         .isEqualTo("409 another run of this volume is in progress");
     assertThat(log)
         .hasSize(4)
-        .allMatch(entry -> entry.user().matches("bob \\(pass [0-9a-f]{16}\\)"));
+        .allMatch(entry -> entry.user().matches("bob \\(token [0-9a-f]{16}\\)"));
   }
 
   @Test
@@ -236,7 +236,7 @@ class ConsoleRequestHandlerIT {
 
     HttpResult refused = post("web-vdb", "web-vdb", backup);
 
-    assertThat(refused.error()).isEqualTo("403 the pass does not cover the whole virtual machine");
+    assertThat(refused.error()).isEqualTo("403 the token does not cover the whole virtual machine");
     assertThat(refused.body()).doesNotContain("web-vda");
     assertThat(post("web-*", "web-vdb", backup).json().path("summary").asText())
         .isEqualTo("backup of web-vda, web-vdb");
@@ -264,7 +264,7 @@ class ConsoleRequestHandlerIT {
 
   @Test
   void badRequestsStartNothing() throws Exception {
-    assertThat(begin("clear", "vol0").status()).isEqualTo(400);
+    assertThat(begin("delete", "vol0").status()).isEqualTo(400);
     assertThat(post("*", "vol0", "{}").status()).isEqualTo(400);
     assertThat(post("*", "vol0", "{\"action\":\"backup\",\"gid\":1}").status()).isEqualTo(400);
     assertThat(begin("verify", "vol0~1").status()).isEqualTo(400);

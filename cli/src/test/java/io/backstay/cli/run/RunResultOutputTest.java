@@ -20,7 +20,7 @@ import io.backstay.workflow.restore.RestoreWorkflow;
 import io.backstay.workflow.retention.ApplyWorkflow;
 import io.backstay.workflow.retention.MergeWorkflow;
 import io.backstay.workflow.verification.VerifySourceWorkflow;
-import io.backstay.workflow.volume.ClearVolumeWorkflow;
+import io.backstay.workflow.volume.DeleteVolumeWorkflow;
 import io.backstay.workflow.volume.SetVolumeWorkflow;
 import io.backstay.workflow.volume.UndeleteWorkflow;
 import io.backstay.workflow.volume.VolumeSettings.Change;
@@ -73,11 +73,11 @@ class RunResultOutputTest {
               + " freed, 1.5 s"),
       Arguments.of(
           "volume-delete",
-          new ClearVolumeWorkflow.Result("log0", 32, 1 << 20, null, null),
+          new DeleteVolumeWorkflow.Result("log0", 32, 1 << 20, null, null),
           "log0: volume deleted, 32 points destroyed, 1.0 MiB freed"),
       Arguments.of(
           "volume-delete",
-          new ClearVolumeWorkflow.Result("log0", 32, 1 << 20, "/srv/x", T0),
+          new DeleteVolumeWorkflow.Result("log0", 32, 1 << 20, "/srv/x", T0),
           "log0: volume deleted, 32 points deleted, recoverable until "
               + SHOWN
               + "; to recover them: backstay volume undelete log0; the volume's data is in /srv/x"),

@@ -56,7 +56,7 @@ final class OpenApiGenerator {
     ObjectNode error = components.putObject("responses").putObject("error");
     error.put(
         "description",
-        "400 invalid input, 401 no valid token, 403 not allowed by the pass, 404 not found, 409"
+        "400 invalid input, 401 no valid token, 403 not allowed by the token, 404 not found, 409"
             + " refused in the current state, 429 too many requests, 503 a server is unreachable");
     content(error, JSON, reference("error"));
     components.putObject("schemas").setAll(used);
@@ -109,11 +109,11 @@ final class OpenApiGenerator {
             .access()
             .right()
             .map(required -> "the right '%s'".formatted(required.externalName()))
-            .orElse("any pass");
+            .orElse("any token");
     if (route.path().contains("{volume}")) return "Requires %s for the volume.".formatted(right);
-    if (route.access() == Route.Access.ANY_TOKEN) return "Requires any pass.";
+    if (route.access() == Route.Access.ANY_TOKEN) return "Requires any token.";
     return route.filtersVolumes()
-        ? "Requires %s. The answer is limited to the volumes of the pass.".formatted(right)
+        ? "Requires %s. The answer is limited to the volumes of the token.".formatted(right)
         : "Requires %s for all volumes.".formatted(right);
   }
 

@@ -75,7 +75,7 @@ class StatusCollectorIT {
   private record FakeServerRpc(List<String> running) implements ServerRpc {
     @Override
     public Reply call(String server, Command command) throws IOException {
-      if (server.equals("c0")) throw new UnreachableException("c0 is away", null);
+      if (server.equals("c0")) throw new UnreachableException("c0 is unreachable", null);
       return switch (command) {
         case Command.DescribeServer _ ->
             new Reply.ServerInfo(
@@ -115,7 +115,7 @@ class StatusCollectorIT {
 
     @Override
     public CatalogView catalog() throws IOException {
-      throw new UnreachableException("c0 is away", null);
+      throw new UnreachableException("c0 is unreachable", null);
     }
   }
 
@@ -306,12 +306,12 @@ class StatusCollectorIT {
           public Reply call(String server, Command command) throws IOException {
             if (server.equals("a0") && command instanceof Command.DescribeServer) return info;
             if (command instanceof Command.ListVolumes) return new Reply.Volumes(List.of());
-            throw new UnreachableException(server + " is away", null);
+            throw new UnreachableException(server + " is unreachable", null);
           }
 
           @Override
           public CatalogView catalog() throws IOException {
-            throw new UnreachableException("c0 is away", null);
+            throw new UnreachableException("c0 is unreachable", null);
           }
         };
     GroupFile group =

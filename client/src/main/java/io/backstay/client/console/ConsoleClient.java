@@ -32,7 +32,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** Issues, lists and revokes the passes for the web console and the HTTP API. */
+/** Issues, lists and revokes the tokens for the web console and the HTTP API. */
 public final class ConsoleClient {
   private final ClientConnection connection;
 
@@ -50,7 +50,7 @@ public final class ConsoleClient {
   /**
    * A link that signs one browser in.
    *
-   * @param url contains the pass, so keep it secret
+   * @param url contains the token, so keep it secret
    * @param openBefore the link must be opened before this time
    * @param otherUrls the same link for gateways with a different address
    */
@@ -63,12 +63,12 @@ public final class ConsoleClient {
   public record IssuedToken(String token, AccessToken claims) {}
 
   /**
-   * @param tokens the revoked passes that the catalog had recorded
+   * @param tokens the revoked tokens that the catalog had recorded
    */
   public record RevokeResult(List<AccessToken> tokens) {}
 
   /**
-   * Signs a pass for a browser. Works while the catalog is down.
+   * Signs a token for a browser. Works while the catalog is down.
    *
    * @param localGateways preferred for the main URL
    * @throws BackstayException {@code not-found} if the group has no gateway, {@code unreachable} if
@@ -108,7 +108,7 @@ public final class ConsoleClient {
             urls.subList(1, urls.size())));
   }
 
-  /** Signs a pass for a script, and records it in the catalog so that it can be listed. */
+  /** Signs a token for a script, and records it in the catalog so that it can be listed. */
   public IssuedToken issueToken(TokenRequest wanted)
       throws BackstayException, IOException, InterruptedException {
     AccessToken token = newToken(wanted, AccessToken.Kind.SCRIPT);
@@ -127,7 +127,7 @@ public final class ConsoleClient {
     Duration lifetime = wanted.lifetime().orElse(longest);
     if (!lifetime.isPositive() || lifetime.compareTo(longest) > 0)
       throw new IllegalArgumentException(
-          "a pass with these rights can last from 1 s to " + DurationFormatter.format(longest));
+          "a token with these rights can last from 1 s to " + DurationFormatter.format(longest));
     Instant now = connection.env().now().truncatedTo(ChronoUnit.MILLIS);
     Map<AccessToken.Right, Instant> until = new EnumMap<>(AccessToken.Right.class);
     for (AccessToken.Right right : wanted.rights())
@@ -149,7 +149,7 @@ public final class ConsoleClient {
     return token;
   }
 
-  /** The passes in use, oldest first. A link is listed once it has been opened. */
+  /** The tokens in use, oldest first. A link is listed once it has been opened. */
   public List<AccessToken> listTokens()
       throws BackstayException, IOException, InterruptedException {
     return connection
@@ -159,10 +159,10 @@ public final class ConsoleClient {
   }
 
   /**
-   * Revokes one pass by its id, or all passes and unopened links with a name. Takes effect within a
-   * minute.
+   * Revokes one token by its id, or all tokens and unopened links with a name. Takes effect within
+   * a minute.
    *
-   * @throws BackstayException {@code not-found} if no pass has this name
+   * @throws BackstayException {@code not-found} if no token has this name
    */
   public RevokeResult revoke(String idOrName)
       throws BackstayException, IOException, InterruptedException {
@@ -177,13 +177,13 @@ public final class ConsoleClient {
       connection.servers().send(ServerRpc.CATALOG, new Command.RevokeTokens(Optional.of(id)));
     if (tokens.isEmpty() && !AccessToken.isValidId(idOrName))
       throw ErrorCode.NOT_FOUND
-          .exception("there is no pass '%s'".formatted(idOrName))
+          .exception("there is no token '%s'".formatted(idOrName))
           .found("none with this name is in use; any unopened links for it were revoked")
-          .next("to see all passes: backstay group token list");
+          .next("to see all tokens: backstay group token list");
     return new RevokeResult(tokens);
   }
 
-  /** Revokes every pass issued so far, including links that were not opened yet. */
+  /** Revokes every token issued so far, including links that were not opened yet. */
   public RevokeResult revokeAll() throws BackstayException, IOException, InterruptedException {
     List<AccessToken> tokens = listTokens();
     connection.servers().send(ServerRpc.CATALOG, new Command.RevokeTokens(Optional.empty()));

@@ -46,8 +46,8 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Starts runs at a worker for the holder of a pass. Nothing that the gateway says is trusted: the
- * worker verifies the pass and makes the run's input itself.
+ * Starts runs at a worker for the holder of a token. Nothing that the gateway says is trusted: the
+ * worker verifies the token and makes the run's input itself.
  *
  * <p>All runs of one action and volume have the same workflow id, such as {@code
  * console/vol0/backup}. Temporal knows when the latest of them started, so the limit holds across
@@ -93,7 +93,7 @@ public final class ConsoleRunStarter {
             : List.of(record.volume());
     if (!volumes.stream().allMatch(token::coversVolume))
       throw token.accessDenied(
-          "the pass does not cover the whole virtual machine",
+          "the token does not cover the whole virtual machine",
           "the disks of a virtual machine are always backed up together");
 
     String id = "console/%s/%s".formatted(volumes.getFirst(), request.action().externalName());

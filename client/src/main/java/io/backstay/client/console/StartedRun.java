@@ -3,7 +3,7 @@ package io.backstay.client.console;
 import java.util.Optional;
 
 /**
- * A run that was started with a pass.
+ * A run that was started with a token.
  *
  * @param summary description such as "hash backup of vol0"
  * @param target the file that a restore creates, as HOST:/path

@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A signed pass in text form: a prefix, followed by parts in unpadded base64url, all separated by
+ * A signed token in text form: a prefix, followed by parts in unpadded base64url, all separated by
  * dots.
  *
  * <pre>
@@ -30,7 +30,7 @@ public final class TokenCodec {
 
   private TokenCodec() {}
 
-  /** A pass without its signer's certificate, which would not fit into a QR code. */
+  /** A token without its signer's certificate, which would not fit into a QR code. */
   public record LinkToken(Bytes content, Bytes signature) {
     public String encode() {
       return join(LINK, List.of(content, signature));

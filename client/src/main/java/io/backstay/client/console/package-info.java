@@ -1,2 +1,2 @@
-/** Passes for the web console and the HTTP API, and the requests that a gateway forwards. */
+/** Tokens for the web console and the HTTP API, and the requests that a gateway forwards. */
 package io.backstay.client.console;

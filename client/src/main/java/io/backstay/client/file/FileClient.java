@@ -52,7 +52,7 @@ public final class FileClient {
     this.token = token;
   }
 
-  /** Acts for the holder of a pass, as a gateway must. */
+  /** Acts for the holder of a token, as a gateway must. */
   public FileClient withToken(SignedContent signed) {
     return new FileClient(servers, Optional.of(signed));
   }

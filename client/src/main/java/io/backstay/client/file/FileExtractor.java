@@ -62,7 +62,7 @@ public final class FileExtractor implements FileSink, Closeable {
   private Optional<String> renamed = Optional.empty();
   private Optional<String> skipped = Optional.empty();
   private long files;
-  private long write;
+  private long bytes;
 
   private record Attributes(Optional<Instant> modified, int mode) {}
 
@@ -122,7 +122,7 @@ public final class FileExtractor implements FileSink, Closeable {
         Path free = unusedPath(entry);
         writing = Optional.of(new OpenFile(new SparseFileWriter(free), free, attributes));
         files++;
-        write += entry.sizeBytes();
+        bytes += entry.sizeBytes();
       }
     }
   }
@@ -149,7 +149,7 @@ public final class FileExtractor implements FileSink, Closeable {
     isDiscarding = linked.containsKey(inode) && tryLink(unusedPath(entry), linked.get(inode));
     if (isDiscarding) {
       files++;
-      write += entry.sizeBytes();
+      bytes += entry.sizeBytes();
       return;
     }
     begin(entry, mode);
@@ -237,7 +237,7 @@ public final class FileExtractor implements FileSink, Closeable {
     renamed = Optional.empty();
     skipped = Optional.empty();
     files = 0;
-    write = 0;
+    bytes = 0;
   }
 
   /**
@@ -263,7 +263,7 @@ public final class FileExtractor implements FileSink, Closeable {
       Files.move(top, parent.path().resolve(to.getFileName()));
       if (directory != null) applyAttributes(ofTop.get(), directory.path());
     }
-    return new CopyResult(to, files, write, problem);
+    return new CopyResult(to, files, bytes, problem);
   }
 
   @Override

@@ -49,7 +49,7 @@ public final class GrantIssuer {
   }
 
   /**
-   * @param places each as NODE:/absolute/path
+   * @param places each as HOST:/absolute/path
    */
   public void permitPaths(String volume, List<String> places)
       throws BackstayException, IOException, InterruptedException {

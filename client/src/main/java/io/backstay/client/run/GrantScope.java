@@ -18,7 +18,7 @@ import io.backstay.workflow.retention.DeletePointWorkflow;
 import io.backstay.workflow.retention.MergeWorkflow;
 import io.backstay.workflow.retention.SetRetentionWorkflow;
 import io.backstay.workflow.standby.ChangeStandbyWorkflow;
-import io.backstay.workflow.volume.ClearVolumeWorkflow;
+import io.backstay.workflow.volume.DeleteVolumeWorkflow;
 import java.util.Optional;
 
 /**
@@ -31,16 +31,16 @@ public record GrantScope(String command, String target, Optional<String> server)
   static GrantScope of(RunInput<?> input, VolumeRecord record, CatalogView group)
       throws BackstayException {
     return switch (input) {
-      case ClearVolumeWorkflow.Input clear -> {
-        boolean deletesData = Boolean.TRUE.equals(clear.deleteData());
+      case DeleteVolumeWorkflow.Input deletion -> {
+        boolean deletesData = Boolean.TRUE.equals(deletion.deleteData());
         // No archive may accept the grant of a volume that keeps its points.
         Optional<String> server =
-            Optional.ofNullable(clear.keepPoints()).map(_ -> record.storage());
-        yield new GrantScope("clear-volume", Work.ClearVolume.grantTarget(deletesData), server);
+            Optional.ofNullable(deletion.keepPoints()).map(_ -> record.storage());
+        yield new GrantScope("delete-volume", Work.DeleteVolume.grantTarget(deletesData), server);
       }
       case ChangeStandbyWorkflow.Input change ->
           new GrantScope(
-              "clear-volume", Work.ClearVolume.grantTarget(false), Optional.of(change.storage()));
+              "delete-volume", Work.DeleteVolume.grantTarget(false), Optional.of(change.storage()));
       case DeletePointWorkflow.Input delete ->
           new GrantScope("delete-point", delete.gid().toString(), at(null, record));
       case ApplyWorkflow.Input apply ->

@@ -446,7 +446,7 @@ public final class RunClient {
   /**
    * A run that has been approved.
    *
-   * @param run description such as "clear volume vol0, destroy its points, keep its data"
+   * @param run description such as "delete volume vol0, destroy its points, keep its data"
    */
   public record ApprovedRun(String workflowId, String runId, String run) {}
 

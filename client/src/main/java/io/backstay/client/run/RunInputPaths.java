@@ -65,16 +65,16 @@ record RunInputPaths(Optional<String> server, List<HostPath> paths) {
     Optional<String> user =
         server.or(
             () -> Optional.ofNullable(group.volumes().get(volume)).map(VolumeRecord::storage));
-    Set<String> nodes =
+    Set<String> hosts =
         group.servers(Role.STORAGE).stream().map(ServerRecord::host).collect(Collectors.toSet());
     Optional<String> usual =
         user.flatMap(group::server)
             .map(ServerRecord::host)
-            .or(() -> nodes.stream().findFirst().filter(_ -> nodes.size() == 1));
+            .or(() -> hosts.stream().findFirst().filter(_ -> hosts.size() == 1));
     return paths.stream()
         .flatMap(path ->
             path.host().or(() -> usual).stream()
-                .map(node -> PathPermission.hostPath(node, path.path())))
+                .map(name -> PathPermission.hostPath(name, path.path())))
         .toList();
   }
 }

@@ -66,9 +66,9 @@ record CatalogNodeDiagnoser(
             new Problem(
                 Kind.CATALOG_UNREACHABLE,
                 CATALOG,
-                "another node follows the leader %s, but this machine cannot reach it"
+                "another node follows the leader %s, but this host cannot reach it"
                     .formatted(leader.name()),
-                Remedy.manual("check the connection from this machine to " + leader.host())));
+                Remedy.manual("check the connection from this host to " + leader.host())));
   }
 
   private Optional<Problem> checkVoterCount() {
@@ -111,7 +111,7 @@ record CatalogNodeDiagnoser(
                     ? ", and they cannot reach each other"
                     : "; those on %s are unavailable".formatted(String.join(", ", unreachable))),
         Remedy.manual(
-            "check this machine's own network, then start or reconnect the hosts. If they are permanently lost: "
+            "check this host's own network, then start or reconnect the hosts. If they are permanently lost: "
                 + recover));
   }
 
@@ -202,7 +202,7 @@ record CatalogNodeDiagnoser(
         new Problem(
             Kind.FIRST_HOST_UNREACHABLE,
             CATALOG,
-            "host %s has the group's keys, so no certificate is renewed and no host can join while it is away. The first certificate expires on %s"
+            "host %s has the group's keys, so no certificate is renewed and no host can join while it is unreachable. The first certificate expires on %s"
                 .formatted(status.firstHost(), day),
             Remedy.manual(
                 "if %s is permanently lost, run 'backstay kit restore' on another host with a node before that day"
@@ -268,7 +268,7 @@ record CatalogNodeDiagnoser(
             "only %s has an operator's key. Without that host, schedules continue, but nobody can start a run"
                 .formatted(status.firstHost()),
             Remedy.manual(
-                "on %s, create a key for another machine: backstay group operator add NAME --to DIRECTORY"
+                "on %s, create a key for another host: backstay group operator add NAME --to DIRECTORY"
                     .formatted(status.firstHost()))));
   }
 

@@ -44,7 +44,7 @@ public record CurrentOperation(
             : launched.rehearsal() ? "waiting for %s to boot" : "%s is running; copying its data";
     return new CurrentOperation(
         launched.volume(),
-        launched.rehearsal() ? "machine-drill" : "restore-machine",
+        launched.rehearsal() ? "vm-drill" : "restore-vm",
         server,
         Optional.of(launched.since()),
         Optional.of(step.formatted(launched.vm())),

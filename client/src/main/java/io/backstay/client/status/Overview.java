@@ -15,12 +15,13 @@ import java.util.function.Predicate;
  * @param rows worst first
  * @param findings in repair order, followed by missing and old restore points
  * @param unknown what could not be determined
- * @param servers empty if the viewer's pass covers only some volumes
- * @param catalog present if the catalog has several nodes, and the viewer's pass covers all volumes
+ * @param servers empty if the viewer's token covers only some volumes
+ * @param catalog present if the catalog has several nodes, and the viewer's token covers all
+ *     volumes
  * @param temporal the state of the server that runs the workflows
  * @param running operations in progress
  * @param unprotected virtual machines that have no backup
- * @param buckets empty if the viewer's pass covers only some volumes
+ * @param buckets empty if the viewer's token covers only some volumes
  * @param directory what commands on the first host need as {@code --dir}, if anything
  */
 public record Overview(
@@ -52,10 +53,10 @@ public record Overview(
   }
 
   /**
-   * A volume or a virtual machine. A machine has the worst values of its volumes.
+   * A volume or a virtual machine. A VM has the worst values of its volumes.
    *
-   * @param id unique among the rows: the volume's name, or "vm:" and the machine's UUID
-   * @param volumes the volumes of the row; for a machine, its disks followed by its definition
+   * @param id unique among the rows: the volume's name, or "vm:" and the VM's UUID
+   * @param volumes the volumes of the row; for a VM, its disks followed by its definition
    * @param upTo the newest moment that an archive can restore now
    * @param reason the most important reason why the level is not OK
    * @param backup how new points are made: "continuous", a schedule's times, "manual", "retired" or

@@ -99,7 +99,7 @@ final class SurveyDiagnoser {
     // Skip unknown volumes if the catalog is stale; the replacement catalog will list them.
     if (recordCondition == CopyCondition.HEALTHY && !byServer.isCatalogOld())
       unknownVolumes(problems.keySet()).forEach(volume -> ofServers.add(volume.toProblem()));
-    // Without the first host, the commands are for any machine that has an operator's key.
+    // Without the first host, the commands are for any host that has an operator's key.
     boolean isFirstUnreachable =
         servers.isReplicated() && byServer.unreachableServers().contains(catalog);
     return host().isFirst() || isFirstUnreachable

@@ -12,7 +12,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 
-/** Diagnoses the group for a worker. Like an operator's machine, it sees no processes or files. */
+/** Diagnoses the group for a worker. Like an operator's host, it sees no processes or files. */
 public final class WorkerGroupDiagnoser implements GroupDiagnoser {
   private final String group;
   private final ServerRpc servers;

@@ -29,8 +29,8 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
- * The virtual machines of all hosts. Their storage servers call libvirt, so this works on any
- * machine with an operator's key.
+ * The virtual machines of all hosts. Their storage servers call libvirt, so this works on any host
+ * with an operator's key.
  */
 public final class VmClient {
   /** Explains an empty list. */

@@ -29,7 +29,7 @@ import io.backstay.wire.TrashEntry;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.core.HostPath;
 import io.backstay.workflow.volume.AddVolumeWorkflow;
-import io.backstay.workflow.volume.ClearVolumeWorkflow;
+import io.backstay.workflow.volume.DeleteVolumeWorkflow;
 import io.backstay.workflow.volume.UndeleteWorkflow;
 import io.backstay.workflow.volume.VolumeSettings;
 import java.io.IOException;
@@ -164,15 +164,15 @@ public final class VolumeClient {
   }
 
   /** What a run with this input would delete, and what would be kept. */
-  public ClearPreview previewClear(ClearVolumeWorkflow.Input input)
+  public DeleteVolumePreview previewDelete(DeleteVolumeWorkflow.Input input)
       throws BackstayException, IOException, InterruptedException {
-    return ClearPreview.of(servers, input.volume(), Boolean.TRUE.equals(input.deleteData()));
+    return DeleteVolumePreview.of(servers, input.volume(), Boolean.TRUE.equals(input.deleteData()));
   }
 
   /**
-   * Recovers a volume that was cleared within the last 7 days.
+   * Recovers a volume that was deleted within the last 7 days.
    *
-   * @param name name of the volume or of one of its cleared copies, such as vol0~2026-12-23
+   * @param name name of the volume or of one of its deleted copies, such as vol0~2026-12-23
    */
   public RunHandle<UndeleteWorkflow.Result> undelete(String name)
       throws BackstayException, IOException, InterruptedException {
@@ -185,7 +185,7 @@ public final class VolumeClient {
     return runs.start(input);
   }
 
-  /** The volume's paths. Clearing revoked their permission, so they need a new one. */
+  /** The volume's paths. The deletion revoked their permission, so they need a new one. */
   private static List<String> places(ServerRpc servers, VolumeRecord record)
       throws IOException, InterruptedException {
     if (record.retired().isPresent()) return List.of();

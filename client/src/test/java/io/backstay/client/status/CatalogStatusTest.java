@@ -266,7 +266,7 @@ class CatalogStatusTest {
   @Test
   void noRecoveryIsAdvisedWhileANodeFollowsALeader() {
     answers.remove("c0");
-    assertOnlyProblem(Kind.CATALOG_UNREACHABLE, "this machine cannot reach it");
+    assertOnlyProblem(Kind.CATALOG_UNREACHABLE, "this host cannot reach it");
   }
 
   @Test

@@ -40,7 +40,7 @@ class OperationCollectorTest {
     @Override
     public Reply call(String server, Command command) throws IOException {
       asked.add(server);
-      if (server.equals("s1")) throw new UnreachableException("s1 is away", null);
+      if (server.equals("s1")) throw new UnreachableException("s1 is unreachable", null);
       return new Reply.Operations(
           List.of(
               report(server, "busy", OperationReport.State.RUNNING),

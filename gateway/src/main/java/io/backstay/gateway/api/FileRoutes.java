@@ -14,7 +14,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
-/** The content of points. The archive reads it and checks the pass; a gateway only forwards. */
+/** The content of points. The archive reads it and checks the token; a gateway only forwards. */
 final class FileRoutes {
   /** A page cannot usefully show more. */
   private static final int ENTRIES_MAX = 2000;

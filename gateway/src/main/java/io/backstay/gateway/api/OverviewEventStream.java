@@ -21,7 +21,7 @@ import java.util.TreeMap;
 
 /**
  * Streams the overview to one viewer: first the event "overview", then a "change" after each
- * survey. If the pass ends or the surveys stop, the last event is an "error".
+ * survey. If the token ends or the surveys stop, the last event is an "error".
  */
 public final class OverviewEventStream {
   /** Verifying the signatures for every event would dominate the cost of a viewer. */

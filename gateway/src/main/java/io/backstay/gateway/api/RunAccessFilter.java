@@ -16,7 +16,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Limits runs and schedules to the volumes of a pass that does not cover all of them.
+ * Limits runs and schedules to the volumes of a token that does not cover all of them.
  *
  * @param allVolumes the names of the group's volumes
  */
@@ -40,7 +40,7 @@ record RunAccessFilter(AccessToken token, Set<String> allVolumes) {
     return new VolumeNameRedactor(token, allVolumes).redact(run);
   }
 
-  /** Empty if the schedule selects none of the pass's volumes. */
+  /** Empty if the schedule selects none of the token's volumes. */
   Optional<ScheduleSummary> restrict(ScheduleSummary schedule) {
     List<String> own =
         allVolumes.stream()

@@ -60,8 +60,8 @@ public final class RunRoutes {
   private RunRoutes() {}
 
   /**
-   * @param action a backup of a virtual machine's disk covers the whole machine, and requires a
-   *     pass for all its volumes
+   * @param action a backup of a virtual machine's disk covers the whole VM, and requires a token
+   *     for all its volumes
    * @param gid the point to verify or restore; default: the newest
    */
   public record StartRequest(
@@ -115,7 +115,7 @@ public final class RunRoutes {
       if (e.error().code() != ErrorCode.NOT_FOUND) throw e;
     }
     // The same answer whether or not the run exists.
-    throw ErrorCode.NOT_FOUND.exception("there is no such run for the volumes of this pass");
+    throw ErrorCode.NOT_FOUND.exception("there is no such run for the volumes of this token");
   }
 
   private static void schedules(ApiCall call)

@@ -26,7 +26,7 @@ public final class SessionRoutes {
           Route.get(
                   "/session",
                   Access.ANY_TOKEN,
-                  "Describe the caller's pass",
+                  "Describe the caller's token",
                   "api-session",
                   call -> call.sendJson(session(call, call.accessToken(), Optional.empty())))
               .withVolumeFilter(),
@@ -34,7 +34,7 @@ public final class SessionRoutes {
                   "DELETE",
                   "/session",
                   Access.ANY_TOKEN,
-                  "Sign out, which revokes the caller's pass",
+                  "Sign out, which revokes the caller's token",
                   "",
                   SessionRoutes::signOut)
               .withVolumeFilter());

@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * Hides the names of the volumes that a pass does not cover.
+ * Hides the names of the volumes that a token does not cover.
  *
  * @param allVolumes the names of the group's volumes
  */
@@ -24,7 +24,7 @@ record VolumeNameRedactor(AccessToken token, Set<String> allVolumes) {
   private static final Set<String> FREE_TEXT_FIELDS =
       Set.of("waiting", "alarm", "error", "evidence", "first", "reason", "errors");
 
-  /** An answer from this survey, as the holder of the pass may see it. */
+  /** An answer from this survey, as the holder of the token may see it. */
   static Object redact(Object response, AccessToken token, SurveyPoller.Result survey) {
     if (token.coversAllVolumes()) return response;
     Set<String> allVolumes =

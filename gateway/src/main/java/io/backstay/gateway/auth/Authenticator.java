@@ -63,9 +63,9 @@ public final class Authenticator implements AutoCloseable {
   private List<Command> overdue = List.of();
 
   /**
-   * A verified pass.
+   * A verified token.
    *
-   * @param signed to be forwarded to the server that acts on the pass
+   * @param signed to be forwarded to the server that acts on the token
    */
   public record VerifiedToken(AccessToken claims, SignedContent signed) {}
 
@@ -117,7 +117,7 @@ public final class Authenticator implements AutoCloseable {
     }
     if (refused.equals(Optional.of(ErrorCode.NOT_AUTHORISED)))
       throw accessToken.accessDenied(
-          "the catalog does not accept the pass", "it may have been revoked");
+          "the catalog does not accept the token", "it may have been revoked");
     LOG.info("{} signed in", accessToken.displayName());
     TokenCodec.BearerToken token =
         new TokenCodec.BearerToken(
@@ -189,7 +189,7 @@ public final class Authenticator implements AutoCloseable {
     return view;
   }
 
-  /** Ends a pass: here at once, and at all other servers through the catalog. */
+  /** Ends a token: here at once, and at all other servers through the catalog. */
   public void signOut(VerifiedToken verified) throws InterruptedException {
     AccessToken accessToken = verified.claims();
     synchronized (this) {
@@ -240,7 +240,7 @@ public final class Authenticator implements AutoCloseable {
   public void start() {
     retries =
         Optional.of(
-            new PeriodicTask(env, "store passes in the catalog", RETRY_INTERVAL, this::retry)
+            new PeriodicTask(env, "store tokens in the catalog", RETRY_INTERVAL, this::retry)
                 .start());
   }
 

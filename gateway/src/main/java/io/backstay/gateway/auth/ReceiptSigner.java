@@ -44,7 +44,7 @@ final class ReceiptSigner {
     }
   }
 
-  /** Whether a current gateway of the group signed this receipt for this pass. */
+  /** Whether a current gateway of the group signed this receipt for this token. */
   boolean isValid(ExchangeReceipt receipt, SignedContent token, CatalogView catalog) {
     try {
       PublicKey key =

@@ -24,7 +24,7 @@ import org.eclipse.jetty.server.Request;
 import org.eclipse.jetty.util.Fields;
 
 /**
- * One request to the API whose pass, if the route needs one, has been checked. Methods that read
+ * One request to the API whose token, if the route needs one, has been checked. Methods that read
  * input throw {@link IllegalArgumentException} if it is invalid, which is answered with status 400.
  */
 public final class ApiCall {
@@ -83,7 +83,7 @@ public final class ApiCall {
   }
 
   /**
-   * Checks again that the pass is valid and has this right. Long answers must do so regularly.
+   * Checks again that the token is valid and has this right. Long answers must do so regularly.
    *
    * @throws BackstayException {@code not-authorised}
    */

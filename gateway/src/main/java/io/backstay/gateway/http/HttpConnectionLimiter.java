@@ -16,7 +16,7 @@ import org.eclipse.jetty.io.Connection;
 
 /**
  * Limits what clients can occupy. A connection is idle unless it carries a request with a valid
- * pass. Idle connections are limited in number and in time, however slowly they send, and the
+ * token. Idle connections are limited in number and in time, however slowly they send, and the
  * oldest is closed first. Strangers therefore cannot lock users out.
  */
 final class HttpConnectionLimiter implements Connection.Listener {
@@ -33,7 +33,7 @@ final class HttpConnectionLimiter implements Connection.Listener {
   /** Monotonic time at which each connection became idle, oldest first. */
   private final SequencedMap<Connection, Long> idle = new LinkedHashMap<>();
 
-  /** The id of the pass that each active connection uses. */
+  /** The id of the token that each active connection uses. */
   private final Map<Connection, String> active = new HashMap<>();
 
   HttpConnectionLimiter(Env env) {

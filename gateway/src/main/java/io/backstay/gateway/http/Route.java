@@ -12,14 +12,14 @@ import java.util.stream.Stream;
 /**
  * One operation of the HTTP API. The description of the API is generated from the routes.
  *
- * <p>By default, a route requires a pass for all volumes. A route with {@code {volume}} in its path
- * requires a pass for that volume.
+ * <p>By default, a route requires a token for all volumes. A route with {@code {volume}} in its
+ * path requires a token for that volume.
  *
  * @param path below /api/v1; {@code {volume}} matches a volume's name
  * @param result the name of a schema in docs/reference/schemas, or a media type such as {@code
  *     text/event-stream}; empty if there is no content
  * @param body the name of the schema of the JSON body, if there is one
- * @param filtersVolumes whether the handler itself limits its answer to the volumes of the pass
+ * @param filtersVolumes whether the handler itself limits its answer to the volumes of the token
  */
 public record Route(
     String method,
@@ -102,7 +102,7 @@ public record Route(
   }
 
   /**
-   * Also accepts passes for only some volumes. The handler must reveal nothing about the others.
+   * Also accepts tokens for only some volumes. The handler must reveal nothing about the others.
    */
   public Route withVolumeFilter() {
     return new Route(method, path, access, summary, result, parameters, body, true, handler);

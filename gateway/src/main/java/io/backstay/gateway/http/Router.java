@@ -186,7 +186,7 @@ final class Router extends Handler.Abstract {
     if (volume.isPresent()) accessToken.requireAccess(volume.get());
     else if (!route.filtersVolumes() && !accessToken.coversAllVolumes())
       throw accessToken.accessDenied(
-          "this requires a pass for all volumes", "the pass is for " + accessToken.volumes());
+          "this requires a token for all volumes", "the token is for " + accessToken.volumes());
   }
 
   /** Follows the exit codes in docs/reference/command-line.md. */

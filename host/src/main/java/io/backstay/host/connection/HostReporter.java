@@ -141,7 +141,7 @@ public final class HostReporter {
     try {
       if (programRunner.isInstalled(Libvirt.PROGRAM)) vms = new Libvirt(programRunner).vmNames();
     } catch (IOException e) {
-      LOG.debug("libvirt does not list its machines: {}", e.getMessage());
+      LOG.debug("libvirt does not list its VMs: {}", e.getMessage());
     }
   }
 

@@ -243,18 +243,19 @@ public final class GroupSetup implements Closeable {
           Optional.of(
               HostNetworkConfig.forFirstHost(
                   options.address().get(), options.listen(), ports.getLast()));
-    String node = hosts.isEmpty() ? DEFAULT_HOST : NbdAddress.shortHostName().orElse(DEFAULT_HOST);
+    String hostName =
+        hosts.isEmpty() ? DEFAULT_HOST : NbdAddress.shortHostName().orElse(DEFAULT_HOST);
     GroupFile group =
         new GroupFile(
             GroupFile.FORMAT,
             "g%08x".formatted(env.random().nextInt()),
-            node,
+            hostName,
             env.now(),
             temporal(options, ports, hosts),
             nobody.with(
                 toServerRecords(
                     planned,
-                    node,
+                    hostName,
                     hosts,
                     ports.subList(TEMPORAL_PORTS, ports.size()),
                     options.labels())),
@@ -285,11 +286,11 @@ public final class GroupSetup implements Closeable {
         HostNetworkConfig.forFirstHost(options.address().get(), options.listen(), port)
             .withAssignedNames(group.hosts().map(HostNetworkConfig::given).orElse(Set.of()));
     // Other hosts, and paths such as HOST:/PATH, need this host's real name from now on.
-    String node =
+    String hostName =
         group.hosts().isEmpty() ? NbdAddress.shortHostName().orElse(group.host()) : group.host();
     GroupFile moved =
-        group.with(hosts).with(group.temporal().withAnnouncedAddress(hosts)).withHostName(node);
-    if (!node.equals(group.host()))
+        group.with(hosts).with(group.temporal().withAnnouncedAddress(hosts)).withHostName(hostName);
+    if (!hostName.equals(group.host()))
       AtomicFiles.replace(layout.formerHostFile(), group.host().getBytes(StandardCharsets.UTF_8));
     readdress(moved);
     moved.write(layout);
@@ -392,7 +393,7 @@ public final class GroupSetup implements Closeable {
   /** Creates the server records. Each server gets two ports: its address and its metrics port. */
   private static List<ServerRecord> toServerRecords(
       List<ServerNameAllocator.PlannedServer> planned,
-      String node,
+      String hostName,
       Optional<HostNetworkConfig> hosts,
       List<Integer> ports,
       Map<String, String> labels) {
@@ -404,7 +405,7 @@ public final class GroupSetup implements Closeable {
       String metrics = GroupFile.LOOPBACK + ports.get(2 * i + 1);
       ServerNameAllocator.PlannedServer plannedServer = planned.get(i);
       servers.add(
-          new ServerRecord(plannedServer.name(), plannedServer.role(), node, address, metrics)
+          new ServerRecord(plannedServer.name(), plannedServer.role(), hostName, address, metrics)
               .withLabels(labels));
     }
     return servers;

@@ -478,11 +478,11 @@ public final class GroupController {
     }
     ReadinessWaiter readiness =
         new ReadinessWaiter(layout, started, servers, () -> connector.runs(group), env);
-    readiness.servers(role -> role == Role.CATALOG, onProgress);
+    readiness.awaitServers(role -> role == Role.CATALOG, onProgress);
     seedCatalog(group, servers);
-    readiness.servers(role -> role != Role.CATALOG && role != Role.WORKER, onProgress);
-    readiness.temporal(NodeListEditor.readMembership(servers).generation(), onProgress);
-    readiness.servers(role -> role == Role.WORKER, onProgress);
+    readiness.awaitServers(role -> role != Role.CATALOG && role != Role.WORKER, onProgress);
+    readiness.awaitTemporal(NodeListEditor.readMembership(servers).generation(), onProgress);
+    readiness.awaitServers(role -> role == Role.WORKER, onProgress);
     readiness.awaitWorkerPolling(ignored -> {});
   }
 
@@ -579,7 +579,7 @@ public final class GroupController {
     ReadinessWaiter readiness =
         new ReadinessWaiter(
             layout, alone, connector.servers(group), () -> connector.runs(group), env);
-    readiness.servers(_ -> true, onProgress);
+    readiness.awaitServers(_ -> true, onProgress);
     if (!alone.servers(Role.WORKER).isEmpty()) readiness.awaitWorkerPolling(_ -> {});
   }
 

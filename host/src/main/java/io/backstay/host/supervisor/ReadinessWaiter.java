@@ -115,7 +115,7 @@ final class ReadinessWaiter {
     return group.hosts().orElseThrow().localAddress(server.address());
   }
 
-  void servers(Predicate<Role> roles, Consumer<String> onProgress)
+  void awaitServers(Predicate<Role> roles, Consumer<String> onProgress)
       throws BackstayException, InterruptedException {
     await(
         group.servers().stream()
@@ -126,7 +126,7 @@ final class ReadinessWaiter {
   }
 
   /** Waits for the Temporal server, if the group runs one. */
-  void temporal(long generation, Consumer<String> onProgress)
+  void awaitTemporal(long generation, Consumer<String> onProgress)
       throws BackstayException, InterruptedException {
     if (!group.temporal().embedded()) return;
     Check.Probe serving =

@@ -62,13 +62,13 @@ class ColocatedCopiesTest {
   }
 
   /**
-   * @param nodes the hosts of the archives a0, a1 and so on; the storage is on n0
+   * @param hosts the hosts of the archives a0, a1 and so on; the storage is on n0
    */
-  private static List<String> problems(VolumeRecord record, String... nodes) {
+  private static List<String> problems(VolumeRecord record, String... hosts) {
     List<ServerRecord> servers = new ArrayList<>();
     servers.add(new ServerRecord("s0", Role.STORAGE, "n0", "x:1", ""));
-    for (int i = 0; i < nodes.length; i++)
-      servers.add(new ServerRecord("a" + i, Role.ARCHIVE, nodes[i], "x:1", ""));
+    for (int i = 0; i < hosts.length; i++)
+      servers.add(new ServerRecord("a" + i, Role.ARCHIVE, hosts[i], "x:1", ""));
     CatalogView catalog =
         RecordFixtures.catalogView(
             new CatalogVersion(new GroupHistory("0000000a", List.of()), 1),

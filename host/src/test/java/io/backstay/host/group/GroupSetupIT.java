@@ -349,7 +349,7 @@ class GroupSetupIT {
         new Grant(
             group.group(),
             "run1",
-            "clear-volume",
+            "delete-volume",
             "vol0",
             Optional.empty(),
             "",

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 class NotifierScopeTest {
   @TempDir private Path directory;
 
-  /** One round while these servers are away. Returns the text of each notification. */
+  /** One round while these servers are unreachable. Returns the text of each notification. */
   private List<String> round(Scope scope, String... unreachable) throws Exception {
     GroupLayout layout = new GroupLayout(directory);
     Files.createDirectories(layout.notifiedFindingsFile().getParent());
@@ -48,8 +48,8 @@ class NotifierScopeTest {
 
   private static Finding unreachable(String server) {
     return new Finding(
-        "away/" + server,
-        "away",
+        "unreachable/" + server,
+        "unreachable",
         Optional.empty(),
         Optional.of(server),
         Optional.empty(),
@@ -66,7 +66,10 @@ class NotifierScopeTest {
   @Test
   void aNewFindingIsSentOnlyOnceTheHostIsActive() throws Exception {
     assertThat(round(Scope.ONLY_NOTIFIED, "a0")).isEmpty();
-    assertThat(round(Scope.ALL, "a0")).singleElement().asString().contains("a0 away: no answer");
+    assertThat(round(Scope.ALL, "a0"))
+        .singleElement()
+        .asString()
+        .contains("a0 unreachable: no answer");
   }
 
   @Test
@@ -74,7 +77,8 @@ class NotifierScopeTest {
     assertThat(round(Scope.ALL, "a0")).hasSize(1);
 
     assertThat(round(Scope.ONLY_NOTIFIED, "a0", "a1")).isEmpty();
-    assertThat(round(Scope.ONLY_NOTIFIED, "a1")).containsExactly("Backstay a0 away: resolved");
+    assertThat(round(Scope.ONLY_NOTIFIED, "a1"))
+        .containsExactly("Backstay a0 unreachable: resolved");
     assertThat(round(Scope.ONLY_NOTIFIED)).isEmpty();
   }
 }

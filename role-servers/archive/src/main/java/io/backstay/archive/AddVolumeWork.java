@@ -22,7 +22,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Adds a volume to this archive. If the volume was cleared earlier, its points are undeleted. If
+ * Adds a volume to this archive. If the volume was deleted earlier, its points are undeleted. If
  * its metadata was lost, its existing images are reused.
  */
 final class AddVolumeWork implements OperationTask<ArchiveVolume, Work.AddVolume> {

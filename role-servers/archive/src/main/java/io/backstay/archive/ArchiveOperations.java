@@ -56,7 +56,7 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
   private final AddVolumeWork addWork;
   private final UpdateVolumeWork<Work.Resize> resizeWork;
   private final UpdateVolumeWork<Work.SetVolume> setVolumeWork;
-  private final ClearVolumeWork clearWork;
+  private final DeleteVolumeWork deleteVolumeWork;
   private final ReadPointWork<Work.Restore> restoreWork;
   private final ReadPointWork<Work.Verify> verifyWork;
   private final ReadPointWork<RestoreDrillRequest> drillWork;
@@ -95,7 +95,8 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
         new UpdateVolumeWork<>(context, record -> new WorkResult.VolumeResized(record.sizeBytes()));
     this.setVolumeWork =
         new UpdateVolumeWork<>(context, record -> new WorkResult.VolumeSet(record.version()));
-    this.clearWork = new ClearVolumeWork(context, store, diffStores, points, validator, deleted);
+    this.deleteVolumeWork =
+        new DeleteVolumeWork(context, store, diffStores, points, validator, deleted);
     this.restoreWork =
         new ReadPointWork<>(
             context,
@@ -145,7 +146,7 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
       case Work.AddVolume add -> new BoundTask<>(addWork, add);
       case Work.Resize resize -> new BoundTask<>(resizeWork, resize);
       case Work.SetVolume set -> new BoundTask<>(setVolumeWork, set);
-      case Work.ClearVolume clear -> new BoundTask<>(clearWork, clear);
+      case Work.DeleteVolume deletion -> new BoundTask<>(deleteVolumeWork, deletion);
       case Work.Restore restore -> new BoundTask<>(restoreWork, restore);
       case Work.Verify verify -> new BoundTask<>(verifyWork, verify);
       case RestoreDrillRequest drill -> new BoundTask<>(drillWork, drill);
@@ -185,7 +186,7 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
   public void prepare(Command.StartOperation start)
       throws BackstayException, IOException, InterruptedException {
     staleVolumes.quarantine(start.work());
-    if (start.work() instanceof Work.ClearVolume) ingestService.preempt(start.volume());
+    if (start.work() instanceof Work.DeleteVolume) ingestService.preempt(start.volume());
   }
 
   @Override
@@ -195,7 +196,7 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
     BoundTask<ArchiveVolume, ?> boundTask = taskFor(start.work());
     if (start.work() instanceof Work.AddVolume add && AddVolumeWork.isSame(before, add))
       return before;
-    if (before.isDeleted()) requireAllowedWhenCleared(start);
+    if (before.isDeleted()) requireAllowedWhenDeleted(start);
     ArchiveVolume.TABLE.admit(
         start.volume(), before.state(), start.work().kind(), runningKinds(start, running));
     boolean mayDestroy =
@@ -206,14 +207,14 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
     return boundTask.admit(mayDestroy ? locks.applyLocks(before) : before, start);
   }
 
-  /** A cleared volume can only be read, undeleted or permanently deleted. */
-  private static void requireAllowedWhenCleared(Command.StartOperation start)
+  /** A deleted volume can only be read, undeleted or purged. */
+  private static void requireAllowedWhenDeleted(Command.StartOperation start)
       throws BackstayException {
     switch (start.work().kind()) {
-      case RESTORE, VERIFY, CLEAR_VOLUME -> {}
+      case RESTORE, VERIFY, DELETE_VOLUME -> {}
       default ->
           throw ErrorCode.WRONG_STATE
-              .exception("the volume was cleared")
+              .exception("the volume was deleted")
               .attempted("%s of %s".formatted(start.work().kind().externalName(), start.volume()))
               .next(
                   "undelete the volume first: backstay volume undelete "

@@ -58,15 +58,15 @@ final class HealReadService {
 
   private StoredBlocks readDiff(ReadBlocks wanted, String sidecarName) throws IOException {
     DiffStore diffs = diffStores.diffStore(wanted.volume());
-    Optional<StoredDiff> kept =
+    Optional<StoredDiff> stored =
         diffs.all().touching(wanted.gid(), wanted.gid()).stream()
             .filter(diff ->
                 DiffSidecar.fileNameOf(diff.session().number(), diff.diff()).equals(sidecarName))
             .findFirst();
-    Optional<DiffStore.Pin> pinned = kept.flatMap(diff -> diffs.pin(List.of(diff)));
+    Optional<DiffStore.Pin> pinned = stored.flatMap(diff -> diffs.pin(List.of(diff)));
     if (pinned.isEmpty()) return none(wanted);
     try (DiffStore.Pin pin = pinned.get();
-        BlockDevice device = pin.open(kept.get())) {
+        BlockDevice device = pin.open(stored.get())) {
       return new StoredBlocks(blocks(wanted, device.sizeBytes(), device::read), 0);
     }
   }

@@ -203,7 +203,7 @@ final class PointCommandHandler {
     }
   }
 
-  /** Size of all images and diffs, including a partial image. Empty if the volume was cleared. */
+  /** Size of all images and diffs, including a partial image. Empty if the volume was deleted. */
   Optional<Long> storedBytes(ArchiveVolume volume) {
     if (volume.state() == ArchiveVolume.State.CLEAR) return Optional.empty();
     long images = volume.images().stream().mapToLong(image -> image.point().storedBytes()).sum();

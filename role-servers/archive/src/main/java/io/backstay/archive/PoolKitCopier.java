@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Copies an archive's recovery kit and its copy of the catalog to each disk of its pool, as plain
- * files. The disks and the passphrase are then enough to restore the group on another machine.
+ * files. The disks and the passphrase are then enough to restore the group on another host.
  */
 public final class PoolKitCopier {
   private static final Logger LOG = LoggerFactory.getLogger(PoolKitCopier.class);

@@ -309,7 +309,7 @@ final class ReplicationAttempt {
 
   private void begin(Channel channel) throws BackstayException, IOException, InterruptedException {
     SignedContent signed =
-        owner.store().get(volume).signed().orElseThrow(() -> new IOException("it was cleared"));
+        owner.store().get(volume).signed().orElseThrow(() -> new IOException("it was deleted"));
     channel.send(Frame.of(new Message.OpenWdiffs(signed)));
     switch (channel.receive().message()) {
       case Message.WdiffsReady(Optional<SignedContent> newer) -> {

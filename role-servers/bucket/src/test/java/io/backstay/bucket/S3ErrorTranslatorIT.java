@@ -74,10 +74,10 @@ class S3ErrorTranslatorIT {
     String body =
         "<Error><Code>%s</Code><Message>for %s</Message></Error>"
             .formatted(error, LocalS3Server.KEYS.accessKey());
-    ErrorInfo refusal = downloadError(answering(status, body));
-    assertThat(refusal.code()).isEqualTo(code);
-    assertThat(refusal.message()).contains(words);
-    assertThat(refusal.toString()).doesNotContain(LocalS3Server.KEYS.accessKey());
+    ErrorInfo translated = downloadError(answering(status, body));
+    assertThat(translated.code()).isEqualTo(code);
+    assertThat(translated.message()).contains(words);
+    assertThat(translated.toString()).doesNotContain(LocalS3Server.KEYS.accessKey());
   }
 
   @Test

@@ -80,7 +80,7 @@ sealed interface CatalogChange {
   /** Since format version 3. */
   record ScheduleRemoved(String name) implements CatalogChange {}
 
-  /** Changes to the passes of the console. Since format version 4. */
+  /** Changes to the tokens of the console. Since format version 4. */
   sealed interface TokenChange extends CatalogChange {}
 
   record TokenRecorded(AccessToken token, Instant at) implements TokenChange {}

@@ -167,7 +167,7 @@ final class CatalogRules {
   /**
    * The first record of a volume gets its reservation's epoch as its version, and each reservation
    * writes at most one version. Versions therefore never exceed the epoch. Epochs never decrease,
-   * so a cleared volume's record is never newer than the record of a later volume with the same
+   * so a deleted volume's record is never newer than the record of a later volume with the same
    * name. The first version also identifies the volume permanently.
    */
   private static VolumeRecord withAssignedVersion(
@@ -316,8 +316,8 @@ final class CatalogRules {
     return switch (operation) {
       case ADD_VOLUME -> true;
       // Allowed even if the record is gone, because a server may have been offline when the volume
-      // was cleared. A catalog that lost its files knows no earlier epochs.
-      case CLEAR_VOLUME ->
+      // was deleted. A catalog that lost its files knows no earlier epochs.
+      case DELETE_VOLUME ->
           state.volumes().containsKey(volume) || state.epochs().containsKey(volume);
       default -> state.volumes().containsKey(volume);
     };

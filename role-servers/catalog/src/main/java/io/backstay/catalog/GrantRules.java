@@ -14,7 +14,7 @@ import java.util.Optional;
 
 /**
  * Manages the permissions that operators have granted. A grant for a run lasts until the run is
- * over. Permitted paths last until the volume is cleared or, for a dqlite cluster, until its
+ * over. Permitted paths last until the volume is deleted or, for a dqlite cluster, until its
  * recovery is over. The servers verify the signatures.
  */
 final class GrantRules {

@@ -190,7 +190,8 @@ final class RaftCatalogStore implements CatalogStore {
     RaftServerConfigKeys.Log.setSegmentCacheNumMax(all, 2);
     RaftServerConfigKeys.Log.setSegmentCacheSizeMax(all, SizeInBytes.valueOf("8MB"));
     RaftServerConfigKeys.Log.setLogMetadataEnabled(all, false);
-    // A node that is away must not make the others keep their logs. It gets a snapshot instead.
+    // A node that is unreachable must not make the others keep their logs. It gets a snapshot
+    // instead.
     RaftServerConfigKeys.Log.setPurgeUptoSnapshotIndex(all, true);
     RaftServerConfigKeys.Snapshot.setAutoTriggerEnabled(all, true);
     RaftServerConfigKeys.Snapshot.setAutoTriggerThreshold(all, ENTRIES_PER_SNAPSHOT);

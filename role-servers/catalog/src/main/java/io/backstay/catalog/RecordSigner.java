@@ -56,11 +56,11 @@ public interface RecordSigner {
   }
 
   /**
-   * Checks that an operator signed the pass.
+   * Checks that an operator signed the token.
    *
    * @throws BackstayException {@code not-authorised}
    */
   default AccessToken verifyToken(SignedContent signed) throws BackstayException {
-    throw ErrorCode.NOT_AUTHORISED.exception("this catalog does not accept passes");
+    throw ErrorCode.NOT_AUTHORISED.exception("this catalog does not accept tokens");
   }
 }

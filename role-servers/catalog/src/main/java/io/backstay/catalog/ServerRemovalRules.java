@@ -29,7 +29,7 @@ final class ServerRemovalRules {
     if (error.isPresent()) return CatalogRules.refused(state, error.get());
     List<CatalogChange> changes =
         new ArrayList<>(List.of(new CatalogChange.ServerRemoved(remove.name())));
-    // A compromised gateway may have seen any pass.
+    // A compromised gateway may have seen any token.
     if (server.record().role() == Role.GATEWAY)
       changes.add(new CatalogChange.AllTokensRevoked(now));
     return CatalogRules.changed(state, changes, new Reply.Done());

@@ -8,9 +8,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The catalog's knowledge of console passes.
+ * The catalog's knowledge of console tokens.
  *
- * @param recorded passes in use, in the order of recording; at most {@link #RECORDED_MAX}
+ * @param recorded tokens in use, in the order of recording; at most {@link #RECORDED_MAX}
  */
 record TokenRegistry(List<AccessToken> recorded, RevocationList revocations) {
   static final TokenRegistry EMPTY = new TokenRegistry(List.of(), RevocationList.NONE);

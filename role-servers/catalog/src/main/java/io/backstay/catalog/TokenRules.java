@@ -12,7 +12,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
-/** Records and revokes console passes. */
+/** Records and revokes console tokens. */
 final class TokenRules {
   private TokenRules() {}
 
@@ -23,7 +23,7 @@ final class TokenRules {
       token.requireValid(state.tokens().revocations(), now);
       return state.tokens().find(token.id()).isPresent()
           ? CatalogRules.refused(
-              state, ErrorInfo.of(ErrorCode.ALREADY_EXISTS, "the pass has already been recorded"))
+              state, ErrorInfo.of(ErrorCode.ALREADY_EXISTS, "the token has already been recorded"))
           : done(state, new CatalogChange.TokenRecorded(token, now));
     } catch (BackstayException e) {
       return CatalogRules.refused(state, e.error());
@@ -44,7 +44,7 @@ final class TokenRules {
     Optional<AccessToken> known = state.tokens().find(id.get());
     if (known.isPresent()) return revoke(state, known.get(), now);
     // An unused link is not recorded, so assume the latest possible times.
-    // A name must stay usable for new passes, though.
+    // A name must stay usable for new tokens, though.
     Instant issued = AccessToken.isValidId(id.get()) ? now.plus(AccessToken.LINK_VALID_FOR) : now;
     Instant end = issued.plus(AccessToken.Right.SEE.maxLifetime(AccessToken.Kind.SCRIPT));
     return done(

@@ -83,10 +83,10 @@ class CatalogCopyImporterTest {
 
   /** It is possible that no backup of the volume has run since the recovery. */
   @Test
-  void aVolumeCanBeClearedImmediately() throws Exception {
+  void aVolumeCanBeDeletedImmediately() throws Exception {
     copyOf(stateWithVolume("vol0")).store(directory);
-    Command.ReserveVolume clear = reserve("vol0", OperationKind.CLEAR_VOLUME, "run");
-    assertThat(reservationOf(CatalogFixtures.decide(begun(), clear).reply()).volume())
+    Command.ReserveVolume deletion = reserve("vol0", OperationKind.DELETE_VOLUME, "run");
+    assertThat(reservationOf(CatalogFixtures.decide(begun(), deletion).reply()).volume())
         .isEqualTo("vol0");
   }
 

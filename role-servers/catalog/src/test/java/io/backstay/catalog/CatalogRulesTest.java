@@ -219,22 +219,22 @@ class CatalogRulesTest {
 
   @Test
   void anUnknownVolumeIsNotReservedForOperationsThatNeedItToExist() {
-    for (OperationKind kind : List.of(FULL_BACKUP, HASH_BACKUP, DELETE_POINT, CLEAR_VOLUME)) {
+    for (OperationKind kind : List.of(FULL_BACKUP, HASH_BACKUP, DELETE_POINT, DELETE_VOLUME)) {
       assertThat(errorCode(decide(EMPTY, reserve("vol0", kind, "r")).reply()))
           .isEqualTo(ErrorCode.UNKNOWN_VOLUME);
     }
   }
 
-  /** A server may have been offline when the volume was cleared. */
+  /** A server may have been offline when the volume was deleted. */
   @Test
-  void aVolumeIsClearedAgainAfterItsRecordIsGone() {
-    CatalogState cleared =
+  void aVolumeIsDeletedAgainAfterItsRecordIsGone() {
+    CatalogState deleted =
         stateAfter(
             stateWithVolume("vol0"),
-            reserve("vol0", CLEAR_VOLUME, "r1"),
+            reserve("vol0", DELETE_VOLUME, "r1"),
             new Command.RemoveVolumeRecord(2, "vol0"),
             new Command.ReleaseReservation("vol0", 2));
-    assertThat(reservationOf(decide(cleared, reserve("vol0", CLEAR_VOLUME, "r2")).reply()).epoch())
+    assertThat(reservationOf(decide(deleted, reserve("vol0", DELETE_VOLUME, "r2")).reply()).epoch())
         .isEqualTo(3);
   }
 
@@ -259,7 +259,7 @@ class CatalogRulesTest {
         stateAfter(
             stateWithVolume("vol0"),
             reserve("vol0", FULL_BACKUP, "r1"),
-            supersede("vol0", CLEAR_VOLUME, "r2", 2));
+            supersede("vol0", DELETE_VOLUME, "r2", 2));
     for (long epoch : new long[] {0, 1, 2, 4}) {
       for (Command.ForCatalog command :
           List.of(
@@ -287,7 +287,7 @@ class CatalogRulesTest {
     CatalogState removed =
         stateAfter(
             stateWithVolume("vol0"),
-            reserve("vol0", CLEAR_VOLUME, "r1"),
+            reserve("vol0", DELETE_VOLUME, "r1"),
             new Command.RemoveVolumeRecord(2, "vol0"),
             new Command.ReleaseReservation("vol0", 2));
     assertThat(removed.volumes()).isEmpty();
@@ -322,15 +322,15 @@ class CatalogRulesTest {
     SignedContent signed = ((Reply.SignedRecord) decision.reply()).record();
     assertThat(Cbor.decodeVolumeRecord(signed).createdVersion()).contains(1L);
 
-    CatalogState cleared =
+    CatalogState deleted =
         stateAfter(
             stateWithVolume("vol0"),
-            reserve("vol0", CLEAR_VOLUME, "r1"),
+            reserve("vol0", DELETE_VOLUME, "r1"),
             new Command.RemoveVolumeRecord(2, "vol0"),
             new Command.ReleaseReservation("vol0", 2),
             reserve("vol0", ADD_VOLUME, "r2"),
             new Command.WriteVolumeRecord(3, record("vol0", 1)));
-    assertThat(cleared.volumes().get("vol0").record().createdVersion()).contains(3L);
+    assertThat(deleted.volumes().get("vol0").record().createdVersion()).contains(3L);
   }
 
   /** Rule K1: changed only by compare-and-set. */
@@ -368,7 +368,7 @@ class CatalogRulesTest {
 
   @Test
   void removingARecordIsIdempotent() {
-    CatalogState held = stateAfter(stateWithVolume("vol0"), reserve("vol0", CLEAR_VOLUME, "r1"));
+    CatalogState held = stateAfter(stateWithVolume("vol0"), reserve("vol0", DELETE_VOLUME, "r1"));
     Command.ForCatalog remove = new Command.RemoveVolumeRecord(2, "vol0");
     CatalogState removed = stateAfter(held, remove);
     assertThat(removed.volumes()).isEmpty();

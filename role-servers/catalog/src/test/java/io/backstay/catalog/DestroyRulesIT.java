@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 class DestroyRulesIT {
   /** The destructive operations that take a reservation. */
   private static final List<OperationKind> DESTROYING =
-      List.of(CLEAR_VOLUME, DELETE_POINT, APPLY, MERGE);
+      List.of(DELETE_VOLUME, DELETE_POINT, APPLY, MERGE);
 
   private static Reply ask(CatalogState state, OperationKind kind, String run, long epoch) {
     return decide(state, new Command.CheckDestroyAllowed("vol0", kind, run, epoch, NOON)).reply();
@@ -49,12 +49,13 @@ class DestroyRulesIT {
 
   @Test
   void aRunThatReleasedTheVolumeMayNeitherDestroyNorReserveAgain() {
-    CatalogState held = stateAfter(stateWithVolume("vol0"), reserve("vol0", CLEAR_VOLUME, "r1"));
+    CatalogState held = stateAfter(stateWithVolume("vol0"), reserve("vol0", DELETE_VOLUME, "r1"));
     CatalogState released = stateAfter(held, new Command.ReleaseReservation("vol0", 2));
-    assertThat(errorCode(ask(released, CLEAR_VOLUME, "r1", 2))).isEqualTo(ErrorCode.SUPERSEDED);
-    assertThat(errorCode(decide(released, reserve("vol0", CLEAR_VOLUME, "r1")).reply()))
+    assertThat(errorCode(ask(released, DELETE_VOLUME, "r1", 2))).isEqualTo(ErrorCode.SUPERSEDED);
+    assertThat(errorCode(decide(released, reserve("vol0", DELETE_VOLUME, "r1")).reply()))
         .isEqualTo(ErrorCode.SUPERSEDED);
-    assertThat(reservationOf(decide(released, reserve("vol0", CLEAR_VOLUME, "r2")).reply()).epoch())
+    assertThat(
+            reservationOf(decide(released, reserve("vol0", DELETE_VOLUME, "r2")).reply()).epoch())
         .as("another run is free to")
         .isEqualTo(3);
   }
@@ -62,7 +63,7 @@ class DestroyRulesIT {
   /** Rule G6. */
   @Test
   void aPendingCancelStopsOnlyThatOperationOfThatRun() {
-    CatalogState held = stateAfter(stateWithVolume("vol0"), reserve("vol0", CLEAR_VOLUME, "r1"));
+    CatalogState held = stateAfter(stateWithVolume("vol0"), reserve("vol0", DELETE_VOLUME, "r1"));
     CatalogState left = stateAfter(held, new Command.QueueCancel("r1/step", "r1"));
 
     assertThat(errorCode(decide(left, new Command.CheckResumeAllowed("r1/step", "r1")).reply()))
@@ -71,7 +72,7 @@ class DestroyRulesIT {
         .isEqualTo(new Reply.Done());
     assertThat(decide(left, new Command.CheckResumeAllowed("r1/undo", "r1")).reply())
         .isEqualTo(new Reply.Done());
-    assertThat(ask(left, CLEAR_VOLUME, "r1", 2)).isEqualTo(new Reply.Done());
+    assertThat(ask(left, DELETE_VOLUME, "r1", 2)).isEqualTo(new Reply.Done());
   }
 
   @Test
@@ -89,13 +90,13 @@ class DestroyRulesIT {
   /** A run may have been cancelled after the copy that the catalog started from was made. */
   @Test
   void permissionsFromBeforeACatalogRecoveryDestroyNothing() {
-    CatalogState copy = stateAfter(stateWithVolume("vol0"), reserve("vol0", CLEAR_VOLUME, "r1"));
-    assertThat(ask(copy, CLEAR_VOLUME, "r1", 2)).isEqualTo(new Reply.Done());
+    CatalogState copy = stateAfter(stateWithVolume("vol0"), reserve("vol0", DELETE_VOLUME, "r1"));
+    assertThat(ask(copy, DELETE_VOLUME, "r1", 2)).isEqualTo(new Reply.Done());
     long seen = copy.revision() + 5;
     CatalogState notified =
         with(copy, copy.ended(), Optional.of(new CatalogState.LostChanges(seen, NOON)));
     Command.CheckDestroyAllowed early =
-        new Command.CheckDestroyAllowed("vol0", CLEAR_VOLUME, "r1", 2, NOON.minusSeconds(1));
+        new Command.CheckDestroyAllowed("vol0", DELETE_VOLUME, "r1", 2, NOON.minusSeconds(1));
     assertThat(errorCode(decide(notified, early).reply())).isEqualTo(ErrorCode.SUPERSEDED);
     Command.CheckDestroyAllowed restore =
         new Command.CheckDestroyAllowed("vol0", RESTORE, "r2", 0, NOON.minusSeconds(1));
@@ -174,11 +175,11 @@ class DestroyRulesIT {
     CatalogState full = with(stateWithVolume("vol0"), ended);
     assertThat(errorCode(decide(full, new Command.EndRun("r")).reply()))
         .isEqualTo(ErrorCode.NO_SPACE);
-    Command.ReserveVolume clear = reserve("vol0", CLEAR_VOLUME, "r");
-    assertThat(errorCode(decide(full, clear).reply())).isEqualTo(ErrorCode.NO_SPACE);
+    Command.ReserveVolume deletion = reserve("vol0", DELETE_VOLUME, "r");
+    assertThat(errorCode(decide(full, deletion).reply())).isEqualTo(ErrorCode.NO_SPACE);
     reservationOf(decide(full, reserve("vol0", FULL_BACKUP, "r")).reply());
     Instant later = NOON.plus(Duration.ofDays(3));
-    reservationOf(CatalogRules.decide(full, clear, later, UNSIGNED).reply());
+    reservationOf(CatalogRules.decide(full, deletion, later, UNSIGNED).reply());
     assertThat(ended(full, later, "r").ended())
         .hasSize(CatalogState.ENDED_RETAINED_MIN)
         .containsKey("r");
@@ -248,7 +249,7 @@ class DestroyRulesIT {
   // ---- versions of records
 
   /**
-   * Rule M3: a server that was offline when the volume was cleared never mistakes the old record
+   * Rule M3: a server that was offline when the volume was deleted never mistakes the old record
    * for the newer one.
    */
   @Test
@@ -259,7 +260,7 @@ class DestroyRulesIT {
             reserve("vol0", SET_VOLUME, "r1"),
             new Command.WriteVolumeRecord(2, record("vol0", 2)),
             new Command.ReleaseReservation("vol0", 2),
-            reserve("vol0", CLEAR_VOLUME, "r2"),
+            reserve("vol0", DELETE_VOLUME, "r2"),
             new Command.RemoveVolumeRecord(3, "vol0"),
             new Command.ReleaseReservation("vol0", 3),
             reserve("vol0", ADD_VOLUME, "r3"));

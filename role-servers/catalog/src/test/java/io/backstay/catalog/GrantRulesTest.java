@@ -28,7 +28,7 @@ class GrantRulesTest {
         new Grant(
             "g",
             run,
-            "clear-volume",
+            "delete-volume",
             "vol0",
             Optional.empty(),
             "",
@@ -90,7 +90,7 @@ class GrantRulesTest {
 
   /** Rule U2. */
   @Test
-  void permittedPathsStayWithTheVolumeUntilItIsCleared() throws Exception {
+  void permittedPathsStayWithTheVolumeUntilItIsDeleted() throws Exception {
     SignedContent paths =
         UNSIGNED.sign(Cbor.write(new PathPermission("g", "vol0", List.of("n0:/dev/vol0"))));
     var permit = new Command.PermitPaths(paths);

@@ -32,7 +32,7 @@ final class NettyChannel implements Channel {
   private long queuedBytes;
   private long sendingBytes;
   private boolean receiverWaits;
-  private boolean reportDemand;
+  private boolean demandReportPending;
 
   /** The event loop's side. Any thread may call its methods. */
   interface Backend {
@@ -130,8 +130,8 @@ final class NettyChannel implements Channel {
     receiverWaits = true;
     try {
       while (closeReason.isEmpty() && queue.isEmpty()) {
-        if (reportDemand) backend.onDemand();
-        reportDemand = false;
+        if (demandReportPending) backend.onDemand();
+        demandReportPending = false;
         arrived.await();
       }
     } finally {
@@ -181,8 +181,8 @@ final class NettyChannel implements Channel {
   /** Calls {@link Backend#onDemand} once, as soon as {@link #hasWaitingReceiver} is true. */
   void reportDemand() {
     try (var _ = lock.acquire()) {
-      reportDemand = !(receiverWaits && queue.isEmpty());
-      if (!reportDemand) backend.onDemand();
+      demandReportPending = !(receiverWaits && queue.isEmpty());
+      if (!demandReportPending) backend.onDemand();
     }
   }
 

@@ -216,16 +216,16 @@ public final class NettyNetwork implements Network, AutoCloseable {
     }
   }
 
-  private record ConnectCallback(CompletableFuture<NettyChannel> onSuccess)
+  private record ConnectCallback(CompletableFuture<NettyChannel> result)
       implements HandshakeHandler.Callback {
     @Override
     public void onSuccess(NettyChannel channel) {
-      if (!onSuccess.complete(channel)) channel.close();
+      if (!result.complete(channel)) channel.close();
     }
 
     @Override
     public void onFailure(String reason) {
-      onSuccess.completeExceptionally(new IOException(reason));
+      result.completeExceptionally(new IOException(reason));
     }
   }
 }

@@ -26,8 +26,8 @@ public final class GrantRedeemer {
    * volume.
    */
   public <M extends VolumeMetadata<M>> M redeem(
-      M before, Command.StartOperation start, Work.ClearVolume clear) throws BackstayException {
-    return redeem(before, start, "clear-volume", clear.grantTarget());
+      M before, Command.StartOperation start, Work.DeleteVolume deletion) throws BackstayException {
+    return redeem(before, start, "delete-volume", deletion.grantTarget());
   }
 
   /**

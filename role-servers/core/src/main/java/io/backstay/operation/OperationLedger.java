@@ -38,10 +38,10 @@ public record OperationLedger(
   static final int BACKUPS_MAX = 50;
 
   /**
-   * How many backup entries and how many repeatable entries survive a clear, because their runs may
-   * still request the result. A cleared volume's ledger is kept forever.
+   * How many backup entries and how many repeatable entries survive a deletion, because their runs
+   * may still request the result. A deleted volume's ledger is kept forever.
    */
-  static final int CLEARED_MAX = 5;
+  static final int DELETED_MAX = 5;
 
   /** Minimum number of entries to keep regardless of age, in case the clock was changed. */
   static final int RETAINED_MIN = 50;
@@ -80,7 +80,7 @@ public record OperationLedger(
     List<LedgerEntry> next = new ArrayList<>();
     boolean known = find(entry.operation()).isPresent();
     if (!known) next.add(entry);
-    boolean isCleared = entry.work() instanceof Work.ClearVolume && entry.state() == State.DONE;
+    boolean isDeleted = entry.work() instanceof Work.DeleteVolume && entry.state() == State.DONE;
     int repeatable = 0;
     int backups = 0;
     int drills = 0;
@@ -93,8 +93,8 @@ public record OperationLedger(
       else if (isDrill(old)) next.add(old);
       else if (isVerification(old) && ++verifications == 1) next.add(old);
       else if (old.work().kind().isRepeatable()
-          && ++repeatable > (isCleared ? CLEARED_MAX : REPEATABLE_MAX)) continue;
-      else if (isBackup(old) && ++backups > (isCleared ? CLEARED_MAX : BACKUPS_MAX)) continue;
+          && ++repeatable > (isDeleted ? DELETED_MAX : REPEATABLE_MAX)) continue;
+      else if (isBackup(old) && ++backups > (isDeleted ? DELETED_MAX : BACKUPS_MAX)) continue;
       else if (++others <= RETAINED_MIN || old.changed().plus(RETENTION).isAfter(now))
         next.add(old);
     }
@@ -143,7 +143,7 @@ public record OperationLedger(
    * The ledger for a volume recovered after deletion: its own operations, plus the epochs and used
    * grants recorded while it was deleted.
    *
-   * @param since the ledger kept under the same name since the volume was cleared
+   * @param since the ledger kept under the same name since the volume was deleted
    */
   public OperationLedger mergeAfterUndelete(OperationLedger since) {
     return new OperationLedger(

@@ -51,7 +51,7 @@ public final class RunningOperation implements TransferListener {
   private Optional<StopReason> stop = Optional.empty();
   private boolean isServerStopping;
   private Optional<AutoCloseable> interruptible = Optional.empty();
-  private final CountDownLatch markFinished = new CountDownLatch(1);
+  private final CountDownLatch finished = new CountDownLatch(1);
 
   RunningOperation(
       Env env, String volume, LedgerEntry entry, CrashLoopBreaker.TrackedWork crashTracker) {
@@ -264,14 +264,14 @@ public final class RunningOperation implements TransferListener {
   }
 
   void markFinished() {
-    markFinished.countDown();
+    finished.countDown();
   }
 
   boolean isFinished() {
-    return markFinished.getCount() == 0;
+    return finished.getCount() == 0;
   }
 
   void awaitFinished() throws InterruptedException {
-    markFinished.await();
+    finished.await();
   }
 }

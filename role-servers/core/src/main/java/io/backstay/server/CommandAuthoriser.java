@@ -76,7 +76,7 @@ public final class CommandAuthoriser {
   }
 
   /**
-   * The content of a point is for operators, and for gateways with a pass, which the caller must
+   * The content of a point is for operators, and for gateways with a token, which the caller must
    * check. An archive also accepts its own certificate, which commands on its host use: whoever has
    * that key can read the archive's files anyway.
    */
@@ -86,11 +86,11 @@ public final class CommandAuthoriser {
         || peer.role() == Role.GATEWAY && open.token().isPresent()
         || peer.role() == Role.ARCHIVE && peer.name().equals(archive)) return;
     throw ErrorCode.NOT_AUTHORISED
-        .exception("reading a restore point requires an operator key or a pass")
+        .exception("reading a restore point requires an operator key or an access token")
         .attempted("read gid %d of %s".formatted(open.gid(), open.volume()))
         .found("the request came from the %s %s".formatted(peer.role().externalName(), peer.name()))
         .next(
-            "run the command on the group's first host, on an operator's machine, or on the host of "
+            "run the command on the group's first host, on an operator's host, or on the host of "
                 + archive);
   }
 
@@ -122,7 +122,7 @@ public final class CommandAuthoriser {
       // needed to diagnose a lost source
       case Command.FindDefaultPaths _, Command.QueryPaths _, Command.ExamineDevice _ ->
           with(RUNS, Role.GATEWAY);
-      // the console; a gateway must present a pass that an operator signed
+      // the console; a gateway must present a token that an operator signed
       case Command.RegisterToken _, Command.SignOut _ -> EnumSet.of(Role.OPERATOR, Role.GATEWAY);
       case Command.ListTokens _, Command.RevokeTokens _, Command.PrepareLogin _ -> OPERATOR;
       case Command.ForConsole _ -> EnumSet.of(Role.GATEWAY);

@@ -41,13 +41,14 @@ public interface GrantVerifier {
   }
 
   /**
-   * Checks the signature of a console pass. See {@link AccessToken#requireAccess(AccessToken.Right,
-   * String, io.backstay.model.RevocationList, java.time.Instant)} for the remaining checks.
+   * Checks the signature of a console token. See {@link
+   * AccessToken#requireAccess(AccessToken.Right, String, io.backstay.model.RevocationList,
+   * java.time.Instant)} for the remaining checks.
    *
    * @throws BackstayException {@code not-authorised}
    */
   default AccessToken verifyToken(SignedContent signed) throws BackstayException {
-    throw ErrorCode.NOT_AUTHORISED.exception("this server does not accept passes");
+    throw ErrorCode.NOT_AUTHORISED.exception("this server does not accept tokens");
   }
 
   /**

@@ -43,15 +43,15 @@ public final class LiveRangeSource implements RangeSource {
   @Override
   public ImageRange read(long offset, BufferPool.Lease lease) throws IOException {
     int length = (int) Math.min(Message.ImageChunk.RANGE_BYTES, sizeBytes - offset);
-    boolean kept = false;
+    boolean leaseTransferred = false;
     try {
       ByteBuffer buffer = lease.buffer().clear().limit(readableBytes(offset, length));
       readLocatingError(offset, buffer);
       ImageRange range = ImageRange.of(offset, buffer.flip().limit(length), lease);
-      kept = range instanceof ImageRange.Chunk;
+      leaseTransferred = range instanceof ImageRange.Chunk;
       return range;
     } finally {
-      if (!kept) lease.close();
+      if (!leaseTransferred) lease.close();
     }
   }
 

@@ -17,7 +17,7 @@ final class ReceiverHashes {
       ImageChunk.RANGE_BYTES / Payload.CHECKSUM_BLOCK * Integer.BYTES;
 
   private final CloseableLock lock = new CloseableLock();
-  private final Condition add = lock.newCondition();
+  private final Condition batchArrived = lock.newCondition();
 
   /** Received messages, keyed by first range. The receiver may be far ahead of the sender. */
   private final TreeMap<Long, HashBatch> batches = new TreeMap<>();
@@ -72,7 +72,7 @@ final class ReceiverHashes {
     long ranges = message.hashes().toArray().length / ImageChunk.HASH_BYTES;
     try (var _ = lock.acquire()) {
       reached = message.offset();
-      add.signalAll();
+      batchArrived.signalAll();
       if (message.offset() + ranges * ImageChunk.RANGE_BYTES <= requested) return;
       batches.put(
           message.offset(),
@@ -93,7 +93,7 @@ final class ReceiverHashes {
   void finish() {
     try (var _ = lock.acquire()) {
       finished = true;
-      add.signalAll();
+      batchArrived.signalAll();
     }
   }
 
@@ -112,7 +112,7 @@ final class ReceiverHashes {
           if (range.isPresent()) return range;
         }
         if (finished || offset < reached) return Optional.empty();
-        add.await();
+        batchArrived.await();
       }
     }
   }

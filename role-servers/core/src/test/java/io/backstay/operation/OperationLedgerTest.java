@@ -41,7 +41,7 @@ class OperationLedgerTest {
         OperationLedger.EMPTY
             .withEntry(
                 entry(
-                    "run/delete", new Work.ClearVolume(Optional.empty(), false), State.DONE, NOON),
+                    "run/delete", new Work.DeleteVolume(Optional.empty(), false), State.DONE, NOON),
                 NOON)
             .withEntry(snapshot(0, State.RUNNING), NOON);
     for (int i = 1; i <= 1000; i++) ledger = ledger.withEntry(snapshot(i, State.DONE), NOON);
@@ -55,7 +55,7 @@ class OperationLedgerTest {
 
   /** Rule G10. */
   @Test
-  void aYearOfHourlyBackupsLeavesFewEntriesAndAClearedVolumeFewer() {
+  void aYearOfHourlyBackupsLeavesFewEntriesAndADeletedVolumeFewer() {
     OperationLedger ledger = OperationLedger.EMPTY;
     Instant at = NOON;
     for (int hour = 0; hour < 365 * 24; hour++, at = at.plusSeconds(3600)) {
@@ -66,9 +66,9 @@ class OperationLedgerTest {
     assertThat(ledger.entries())
         .hasSizeLessThan(OperationLedger.BACKUPS_MAX + OperationLedger.REPEATABLE_MAX + 5);
     assertThat(ledger.find("backup/8759")).isPresent();
-    Work clear = new Work.ClearVolume(Optional.empty(), false);
-    ledger = ledger.withEntry(entry("clear", clear, State.DONE, at), at);
-    assertThat(ledger.entries()).hasSize(1 + 2 * OperationLedger.CLEARED_MAX);
+    Work deletion = new Work.DeleteVolume(Optional.empty(), false);
+    ledger = ledger.withEntry(entry("delete", deletion, State.DONE, at), at);
+    assertThat(ledger.entries()).hasSize(1 + 2 * OperationLedger.DELETED_MAX);
   }
 
   /** Rule G10. */

@@ -169,7 +169,7 @@ class SignatureVerifierIT {
     return new Grant(
         group,
         "run1",
-        "clear-volume",
+        "delete-volume",
         "vol0",
         Optional.empty(),
         "",

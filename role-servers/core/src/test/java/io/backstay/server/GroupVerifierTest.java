@@ -21,8 +21,8 @@ class GroupVerifierTest {
   private final FixedGroupKeys keys = new FixedGroupKeys();
   private final ManualEnv time = new ManualEnv(Instant.parse("2026-12-22T12:00:00Z"), 1);
 
-  private GroupVerifier at(String server, String node) {
-    return new GroupVerifier(keys.signatureVerifier(), server, node, time);
+  private GroupVerifier at(String server, String host) {
+    return new GroupVerifier(keys.signatureVerifier(), server, host, time);
   }
 
   private SignedContent grant(Optional<String> server) {

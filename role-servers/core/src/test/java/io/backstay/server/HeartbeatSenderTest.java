@@ -38,7 +38,7 @@ class HeartbeatSenderTest {
   @Test
   void aWitnessWithoutProofNeitherStopsNorDelaysAServer() throws Exception {
     for (ErrorCode code : List.of(ErrorCode.ALREADY_RUNNING, ErrorCode.STARTING)) {
-      ErrorInfo lie = ErrorInfo.of(code, "another machine");
+      ErrorInfo lie = ErrorInfo.of(code, "another host");
       send(_ -> new Reply.Refused(lie));
       send(own -> new Reply.DuplicateServer(lie, own));
       send(own ->
@@ -54,7 +54,7 @@ class HeartbeatSenderTest {
 
   @Test
   void theOriginalsHeartbeatStopsACopy() {
-    ErrorInfo truth = ErrorInfo.of(ErrorCode.ALREADY_RUNNING, "another machine");
+    ErrorInfo truth = ErrorInfo.of(ErrorCode.ALREADY_RUNNING, "another host");
     assertThatThrownBy(() ->
             send(own ->
                 new Reply.DuplicateServer(

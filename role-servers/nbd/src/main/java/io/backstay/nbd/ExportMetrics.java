@@ -73,7 +73,7 @@ final class ExportMetrics {
   private final List<Meter> registered = new ArrayList<>();
   private final Timer[] requests = new Timer[Kind.ALL.length];
   private final Counter[] errors = new Counter[Kind.ALL.length];
-  private final Counter recordRejected;
+  private final Counter rejected;
 
   /** Bytes transferred, by kind of request. Written only by the event loop. */
   private final AtomicLongArray bytes = new AtomicLongArray(Kind.ALL.length);
@@ -93,7 +93,7 @@ final class ExportMetrics {
     Tags tags = Tags.of("volume", volume);
     for (Kind kind : Kind.ALL)
       register(kind, tags.and("kind", kind.name().toLowerCase(Locale.ROOT)));
-    recordRejected =
+    rejected =
         registered(
             Counter.builder("backstay.nbd.refused")
                 .description("invalid requests: malformed, misaligned or out of range")
@@ -155,7 +155,7 @@ final class ExportMetrics {
   }
 
   void recordRejected() {
-    recordRejected.increment();
+    rejected.increment();
   }
 
   /** Called when the reply will be sent at the end of the batch. */

@@ -67,7 +67,7 @@ final class TransmissionHandler extends ChannelInboundHandlerAdapter {
   private boolean wrote;
   private boolean dispatched;
   private boolean closing;
-  private boolean markClosed;
+  private boolean closed;
 
   TransmissionHandler(
       ServedExport served,
@@ -90,7 +90,7 @@ final class TransmissionHandler extends ChannelInboundHandlerAdapter {
   public void channelRead(ChannelHandlerContext from, Object message) throws NbdProtocolException {
     ByteBuf in = (ByteBuf) message;
     flowControl.barrier().onBytesReceived(in.readableBytes());
-    if (markClosed) in.release();
+    if (closed) in.release();
     else if (hasHeldData()) held = Unpooled.wrappedBuffer(held, in);
     else consumeAll(in);
   }
@@ -100,14 +100,11 @@ final class TransmissionHandler extends ChannelInboundHandlerAdapter {
     held = Unpooled.EMPTY_BUFFER;
     meters.updateClock();
     try {
-      while (in.isReadable()
-          && !closing
-          && !markClosed
-          && (isMidRequest() || !flowControl.isFull())) {
+      while (in.isReadable() && !closing && !closed && (isMidRequest() || !flowControl.isFull())) {
         consume(in);
         if (!isMidRequest()) flowControl.barrier().onRequestStart(in.readableBytes());
       }
-      if (in.isReadable() && !closing && !markClosed) held = in.retain();
+      if (in.isReadable() && !closing && !closed) held = in.retain();
     } finally {
       in.release();
     }
@@ -120,7 +117,7 @@ final class TransmissionHandler extends ChannelInboundHandlerAdapter {
 
   /** Processes the held-back data once there is capacity again. */
   void resume() {
-    if (markClosed) return;
+    if (closed) return;
     try {
       consumeAll(held);
       channelReadComplete(context);
@@ -315,7 +312,7 @@ final class TransmissionHandler extends ChannelInboundHandlerAdapter {
   void flushReplies() {
     replies.flush();
     flowControl.barrier().runReadyTasks();
-    if (markClosed) return;
+    if (closed) return;
     if (closing && flowControl.hasNoDeferred()) flushAndClose();
     else flowControl.updateAutoRead();
   }
@@ -330,7 +327,7 @@ final class TransmissionHandler extends ChannelInboundHandlerAdapter {
     flowControl.onDeferredCompleted(request);
     meters.recordDeferredReply(request);
     if (request.error == Errno.ESHUTDOWN) suspend();
-    boolean sends = !markClosed;
+    boolean sends = !closed;
     if (sends) replies.writeDeferred(request);
     request.release();
     served.onDeferredCompleted();
@@ -339,7 +336,7 @@ final class TransmissionHandler extends ChannelInboundHandlerAdapter {
 
   @Override
   public void channelWritabilityChanged(ChannelHandlerContext from) {
-    if (!markClosed) flowControl.updateAutoRead();
+    if (!closed) flowControl.updateAutoRead();
   }
 
   // ---- opening and closing
@@ -353,7 +350,7 @@ final class TransmissionHandler extends ChannelInboundHandlerAdapter {
 
   /** Stops accepting requests, and closes the connection after the last reply. */
   void closeGracefully() {
-    if (markClosed || closing) return;
+    if (closed || closing) return;
     closing = true;
     flushReplies();
   }
@@ -370,7 +367,7 @@ final class TransmissionHandler extends ChannelInboundHandlerAdapter {
    * reconnects then resends them, whereas an error reply would reach the application.
    */
   private void suspend() {
-    if (markClosed) return;
+    if (closed) return;
     LOG.info("{} is unavailable; {} must reconnect", export.name(), client.name());
     markClosed();
     replies.flush();
@@ -379,7 +376,7 @@ final class TransmissionHandler extends ChannelInboundHandlerAdapter {
 
   /** Closes the connection immediately, discarding requests not yet passed to the export. */
   void abort(String reason) {
-    if (markClosed) return;
+    if (closed) return;
     LOG.warn("connection from {} to {} closed: {}", client.name(), export.name(), reason);
     markClosed();
     replies.flush();
@@ -404,8 +401,8 @@ final class TransmissionHandler extends ChannelInboundHandlerAdapter {
   }
 
   private void markClosed() {
-    if (markClosed) return;
-    markClosed = true;
+    if (closed) return;
+    closed = true;
     notifyBatchEnd();
     if (writing != null) {
       flowControl.onWriteReceived(writing);

@@ -336,7 +336,7 @@ final class NameStore {
   }
 
   /**
-   * Copies the store to a connected disk that is new or was away, and then makes it present. Its
+   * Copies the store to a connected disk that is new or was missing, and then makes it present. Its
    * label changes last, so until then its own older state stays readable.
    */
   void admitDisk(PoolDisk disk) throws IOException {

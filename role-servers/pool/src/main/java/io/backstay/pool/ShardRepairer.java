@@ -407,7 +407,7 @@ final class ShardRepairer {
 
   /**
    * Deletes the shard files on a disk that belong to no file. A crash leaves such files behind, and
-   * so does a deletion while the disk is away.
+   * so does a deletion while the disk is missing.
    */
   void deleteOrphans(PoolDisk disk) throws IOException, InterruptedException {
     for (String folder : list(disk, DiskHandle::shardDirectory)) {

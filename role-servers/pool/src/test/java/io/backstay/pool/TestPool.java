@@ -67,7 +67,7 @@ public final class TestPool implements AutoCloseable {
     }
   }
 
-  /** Opens the pool on copies of some of its disks, as on another machine. */
+  /** Opens the pool on copies of some of its disks, as on another host. */
   public TestPool openOnCopies(Map<String, MemoryDisk> copies) throws IOException {
     TestPool other = new TestPool(settings.scheme().toString(), settings.paths().size());
     settings.paths().forEach(other.mounts::unplug);

@@ -18,7 +18,7 @@ import java.util.Collection;
 /** The proxy's operations. The only one is removing a volume. */
 final class ProxyOperationHandler
     implements OperationHandler<ProxyVolumeMetadata>,
-        OperationTask<ProxyVolumeMetadata, Work.ClearVolume> {
+        OperationTask<ProxyVolumeMetadata, Work.DeleteVolume> {
   private final ServerContext context;
   private final VolumeMetadataStore<ProxyVolumeMetadata> store;
   private final ProxyVolumeRegistry volumes;
@@ -37,7 +37,7 @@ final class ProxyOperationHandler
 
   @Override
   public BoundTask<ProxyVolumeMetadata, ?> taskFor(Work work) throws BackstayException {
-    if (work instanceof Work.ClearVolume clear) return new BoundTask<>(this, clear);
+    if (work instanceof Work.DeleteVolume deletion) return new BoundTask<>(this, deletion);
     throw OperationHandler.unsupportedError("a proxy", work);
   }
 
@@ -52,15 +52,16 @@ final class ProxyOperationHandler
 
   @Override
   public ProxyVolumeMetadata admit(
-      ProxyVolumeMetadata before, Command.StartOperation start, Work.ClearVolume clear)
+      ProxyVolumeMetadata before, Command.StartOperation start, Work.DeleteVolume deletion)
       throws BackstayException {
     boolean holdsDiffs =
         volumes.find(start.volume()).map(volume -> volume.spool().count() > 0).orElse(false);
-    return holdsDiffs ? new GrantRedeemer(context).redeem(before, start, clear) : before;
+    return holdsDiffs ? new GrantRedeemer(context).redeem(before, start, deletion) : before;
   }
 
   @Override
-  public Completion<ProxyVolumeMetadata> attempt(RunningOperation operation, Work.ClearVolume clear)
+  public Completion<ProxyVolumeMetadata> attempt(
+      RunningOperation operation, Work.DeleteVolume deletion)
       throws IOException, InterruptedException {
     String volume = operation.volume();
     ingests.stopTransfers(volume);
@@ -68,6 +69,6 @@ final class ProxyOperationHandler
     // Clear the record first, so that a late request cannot reopen the volume.
     store.update(volume, ProxyVolumeMetadata::clear);
     volumes.remove(volume);
-    return new Completion<>(new WorkResult.VolumeCleared(0, bytes), ProxyVolumeMetadata::clear);
+    return new Completion<>(new WorkResult.VolumeDeleted(0, bytes), ProxyVolumeMetadata::clear);
   }
 }

@@ -35,8 +35,9 @@ public record ProxyVolumeMetadata(
       new StateTable<>(
           "proxy",
           List.of(
-              new StateTable.Transition<>(State.CLEAR, OperationKind.CLEAR_VOLUME, State.CLEAR),
-              new StateTable.Transition<>(State.STARTED, OperationKind.CLEAR_VOLUME, State.CLEAR)));
+              new StateTable.Transition<>(State.CLEAR, OperationKind.DELETE_VOLUME, State.CLEAR),
+              new StateTable.Transition<>(
+                  State.STARTED, OperationKind.DELETE_VOLUME, State.CLEAR)));
 
   public ProxyVolumeMetadata {
     Objects.requireNonNull(state, "state");

@@ -43,12 +43,12 @@ final class VolumeForwarder {
   private final List<WdiffSender> retiredSenders = new ArrayList<>();
 
   /** For each session, the newest diff received since this process started. */
-  private final NavigableMap<Integer, Long> recordReceived = new ConcurrentSkipListMap<>();
+  private final NavigableMap<Integer, Long> receivedGids = new ConcurrentSkipListMap<>();
 
   private volatile Optional<IdleReport> idleReport = Optional.empty();
 
   /** The sessions whose logs are being received: two while the target changes. */
-  private final NavigableSet<Integer> beginReceiving = new ConcurrentSkipListSet<>();
+  private final NavigableSet<Integer> receivingSessions = new ConcurrentSkipListSet<>();
 
   private volatile Optional<SessionConflict> conflictError = Optional.empty();
   private boolean closed;
@@ -92,7 +92,7 @@ final class VolumeForwarder {
   }
 
   /**
-   * @throws BackstayException if the volume has since been cleared
+   * @throws BackstayException if the volume has since been deleted
    */
   VolumeRecord record() throws BackstayException {
     return store
@@ -105,7 +105,7 @@ final class VolumeForwarder {
     return store.get(name);
   }
 
-  /** Version of the current record; 0 if the volume was cleared. */
+  /** Version of the current record; 0 if the volume was deleted. */
   long recordVersion() {
     return metadata().record().map(VolumeRecord::version).orElse(0L);
   }
@@ -205,12 +205,12 @@ final class VolumeForwarder {
   }
 
   void recordReceived(int session, long gid) {
-    recordReceived.put(session, gid);
-    if (recordReceived.size() > SESSIONS_MAX) recordReceived.pollFirstEntry();
+    receivedGids.put(session, gid);
+    if (receivedGids.size() > SESSIONS_MAX) receivedGids.pollFirstEntry();
     progressSignal.signal();
   }
 
-  void idleReport(int session, long gid, Instant at) {
+  void recordIdle(int session, long gid, Instant at) {
     idleReport = Optional.of(new IdleReport(session, gid, at));
     for (String archive : locked(() -> List.copyOf(senders.keySet())))
       spool.arrivalSignal(archive).signal();
@@ -222,7 +222,7 @@ final class VolumeForwarder {
 
   /** The gid up to which all diffs received for the session have reached all archives. */
   Optional<Long> archivedUpTo(int session) {
-    return Optional.ofNullable(recordReceived.get(session))
+    return Optional.ofNullable(receivedGids.get(session))
         .map(gid -> spool.archivedUpTo(session, gid));
   }
 
@@ -244,21 +244,22 @@ final class VolumeForwarder {
   }
 
   void beginReceiving(int session) {
-    beginReceiving.add(session);
+    receivingSessions.add(session);
   }
 
   /** Called after a transfer, once everything received for the session is in the spool. */
   void endReceiving(int session) {
-    beginReceiving.remove(session);
+    receivingSessions.remove(session);
   }
 
   Reply.SpoolInfo info() {
-    // Read 'taking' before the spool: a transfer leaves that set only after its diffs are spooled.
-    Optional<Integer> now = beginReceiving.stream().findFirst();
+    // Read receivingSessions before the spool: a transfer leaves that set only after its diffs are
+    // spooled.
+    Optional<Integer> now = receivingSessions.stream().findFirst();
     return new Reply.SpoolInfo(
         spool.count(),
         spool.bytes(),
-        recordReceived.values().stream().max(Long::compare),
+        receivedGids.values().stream().max(Long::compare),
         spool.files().quarantineCount(),
         deliveries(),
         now,

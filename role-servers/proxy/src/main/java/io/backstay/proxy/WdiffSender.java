@@ -151,7 +151,7 @@ final class WdiffSender implements Runnable {
 
   private void start(Channel channel) throws BackstayException, IOException, InterruptedException {
     SignedContent signed =
-        volume.metadata().signed().orElseThrow(() -> new IOException("it was cleared"));
+        volume.metadata().signed().orElseThrow(() -> new IOException("it was deleted"));
     channel.send(Frame.of(new Message.OpenWdiffs(signed)));
     switch (channel.receive().message()) {
       case Message.WdiffsReady(Optional<SignedContent> newer) -> {

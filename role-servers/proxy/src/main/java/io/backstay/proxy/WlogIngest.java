@@ -107,7 +107,7 @@ final class WlogIngest {
       }
       case Message.WlogIdle(int number, long gid, Instant at) -> {
         requireSender();
-        volume.idleReport(number, gid, at);
+        volume.recordIdle(number, gid, at);
       }
       case Message other -> {
         frame.payload().close();

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** If a cleared volume's data was deleted too, it is kept for 7 days (rule U13). */
+/** If a deleted volume's data was deleted too, it is kept for 7 days (rule U13). */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class DataFilePurgerTest {
   private static final String OLD = "deleted-2001-02-03-1.img";
@@ -33,9 +33,9 @@ class DataFilePurgerTest {
     source.add(ShippingSettings.defaults(List.of("p0")));
     source.fill();
     Optional<SignedContent> grant =
-        Optional.of(InMemoryGroup.grant("clear-volume", Work.ClearVolume.grantTarget(true), "n"));
-    group.storage.start("clear", 3, new Work.ClearVolume(grant, true));
-    assertThat(group.storage.await("clear").state()).isEqualTo(State.DONE);
+        Optional.of(InMemoryGroup.grant("delete-volume", Work.DeleteVolume.grantTarget(true), "n"));
+    group.storage.start("delete", 3, new Work.DeleteVolume(grant, true));
+    assertThat(group.storage.await("delete").state()).isEqualTo(State.DONE);
   }
 
   private List<String> deleted() throws IOException {
@@ -47,7 +47,7 @@ class DataFilePurgerTest {
   }
 
   @Test
-  void clearedFilesArePurgedAfterSevenDaysDespiteClockJumps() throws Exception {
+  void deletedFilesArePurgedAfterSevenDaysDespiteClockJumps() throws Exception {
     time.jump(Duration.ofDays(30));
     group.storage.killAndRestart();
     time.advance(Duration.ofDays(6));
@@ -59,7 +59,7 @@ class DataFilePurgerTest {
   }
 
   @Test
-  void aFullDiskPurgesClearedFilesEarlier() throws Exception {
+  void aFullDiskPurgesDeletedFilesEarlier() throws Exception {
     Directory others = group.storage.disk.directory("/others");
     try (AppendFile file = others.openForAppend("file")) {
       file.allocate(others.usableBytes() - InMemoryGroup.MIB);

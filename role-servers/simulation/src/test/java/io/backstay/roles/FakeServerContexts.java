@@ -67,12 +67,12 @@ final class FakeServerContexts {
         disk.directory("/machine"), disk.devices(), config, disk.directory("/state"), List.of());
   }
 
-  static ServerConfig config(Peer self, String node, String address, List<String> volumeRoots) {
+  static ServerConfig config(Peer self, String host, String address, List<String> volumeRoots) {
     return new ServerConfig(
         "g",
         self.name(),
         self.role(),
-        node,
+        host,
         address,
         Optional.empty(),
         "",

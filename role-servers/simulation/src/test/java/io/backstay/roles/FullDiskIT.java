@@ -240,9 +240,9 @@ class FullDiskIT {
   }
 
   @Test
-  void aVolumeIsClearedOnAFullDisk() throws Exception {
+  void aVolumeIsDeletedOnAFullDisk() throws Exception {
     full(4, 5);
-    done(new Work.ClearVolume(Optional.of(InMemoryGroup.grant("clear-volume", "", "clear"))));
+    done(new Work.DeleteVolume(Optional.of(InMemoryGroup.grant("delete-volume", "", "delete"))));
     assertThat(others().usableBytes()).isGreaterThan(8L * MIB);
   }
 }

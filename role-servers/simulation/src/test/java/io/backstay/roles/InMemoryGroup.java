@@ -133,7 +133,7 @@ final class InMemoryGroup implements AfterEachCallback {
     List<String> volumeRoots = List.of("/");
 
     final Peer self;
-    final String node;
+    final String host;
     final String address;
     RoleService service;
     volatile Consumer<Message> saying = _ -> {};
@@ -145,9 +145,9 @@ final class InMemoryGroup implements AfterEachCallback {
     private MemoryNetwork network;
     private KillableEnv time;
 
-    Server(Role role, String name, String node) {
+    Server(Role role, String name, String host) {
       this.self = new Peer("g", name, role);
-      this.node = node;
+      this.host = host;
       this.address = name + ":1";
     }
 
@@ -173,7 +173,7 @@ final class InMemoryGroup implements AfterEachCallback {
     void startWithoutWaiting() throws IOException, InterruptedException {
       network = new MemoryNetwork(wire, self);
       time = new KillableEnv(clock);
-      ServerConfig config = FakeServerContexts.config(self, node, address, volumeRoots);
+      ServerConfig config = FakeServerContexts.config(self, host, address, volumeRoots);
       ServerContext context =
           new ServerContext(
               config,
@@ -443,7 +443,7 @@ final class InMemoryGroup implements AfterEachCallback {
     return signed(Cbor.write(grant));
   }
 
-  /** An operator's approval of a path, given as NODE:PATH. */
+  /** An operator's approval of a path, given as HOST:PATH. */
   static SignedContent pathApproval(String place) {
     return signed(Cbor.write(new PathPermission("g", "vol0", List.of(place))));
   }

@@ -55,7 +55,7 @@ record InMemoryServerRpc(Peer self, InMemoryGroup group) implements ServerRpc {
     for (InMemoryGroup.Server server : group.servers())
       records.add(
           new ServerRecord(
-              server.self.name(), server.self.role(), server.node, server.address, ""));
+              server.self.name(), server.self.role(), server.host, server.address, ""));
     Map<String, VolumeRecord> volumes = new HashMap<>();
     Map<String, SignedContent> signed = new HashMap<>();
     group.record.ifPresent(record -> {

@@ -124,7 +124,7 @@ class PlainHashBackupIT {
         "restore",
         new Work.Restore(
             gid,
-            archive.node,
+            archive.host,
             Optional.empty(),
             path,
             Work.OverwriteMode.ONLY_EMPTY,

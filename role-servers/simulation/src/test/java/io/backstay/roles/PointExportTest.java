@@ -88,12 +88,12 @@ class PointExportTest {
 
   /** Rule X10. */
   @Test
-  void anExportedPointIsNeitherDeletedNorClearedUntilItIsClosed() throws Exception {
+  void anExportedPointAndItsVolumeCannotBeDeletedUntilItIsClosed() throws Exception {
     export(0, "then", false);
     group.archive.killAndRestart();
     assertThat(errorCode(OPERATOR, delete("r3/delete", 0))).isEqualTo(ErrorCode.HELD);
-    Work clear = new Work.ClearVolume(Optional.of(grant("clear-volume", "", "n2")));
-    assertThat(errorCode(OPERATOR, new Command.StartOperation("r3/clear", "vol0", 4, clear)))
+    Work deletion = new Work.DeleteVolume(Optional.of(grant("delete-volume", "", "n2")));
+    assertThat(errorCode(OPERATOR, new Command.StartOperation("r3/delete", "vol0", 4, deletion)))
         .isEqualTo(ErrorCode.HELD);
     group.archive.service.handle(OPERATOR, new Command.CloseExport("vol0", "then"));
     group.archive.service.handle(OPERATOR, delete("r4/delete", 0));

@@ -285,19 +285,19 @@ class PointsAndTargetsIT {
   }
 
   @Test
-  void clearingNeedsAGrantAndGidsKeepIncreasingAfterwardsRuleL10() throws Exception {
+  void deletingNeedsAGrantAndGidsKeepIncreasingAfterwardsRuleL10() throws Exception {
     group.backUp("r1/backup", 2);
     assertThatThrownBy(
-            () -> group.archive.start("r2/clear", 3, new Work.ClearVolume(Optional.empty())))
+            () -> group.archive.start("r2/delete", 3, new Work.DeleteVolume(Optional.empty())))
         .isInstanceOfSatisfying(
             BackstayException.class,
             e -> assertThat(e.error().code()).isEqualTo(ErrorCode.GRANT_REQUIRED));
     group.archive.start(
-        "r3/clear", 3, new Work.ClearVolume(Optional.of(grant("clear-volume", "", "n1"))));
-    assertThat(group.archive.await("r3/clear").state()).isEqualTo(State.DONE);
+        "r3/delete", 3, new Work.DeleteVolume(Optional.of(grant("delete-volume", "", "n1"))));
+    assertThat(group.archive.await("r3/delete").state()).isEqualTo(State.DONE);
     group.storage.start(
-        "r3/clear", 3, new Work.ClearVolume(Optional.of(grant("clear-volume", "", "n2"))));
-    assertThat(group.storage.await("r3/clear").state()).isEqualTo(State.DONE);
+        "r3/delete", 3, new Work.DeleteVolume(Optional.of(grant("delete-volume", "", "n2"))));
+    assertThat(group.storage.await("r3/delete").state()).isEqualTo(State.DONE);
     assertThat(group.archive.disk.directory("/state/volumes/vol0").list())
         .containsExactly("metadata", "metadata-copy");
 

@@ -157,7 +157,7 @@ final class ProxyBacklogBenchmark {
   private void startProxy() throws IOException {
     InMemoryGroup.Server server = group.proxy;
     ServerConfig config =
-        FakeServerContexts.config(server.self, server.node, server.address, List.of("/"));
+        FakeServerContexts.config(server.self, server.host, server.address, List.of("/"));
     MemoryNetwork network = new MemoryNetwork(group.wire, server.self);
     proxy =
         new ProxyService(

@@ -70,8 +70,8 @@ class ReplicationIT extends ReplicationFixture {
               assertThat(refused.error().found()).contains("replica/a1");
             });
     // No replication can continue after the volume was removed.
-    WorkResult cleared = runToCompletion(group.archive, CLEAR, 9);
-    assertThat(((WorkResult.VolumeCleared) cleared).pointsDestroyed()).isPositive();
+    WorkResult deleted = runToCompletion(group.archive, DELETE, 9);
+    assertThat(((WorkResult.VolumeDeleted) deleted).pointsDestroyed()).isPositive();
   }
 
   /** From then on, all points come from the log, so those of the first archive can be applied. */
@@ -83,8 +83,8 @@ class ReplicationIT extends ReplicationFixture {
     runToCompletion(group.archive, apply(source.newestGid()), 9);
   }
 
-  private static final Work CLEAR =
-      new Work.ClearVolume(Optional.of(InMemoryGroup.grant("clear-volume", "", "nonce")));
+  private static final Work DELETE =
+      new Work.DeleteVolume(Optional.of(InMemoryGroup.grant("delete-volume", "", "nonce")));
 
   private static Work apply(long gid) {
     return new Work.Apply(

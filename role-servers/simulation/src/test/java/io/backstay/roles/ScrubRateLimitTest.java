@@ -41,8 +41,8 @@ class ScrubRateLimitTest {
       device.flush();
     }
     for (InMemoryGroup.Server server : List.of(group.archive, group.storage)) {
-      server.start("add/" + server.node, 1, InMemoryGroup.addWork(InMemoryGroup.record(SIZE)));
-      server.await("add/" + server.node);
+      server.start("add/" + server.host, 1, InMemoryGroup.addWork(InMemoryGroup.record(SIZE)));
+      server.await("add/" + server.host);
     }
     group.backUp("run/full", 2);
   }

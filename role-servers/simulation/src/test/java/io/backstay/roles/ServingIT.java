@@ -139,13 +139,13 @@ class ServingIT {
   }
 
   @Test
-  void aStoppedVolumeCanBeCleared() throws Exception {
+  void aStoppedVolumeCanBeDeleted() throws Exception {
     ask(OPERATOR, new Command.StopVolume("vol0"));
     group.storage.start(
-        "clear/s0",
+        "delete/s0",
         2,
-        new Work.ClearVolume(Optional.of(InMemoryGroup.grant("clear-volume", "", "n"))));
-    assertThat(group.storage.await("clear/s0").state()).isEqualTo(OperationReport.State.DONE);
+        new Work.DeleteVolume(Optional.of(InMemoryGroup.grant("delete-volume", "", "n"))));
+    assertThat(group.storage.await("delete/s0").state()).isEqualTo(OperationReport.State.DONE);
     assertThat(volume().state()).isEqualTo("CLEAR");
     assertThat(errorCode(OPERATOR, new Command.StartVolume("vol0")))
         .isEqualTo(ErrorCode.UNKNOWN_VOLUME);

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * A volume is cleared while an archive is offline, and a new volume takes its name. By rule R0, the
+ * A volume is deleted while an archive is offline, and a new volume takes its name. By rule R0, the
  * first volume's points are quarantined and never extended.
  */
 @Timeout(value = 20, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
@@ -106,7 +106,7 @@ class StaleVolumeDetectorTest {
     Work restore =
         new Work.Restore(
             points.points().getFirst().gid(),
-            group.archive.node,
+            group.archive.host,
             Optional.empty(),
             "/restore/aside",
             Work.OverwriteMode.ONLY_EMPTY,
@@ -118,12 +118,12 @@ class StaleVolumeDetectorTest {
     assertThat(InMemoryGroup.read(group.archive.disk, "/restore/aside")).isEqualTo(first);
 
     // Its epochs belong to the other history, so a low epoch may delete it as well.
-    Work clear =
-        new Work.ClearVolume(
-            Optional.of(InMemoryGroup.grant("clear-volume", quarantined, "", "nonce")));
+    Work deletion =
+        new Work.DeleteVolume(
+            Optional.of(InMemoryGroup.grant("delete-volume", quarantined, "", "nonce")));
     group.archive.service.handle(
-        WORKER, new Command.StartOperation("run/clear", quarantined, 1, clear));
-    while (!isDone(new Command.WatchOperation("run/clear", quarantined))) InMemoryGroup.pause();
+        WORKER, new Command.StartOperation("run/delete", quarantined, 1, deletion));
+    while (!isDone(new Command.WatchOperation("run/delete", quarantined))) InMemoryGroup.pause();
     assertThat(volumes().child(quarantined).list()).noneMatch(name -> name.startsWith("image"));
   }
 

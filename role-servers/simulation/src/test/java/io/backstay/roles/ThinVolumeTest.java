@@ -299,7 +299,7 @@ class ThinVolumeTest {
     Work.OverwriteMode empty = Work.OverwriteMode.ONLY_EMPTY;
     done(
         archive,
-        new Work.Restore(gid, archive.node, Optional.empty(), path, empty, 0, Optional.empty()));
+        new Work.Restore(gid, archive.host, Optional.empty(), path, empty, 0, Optional.empty()));
     assertThat(content(archive, path)).isEqualTo(model);
   }
 

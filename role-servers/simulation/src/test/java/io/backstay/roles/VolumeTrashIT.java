@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The points of a cleared volume are kept for 7 days, space permitting (rule U13). */
+/** The points of a deleted volume are kept for 7 days, space permitting (rule U13). */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class VolumeTrashIT {
   private static final int BYTES = 3 * MIB;
@@ -57,15 +57,15 @@ class VolumeTrashIT {
     return content;
   }
 
-  private static Work clear(String nonce) {
-    return new Work.ClearVolume(Optional.of(InMemoryGroup.grant("clear-volume", "", nonce)));
+  private static Work deleteWork(String nonce) {
+    return new Work.DeleteVolume(Optional.of(InMemoryGroup.grant("delete-volume", "", nonce)));
   }
 
-  private WorkResult.VolumeCleared cleared(String operation, long epoch) throws Exception {
-    group.archive.start(operation, epoch, clear(operation));
+  private WorkResult.VolumeDeleted deleteVolume(String operation, long epoch) throws Exception {
+    group.archive.start(operation, epoch, deleteWork(operation));
     OperationReport report = group.archive.await(operation);
     assertThat(report.state()).as("%s", report).isEqualTo(State.DONE);
-    return (WorkResult.VolumeCleared) report.result().orElseThrow();
+    return (WorkResult.VolumeDeleted) report.result().orElseThrow();
   }
 
   private void bringBack(String operation, long epoch) throws Exception {
@@ -95,8 +95,8 @@ class VolumeTrashIT {
   }
 
   @Test
-  void aClearedVolumeIsRecoveredWithAllItsPoints() throws Exception {
-    WorkResult.VolumeCleared result = cleared("clear", 4);
+  void aDeletedVolumeIsRecoveredWithAllItsPoints() throws Exception {
+    WorkResult.VolumeDeleted result = deleteVolume("delete", 4);
     assertThat(result.pointsDestroyed()).isEqualTo(1);
     assertThat(result.recoverableUntil().orElseThrow())
         .isAfter(time.now().plus(Duration.ofDays(6)));
@@ -115,7 +115,7 @@ class VolumeTrashIT {
 
   @Test
   void aNewVolumeWithTheSameNameStartsEmptyAndBothCanBeDeleted() throws Exception {
-    cleared("clear", 4);
+    deleteVolume("delete", 4);
     group.archive.start(
         "add", 5, InMemoryGroup.addWork(InMemoryGroup.record(BYTES).asNewVolume(5)));
     group.archive.await("add");
@@ -123,7 +123,7 @@ class VolumeTrashIT {
     byte[] second = group.rewriteSource(BYTES, 8);
     long other = group.backUp("run/second", 6).gid();
     assertThat(group.restoreAndRead("restore", other, "/restore/second")).isEqualTo(second);
-    cleared("clear/second", 7);
+    deleteVolume("delete/second", 7);
     assertThat(volumes().list()).hasSize(3);
 
     bringBack("undelete", 8);
@@ -132,8 +132,8 @@ class VolumeTrashIT {
   }
 
   @Test
-  void aClearedVolumeIsPurgedAfterSevenDaysDespiteClockJumps() throws Exception {
-    cleared("clear", 4);
+  void aDeletedVolumeIsPurgedAfterSevenDaysDespiteClockJumps() throws Exception {
+    deleteVolume("delete", 4);
     time.jump(Duration.ofDays(30));
     time.advance(Duration.ofDays(6));
     group.archive.killAndRestart();
@@ -144,11 +144,12 @@ class VolumeTrashIT {
   }
 
   @Test
-  void aStolenKeyCannotPurgeAClearedVolumeOnTheSameDay() throws Exception {
-    cleared("clear", 4);
+  void aStolenKeyCannotPurgeADeletedVolumeOnTheSameDay() throws Exception {
+    deleteVolume("delete", 4);
     String volume = trashedDirectory().orElseThrow();
     Work forGood =
-        new Work.ClearVolume(Optional.of(InMemoryGroup.grant("clear-volume", volume, "", "again")));
+        new Work.DeleteVolume(
+            Optional.of(InMemoryGroup.grant("delete-volume", volume, "", "again")));
     assertThat(errorCode("purge", forGood)).isEqualTo(ErrorCode.LOCKED);
     Work apply =
         new Work.Apply(
@@ -170,7 +171,7 @@ class VolumeTrashIT {
   /** Only as many volumes as necessary are purged, and no backup waits. */
   @Test
   void aFullDiskPurgesTheOldestVolumeFirst() throws Exception {
-    cleared("clear", 4);
+    deleteVolume("delete", 4);
     String oldest = trashedDirectory().orElseThrow();
     group.archive.start(
         "add", 5, InMemoryGroup.addWork(InMemoryGroup.record(BYTES).asNewVolume(5)));
@@ -178,7 +179,7 @@ class VolumeTrashIT {
     group.rewriteSource(BYTES, 8);
     group.backUp("run/second", 6);
     time.advance(Duration.ofMinutes(1));
-    cleared("clear/second", 7);
+    deleteVolume("delete/second", 7);
     group.archive.start(
         "add/third", 8, InMemoryGroup.addWork(InMemoryGroup.record(BYTES).asNewVolume(8)));
     group.archive.await("add/third");
@@ -270,7 +271,7 @@ class VolumeTrashIT {
       try {
         byte[] own = backUp(one);
         long point = one.points().getFirst().gid();
-        died = dyingAt(one, ++at, "clear", 4, clear("clear"));
+        died = dyingAt(one, ++at, "delete", 4, deleteWork("delete"));
         died |= dyingAt(one, at, "undelete", 5, InMemoryGroup.addWork(RECORD.withVersion(5)));
         assertThat(one.restoreAndRead("restore", point, "/restore/again"))
             .as("died at %d", at)

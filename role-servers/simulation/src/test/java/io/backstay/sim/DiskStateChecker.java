@@ -58,13 +58,13 @@ final class DiskStateChecker {
   }
 
   /** Called for each restore to this path. */
-  void recordPathUse(SimulatedHost node, String path, Work.OverwriteMode overwrite) {
-    pathsUsed.merge(node.name() + path, 1, Integer::sum);
-    if (overwrite == Work.OverwriteMode.OVERWRITE) overwritten.add(node.name() + path);
+  void recordPathUse(SimulatedHost host, String path, Work.OverwriteMode overwrite) {
+    pathsUsed.merge(host.name() + path, 1, Integer::sum);
+    if (overwrite == Work.OverwriteMode.OVERWRITE) overwritten.add(host.name() + path);
   }
 
-  private boolean isOnlyOnce(SimulatedHost node, String path) {
-    return pathsUsed.getOrDefault(node.name() + path, 0) == 1;
+  private boolean isOnlyOnce(SimulatedHost host, String path) {
+    return pathsUsed.getOrDefault(host.name() + path, 0) == 1;
   }
 
   /** Checks the metadata of all volumes at the archive. */
@@ -225,11 +225,11 @@ final class DiskStateChecker {
   // ---- bytes
 
   /** Compares all promised data on all disks. Called after a power loss and at the end. */
-  void checkAllBytes(SimulatedHost node) throws IOException {
-    if (node.equals(group.archive().host())) storedImages();
-    targets(node);
+  void checkAllBytes(SimulatedHost host) throws IOException {
+    if (host.equals(group.archive().host())) storedImages();
+    targets(host);
     for (RestoreModel done : restored.values()) {
-      if (done.node().equals(node) && isOnlyOnce(node, done.path())) compare(done);
+      if (done.host().equals(host) && isOnlyOnce(host, done.path())) compare(done);
     }
   }
 
@@ -278,43 +278,43 @@ final class DiskStateChecker {
   }
 
   /** Checks the durable parts of the restores on a host. */
-  private void targets(SimulatedHost node) throws IOException {
-    for (String name : node.list("targets")) {
+  private void targets(SimulatedHost host) throws IOException {
+    for (String name : host.list("targets")) {
       // The start of a device is kept in a separate file until the restore is complete.
       if (name.endsWith(".tmp") || name.endsWith(".head")) continue;
-      JsonNode record = node.metadata(name, "targets").orElseThrow();
+      JsonNode record = host.metadata(name, "targets").orElseThrow();
       String path = record.get("path").asText();
       long durable = record.get("durable").asLong();
       VolumeModel volume = replyChecker.volume(record.get("volume").asText());
       PointModel point = volume.points().get(record.get("gid").asLong());
-      if (point == null || durable == 0 || !isOnlyOnce(node, path)) continue;
+      if (point == null || durable == 0 || !isOnlyOnce(host, path)) continue;
       String what = "the target of " + record.get("operation").asText();
-      same(point.image(), node, written(node, path), durable, what);
+      same(point.image(), host, written(host, path), durable, what);
     }
   }
 
   /** The path of a restore: an incomplete one has a temporary name. */
-  private static String written(SimulatedHost node, String path) throws IOException {
+  private static String written(SimulatedHost host, String path) throws IOException {
     int name = path.lastIndexOf('/') + 1;
     String folder = path.substring(0, name - 1);
     boolean named =
-        node.inspect(mount -> mount.directory(folder).list()).contains(path.substring(name));
+        host.inspect(mount -> mount.directory(folder).list()).contains(path.substring(name));
     return named ? path : path + ".partial";
   }
 
-  private void same(ModelImage image, SimulatedHost node, String path, long upTo, String what)
+  private void same(ModelImage image, SimulatedHost host, String path, long upTo, String what)
       throws IOException {
-    long difference = image.firstDifference(node, path, upTo);
+    long difference = image.firstDifference(host, path, upTo);
     bytesCompared += upTo;
     if (difference >= 0)
       throw new InvariantViolation(
-          "3", "%s differs at %d in %s on %s".formatted(what, difference, path, node.name()));
+          "3", "%s differs at %d in %s on %s".formatted(what, difference, path, host.name()));
   }
 
   /** Checks a restore that was reported as complete. */
   void restored(RestoreModel done) throws IOException {
     // A second restore to the same path may already be overwriting it.
-    if (overwritten.contains(done.node().name() + done.path())) return;
+    if (overwritten.contains(done.host().name() + done.path())) return;
     restored.put(done.operation(), done);
     restoresCompared++;
     compare(done);
@@ -323,11 +323,11 @@ final class DiskStateChecker {
   private void compare(RestoreModel done) throws IOException {
     same(
         done.image(),
-        done.node(),
+        done.host(),
         done.path(),
         done.image().sizeBytes(),
         "what %s restored".formatted(done.operation()));
-    long size = done.node().sizeBytes(done.path());
+    long size = done.host().sizeBytes(done.path());
     if (size < done.image().sizeBytes())
       throw new InvariantViolation("3", "%s has %d bytes".formatted(done.path(), size));
   }

@@ -176,7 +176,7 @@ public final class FaultScheduler {
       armed.put(worker, new ArmedFault(beginning, random.nextInt(2), Fault.WORKER_DEATH));
   }
 
-  public void beforeDisk(String node, String operation) {
+  public void beforeDisk(String host, String operation) {
     before(operation);
   }
 

@@ -36,7 +36,7 @@ public abstract class GroupFaultInjector implements FaultScheduler.Injector {
     for (SimulatedHost host : group.hosts())
       if (host.pool().isPresent()) host.pool().get().injectFault(this);
     SimulatedServer server = pickRandom(group.servers());
-    SimulatedHost node = server.host();
+    SimulatedHost host = server.host();
     switch (fault) {
       case DEATH, POWER_LOSS -> armOrInject(server.name(), fault);
       case WORKER_DEATH, WORKER_SILENCE -> armOrInject(engine.worker(), fault);
@@ -52,18 +52,18 @@ public abstract class GroupFaultInjector implements FaultScheduler.Injector {
       case DELAY -> delay();
       case DAMAGE -> damage(pickRandom(names()), pickRandom(names()));
       case FLUSH_FAILURE -> {
-        String path = anyPath(node);
-        injectDiskFault(fault, node, path, shortly, () -> node.disk().failNextFlush(path));
+        String path = anyPath(host);
+        injectDiskFault(fault, host, path, shortly, () -> host.disk().failNextFlush(path));
       }
-      case READ_ERROR, WRITE_ERROR -> badRange(fault, node, anyPath(node));
+      case READ_ERROR, WRITE_ERROR -> badRange(fault, host, anyPath(host));
       case DISK_FULL -> {
-        long capacity = node.usedBytes() + random.nextLong(4 << 20);
+        long capacity = host.usedBytes() + random.nextLong(4 << 20);
         injectDiskFault(
             fault,
-            node,
+            host,
             "" + capacity,
             shortly.multipliedBy(6),
-            () -> node.disk().capacity(capacity));
+            () -> host.disk().capacity(capacity));
       }
       case CANCEL, TERMINATE -> stopRun(fault);
       case POOL_DISK -> throw new IllegalArgumentException(fault + " comes with the others");
@@ -80,8 +80,8 @@ public abstract class GroupFaultInjector implements FaultScheduler.Injector {
     switch (fault) {
       case DEATH -> recordAndRun(fault, name, () -> group.server(name).kill());
       case POWER_LOSS -> {
-        SimulatedHost node = group.server(name).host();
-        recordAndRun(fault, node.name(), () -> losePower(node));
+        SimulatedHost host = group.server(name).host();
+        recordAndRun(fault, host.name(), () -> losePower(host));
       }
       case WORKER_DEATH -> {
         if (name.equals(engine.worker())) recordAndRun(fault, name, engine::killWorker);
@@ -97,16 +97,16 @@ public abstract class GroupFaultInjector implements FaultScheduler.Injector {
   protected abstract void injectOther(String name, Fault fault);
 
   /** All processes on the host die, and data that was not durable may be lost. */
-  protected abstract void losePower(SimulatedHost node);
+  protected abstract void losePower(SimulatedHost host);
 
   /** Makes the host's disk fail from now on. */
-  protected void failDisk(SimulatedHost node) {}
+  protected void failDisk(SimulatedHost host) {}
 
   /** Makes the host's disk work again. */
-  protected void repairDisk(SimulatedHost node) {
-    node.disk().clearFaults();
-    node.disk().capacity(PLENTY);
-    node.pool().ifPresent(SimulatedPool::repairDisks);
+  protected void repairDisk(SimulatedHost host) {
+    host.disk().clearFaults();
+    host.disk().capacity(PLENTY);
+    host.pool().ifPresent(SimulatedPool::repairDisks);
   }
 
   protected final void armOrInject(String name, Fault fault) {
@@ -128,14 +128,14 @@ public abstract class GroupFaultInjector implements FaultScheduler.Injector {
   }
 
   final void injectDiskFault(
-      Fault fault, SimulatedHost node, String what, Duration atMost, Runnable action) {
+      Fault fault, SimulatedHost host, String what, Duration atMost, Runnable action) {
     recordAndRun(
         fault,
-        node.name() + " " + what,
+        host.name() + " " + what,
         () -> {
-          failDisk(node);
+          failDisk(host);
           action.run();
-          scheduleRepair(atMost, () -> repairDisk(node));
+          scheduleRepair(atMost, () -> repairDisk(host));
         });
   }
 
@@ -202,19 +202,19 @@ public abstract class GroupFaultInjector implements FaultScheduler.Injector {
         () -> group.wire().damageNextFrame(from, to, offset));
   }
 
-  private void badRange(Fault fault, SimulatedHost node, String path) throws IOException {
-    if (node.isDirectory(path)) return;
-    long size = Math.max(1, node.sizeBytes(path));
+  private void badRange(Fault fault, SimulatedHost host, String path) throws IOException {
+    if (host.isDirectory(path)) return;
+    long size = Math.max(1, host.sizeBytes(path));
     long from = random.nextLong(size);
     long to = Math.min(size, from + (1L << random.nextInt(9, 22)));
     injectDiskFault(
         fault,
-        node,
+        host,
         "%s %d..%d".formatted(path, from, to),
         shortly,
         () -> {
-          if (fault == Fault.READ_ERROR) node.disk().failReads(path, from, to);
-          else node.disk().failWrites(path, from, to);
+          if (fault == Fault.READ_ERROR) host.disk().failReads(path, from, to);
+          else host.disk().failWrites(path, from, to);
         });
   }
 
@@ -249,25 +249,25 @@ public abstract class GroupFaultInjector implements FaultScheduler.Injector {
   }
 
   /** Any file of a server on the host, or at a user's path. */
-  private String anyPath(SimulatedHost node) throws IOException {
+  private String anyPath(SimulatedHost host) throws IOException {
     List<String> paths = new ArrayList<>();
     paths.add(SimulatedHost.STATE);
-    below(node, List.of(), paths);
+    below(host, List.of(), paths);
     for (String folder : List.of("/dev", "/restore"))
-      node.inspect(mount -> mount.directory(folder).list())
+      host.inspect(mount -> mount.directory(folder).list())
           .forEach(name -> paths.add(folder + "/" + name));
     return pickRandom(paths);
   }
 
-  private void below(SimulatedHost node, List<String> folder, List<String> paths)
+  private void below(SimulatedHost host, List<String> folder, List<String> paths)
       throws IOException {
-    for (String name : node.list(folder.toArray(String[]::new))) {
+    for (String name : host.list(folder.toArray(String[]::new))) {
       List<String> at = new ArrayList<>(folder);
       at.add(name);
       String path = SimulatedHost.STATE + "/" + String.join("/", at);
       paths.add(path);
       if (name.equals("metadata")) paths.add(path + ".tmp");
-      if (node.isDirectory(path)) below(node, at, paths);
+      if (host.isDirectory(path)) below(host, at, paths);
     }
   }
 

@@ -89,10 +89,10 @@ final class ModelImage {
   /**
    * Position of the first range below {@code upTo} that differs from the file at the path, or -1.
    */
-  long firstDifference(SimulatedHost node, String path, long upTo) throws IOException {
+  long firstDifference(SimulatedHost host, String path, long upTo) throws IOException {
     for (int i = 0; i < ranges.length && (long) i * RANGE_BYTES < upTo; i++) {
       long from = (long) i * RANGE_BYTES;
-      byte[] found = node.read(path, from, (int) Math.min(RANGE_BYTES, upTo - from));
+      byte[] found = host.read(path, from, (int) Math.min(RANGE_BYTES, upTo - from));
       if (!Arrays.equals(found, 0, found.length, ranges[i], 0, found.length)) return from;
       if (found.length < Math.min(ranges[i].length, upTo - from)) return from;
     }

@@ -47,10 +47,10 @@ final class PlainFaultInjector extends GroupFaultInjector {
   }
 
   @Override
-  protected void losePower(SimulatedHost node) {
-    node.losePower(random);
+  protected void losePower(SimulatedHost host) {
+    host.losePower(random);
     try {
-      stateChecker.checkAllBytes(node);
+      stateChecker.checkAllBytes(host);
       for (VolumeModel volume : replyChecker.volumes().values())
         volume.source().recordChangeStamp();
     } catch (InvariantViolation e) {
@@ -60,7 +60,7 @@ final class PlainFaultInjector extends GroupFaultInjector {
           .violations()
           .add(
               new InvariantViolation(
-                  "6", node.name() + " cannot be read after a loss of power: " + e));
+                  "6", host.name() + " cannot be read after a loss of power: " + e));
     }
   }
 
@@ -102,11 +102,11 @@ final class PlainFaultInjector extends GroupFaultInjector {
     source.change(random, group.scheduler().nanos());
   }
 
-  private void clockJump(SimulatedHost node) {
+  private void clockJump(SimulatedHost host) {
     Duration jump =
         faultScheduler.randomDuration(
             random.nextInt(3) == 0 ? Duration.ofDays(2) : Duration.ofMinutes(40));
-    if (node.clockAheadNanos() + jump.toNanos() > CLOCKS_AHEAD_MAX.toNanos()) return;
-    recordAndRun(Fault.CLOCK_JUMP, node.name() + " " + jump, () -> node.jumpClock(jump.toNanos()));
+    if (host.clockAheadNanos() + jump.toNanos() > CLOCKS_AHEAD_MAX.toNanos()) return;
+    recordAndRun(Fault.CLOCK_JUMP, host.name() + " " + jump, () -> host.jumpClock(jump.toNanos()));
   }
 }

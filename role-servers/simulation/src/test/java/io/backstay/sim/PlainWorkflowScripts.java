@@ -148,27 +148,27 @@ final class PlainWorkflowScripts {
 
   private static void undo(RunAttempt steps, String volume, List<String> taken, long epoch)
       throws BackstayException, StoredRun.CancelledException, InterruptedException {
-    Work work = new Work.ClearVolume(Optional.empty());
+    Work work = new Work.DeleteVolume(Optional.empty());
     for (String server : taken.reversed())
       steps.executeDetached(
           steps.request(server, "undo-add-volume/" + server, epoch, work),
-          WorkResult.VolumeCleared.class);
+          WorkResult.VolumeDeleted.class);
     steps.detached(
         "undo the record",
         () -> steps.query("c0", new Command.RemoveVolumeRecord(epoch, volume), Reply.Done.class));
   }
 
-  StoredRun.Script clearVolume(String volume) {
+  StoredRun.Script deleteVolume(String volume) {
     return steps ->
         steps.withReservation(
-            OperationKind.CLEAR_VOLUME,
+            OperationKind.DELETE_VOLUME,
             epoch -> {
-              Work work = new Work.ClearVolume(Optional.of(grant(steps, "clear-volume", "")));
+              Work work = new Work.DeleteVolume(Optional.of(grant(steps, "delete-volume", "")));
               List<String> servers = steps.step("plan", () -> knowing(steps, volume));
               for (String server : servers)
                 steps.execute(
-                    steps.request(server, "clear-volume/" + server, epoch, work),
-                    WorkResult.VolumeCleared.class);
+                    steps.request(server, "delete-volume/" + server, epoch, work),
+                    WorkResult.VolumeDeleted.class);
               return steps.step(
                   "remove the record",
                   () ->
@@ -199,7 +199,7 @@ final class PlainWorkflowScripts {
   }
 
   /**
-   * @param onto the server on the target's node: the archive, or a storage that receives the image
+   * @param onto the server on the target's host: the archive, or a storage that receives the image
    */
   StoredRun.Script restore(
       String volume,
@@ -212,13 +212,13 @@ final class PlainWorkflowScripts {
         onto.equals(group.archive())
             ? Optional.empty()
             : Optional.of(new Work.RestoreReceiver(onto.name(), onto.address()));
-    String node = onto.host().name();
+    String host = onto.host().name();
     return steps -> {
       Optional<SignedContent> grant =
           overwrite == Work.OverwriteMode.OVERWRITE
-              ? Optional.of(grant(steps, "restore", PathPermission.hostPath(node, path)))
+              ? Optional.of(grant(steps, "restore", PathPermission.hostPath(host, path)))
               : Optional.empty();
-      Work work = new Work.Restore(gid, node, receiver, path, overwrite, bytesPerSecondMax, grant);
+      Work work = new Work.Restore(gid, host, receiver, path, overwrite, bytesPerSecondMax, grant);
       return steps.executeWithHold(
           steps.requestWithHold("a0", "restore", gid, work), WorkResult.Restored.class);
     };

@@ -36,26 +36,26 @@ final class PoolMirror implements InvocationHandler {
           "truncate",
           "flush");
 
-  private final SimulatedHost node;
+  private final SimulatedHost host;
   private final Object real;
   private final Object mirror;
 
-  private PoolMirror(SimulatedHost node, Object real, Object mirror) {
-    this.node = node;
+  private PoolMirror(SimulatedHost host, Object real, Object mirror) {
+    this.host = host;
     this.real = real;
     this.mirror = mirror;
   }
 
   /** Renews the mirror, and returns a root that keeps it up to date. */
-  static Directory wrap(Directory root, SimulatedHost node) throws IOException {
+  static Directory wrap(Directory root, SimulatedHost host) throws IOException {
     // The process may die while it reads, so the old mirror is replaced only afterwards.
     Directory read = new MemoryDisk().directory("/");
     if (root.exists(VOLUMES)) copy(root.child(VOLUMES), read.child(VOLUMES));
-    return node.inspect(mount -> {
+    return host.inspect(mount -> {
       Directory state = mount.directory(SimulatedHost.STATE);
       state.delete(VOLUMES);
       copy(read, state);
-      return (Directory) proxy(Directory.class, new PoolMirror(node, root, state));
+      return (Directory) proxy(Directory.class, new PoolMirror(host, root, state));
     });
   }
 
@@ -98,12 +98,12 @@ final class PoolMirror implements InvocationHandler {
       throw e.getCause();
     }
     if (!REPEATED.contains(method.getName())) return result;
-    return node.inspect(_ -> {
+    return host.inspect(_ -> {
       try {
         Object mirrorResult = method.invoke(mirror, same);
         return result == null
             ? null
-            : proxy(method.getReturnType(), new PoolMirror(node, result, mirrorResult));
+            : proxy(method.getReturnType(), new PoolMirror(host, result, mirrorResult));
       } catch (ReflectiveOperationException e) {
         throw new LinkageError(
             "only the pool accepts %s of %s".formatted(method.getName(), real), e);

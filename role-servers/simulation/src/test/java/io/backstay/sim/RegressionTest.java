@@ -43,9 +43,9 @@ class RegressionTest {
   private static VolumeModel addVolume(Simulation world, int ranges)
       throws IOException, InterruptedException {
     RandomGenerator random = world.scheduler().splitRandom();
-    SimulatedHost node = world.group().storage().host();
+    SimulatedHost host = world.group().storage().host();
     ModelImage image = ModelImage.random((long) ranges * ModelImage.RANGE_BYTES, random);
-    VolumeModel volume = world.replyChecker().add(SourceVolume.create("v0", node, false, image));
+    VolumeModel volume = world.replyChecker().add(SourceVolume.create("v0", host, false, image));
     assertThat(world.users().add(volume).outcome())
         .get()
         .isInstanceOf(SimulatedRunOutcome.Done.class);
@@ -60,7 +60,7 @@ class RegressionTest {
           seed,
           world -> {
             addVolume(world, 1);
-            for (SimulatedHost node : world.group().hosts()) node.losePower(world.group().random());
+            for (SimulatedHost host : world.group().hosts()) host.losePower(world.group().random());
             for (SimulatedServer server : List.of(world.group().storage(), world.group().archive()))
               assertThat(world.stateChecker().metadata(server, "v0")).isPresent();
           });
@@ -124,14 +124,14 @@ class RegressionTest {
         1,
         world -> {
           VolumeModel volume = addVolume(world, 4);
-          SimulatedHost node = world.group().storage().host();
+          SimulatedHost host = world.group().storage().host();
           StoredRun backup = world.users().beginBackup(volume, 100_000);
           world.scheduler().sleep(Duration.ofSeconds(3).toNanos());
-          node.disk().failWrites("/state/volumes/v0/metadata.tmp", 0, 1 << 20);
+          host.disk().failWrites("/state/volumes/v0/metadata.tmp", 0, 1 << 20);
           world.engine().cancel(backup);
           world.scheduler().sleep(Duration.ofMinutes(1).toNanos());
           assertThat(backup.isOpen()).isTrue();
-          node.disk().clearFaults();
+          host.disk().clearFaults();
           await(world, () -> !backup.isOpen());
           assertThat(backup.outcome()).get().isInstanceOf(SimulatedRunOutcome.Cancelled.class);
           world.stateChecker().checkSteadyState();
@@ -144,9 +144,9 @@ class RegressionTest {
     runScenario(
         3,
         world -> {
-          SimulatedHost node = world.group().storage().host();
-          node.disk().setFreezeSupported(true);
-          node.disk().setStampsSupported(false);
+          SimulatedHost host = world.group().storage().host();
+          host.disk().setFreezeSupported(true);
+          host.disk().setStampsSupported(false);
           VolumeModel volume = addVolume(world, 8);
           StoredRun backup = world.users().beginBackup(volume, 1 << 20);
           world.scheduler().sleep(Duration.ofSeconds(3).toNanos());
@@ -214,7 +214,7 @@ class RegressionTest {
           seed,
           world -> {
             VolumeModel volume = addVolume(world, 8);
-            SimulatedHost node = world.group().archive().host();
+            SimulatedHost host = world.group().archive().host();
             String image = "/state/volumes/v0/image-000000.raw";
             AtomicBoolean failed = new AtomicBoolean();
             // The first flush is for the empty image.
@@ -223,14 +223,14 @@ class RegressionTest {
                 "flush " + image,
                 1,
                 () -> {
-                  node.disk().failNextFlush(image);
+                  host.disk().failNextFlush(image);
                   failed.set(true);
                 });
             StoredRun backup = world.users().beginBackup(volume, 1 << 20);
             await(world, failed::get);
             world.scheduler().sleep(world.group().random().nextLong(1_000_000_000L) + 1);
-            node.losePower(world.group().random());
-            world.stateChecker().checkAllBytes(node);
+            host.losePower(world.group().random());
+            world.stateChecker().checkAllBytes(host);
             assertThat(backup.await()).isInstanceOf(SimulatedRunOutcome.Done.class);
           });
     }

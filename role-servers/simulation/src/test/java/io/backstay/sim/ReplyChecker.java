@@ -102,8 +102,8 @@ final class ReplyChecker implements RpcObserver {
   private static void mayGo(VolumeModel volume, Command.StartOperation start) {
     switch (start.work()) {
       case Work.DeletePoint delete -> volume.deletableGids().add(delete.gid());
-      case Work.ClearVolume clear -> {
-        volume.pendingClears().add(start.operation());
+      case Work.DeleteVolume deletion -> {
+        volume.pendingDeletions().add(start.operation());
         volume.deletableGids().addAll(volume.points().keySet());
         volume.deletableGids().addAll(volume.reportedGids().keySet());
       }
@@ -159,7 +159,7 @@ final class ReplyChecker implements RpcObserver {
           "5",
           "%s began %s although its run was already cancelled"
               .formatted(server, start.operation()));
-    if (start.work() instanceof Work.ClearVolume) volume.claim(Optional.empty());
+    if (start.work() instanceof Work.DeleteVolume) volume.claim(Optional.empty());
     if (!ConcurrencyRules.needsReservation(start.work().kind())) return;
     if (first && start.epoch() < priorState.epoch())
       violated(
@@ -172,7 +172,7 @@ final class ReplyChecker implements RpcObserver {
   private void reported(String server, OperationReport report) {
     if (report.state() == OperationReport.State.RUNNING
         || report.state() == OperationReport.State.PARKED) return;
-    volumes.get(report.volume()).pendingClears().remove(report.operation());
+    volumes.get(report.volume()).pendingDeletions().remove(report.operation());
     String key = server + " " + report.operation();
     JsonNode end =
         Cbor.jsonMapper()
@@ -202,8 +202,8 @@ final class ReplyChecker implements RpcObserver {
 
   private void recordReportedGid(String name, long gid, String operation) {
     VolumeModel volume = volumes.get(name);
-    // A requested clear may have removed the point, or may do so later.
-    if (!volume.pendingClears().isEmpty()) volume.deletableGids().add(gid);
+    // A requested deletion may have removed the point, or may do so later.
+    if (!volume.pendingDeletions().isEmpty()) volume.deletableGids().add(gid);
     String other = volume.reportedGids().put(gid, operation);
     if (other != null && !other.equals("listed") && !other.equals(operation))
       violated("3", "gid %d of %s was made by %s and by %s".formatted(gid, name, other, operation));

@@ -1,4 +1,4 @@
 package io.backstay.sim;
 
 /** A completed restore target. Its data must never change. */
-record RestoreModel(String operation, SimulatedHost node, String path, ModelImage image) {}
+record RestoreModel(String operation, SimulatedHost host, String path, ModelImage image) {}

@@ -86,10 +86,10 @@ final class RunOutcomeChecker {
   private Set<ErrorCode> mayBe(StoredRun run, long gid) {
     EnumSet<ErrorCode> may = EnumSet.noneOf(ErrorCode.class);
     VolumeModel volume = replyChecker.volume(run.volume());
-    boolean cleared = beside(run, OperationKind.CLEAR_VOLUME) || everZombies();
+    boolean deleted = beside(run, OperationKind.DELETE_VOLUME) || everZombies();
     if (reserves(run.kind()) && anyBeside(run)) may.add(ErrorCode.ALREADY_RUNNING);
     if (run.kind() != OperationKind.ADD_VOLUME && !isThere(run)) may.add(ErrorCode.UNKNOWN_VOLUME);
-    if (cleared) may.add(ErrorCode.UNKNOWN_VOLUME);
+    if (deleted) may.add(ErrorCode.UNKNOWN_VOLUME);
     if (everZombies()) {
       // Operations of a finished run may still be running when the next run starts.
       may.add(ErrorCode.WRONG_STATE);
@@ -107,7 +107,7 @@ final class RunOutcomeChecker {
           may.add(ErrorCode.CORRUPT);
           if (run.kind() == OperationKind.VERIFY) may.add(ErrorCode.VERIFICATION_FAILED);
         }
-        if (cleared) may.add(ErrorCode.WRONG_STATE);
+        if (deleted) may.add(ErrorCode.WRONG_STATE);
         if (sharing.contains(run)) {
           may.add(ErrorCode.NOT_EMPTY);
           may.add(ErrorCode.IN_USE);
@@ -121,7 +121,7 @@ final class RunOutcomeChecker {
         if (beside(run, OperationKind.RESTORE) || beside(run, OperationKind.VERIFY))
           may.add(ErrorCode.HELD);
       }
-      case CLEAR_VOLUME -> {
+      case DELETE_VOLUME -> {
         if (beside(run, OperationKind.RESTORE) || beside(run, OperationKind.VERIFY)) {
           may.add(ErrorCode.HELD);
           may.add(ErrorCode.WRONG_STATE);
@@ -131,7 +131,7 @@ final class RunOutcomeChecker {
       case HASH_BACKUP -> {}
     }
     boolean granted =
-        run.kind() == OperationKind.DELETE_POINT || run.kind() == OperationKind.CLEAR_VOLUME;
+        run.kind() == OperationKind.DELETE_POINT || run.kind() == OperationKind.DELETE_VOLUME;
     // A grant expires after two hours by any server's clock.
     boolean late =
         faultScheduler.counts().containsKey(Fault.CLOCK_JUMP)
@@ -152,7 +152,7 @@ final class RunOutcomeChecker {
             .filter(run ->
                 run.volume().equals(volume.name())
                     && (run.kind() == OperationKind.DELETE_POINT
-                        || run.kind() == OperationKind.CLEAR_VOLUME))
+                        || run.kind() == OperationKind.DELETE_VOLUME))
             .count()
         > 1;
   }
@@ -171,7 +171,7 @@ final class RunOutcomeChecker {
   private boolean isThere(StoredRun run) {
     return engine.runs().stream()
         .noneMatch(other ->
-            other.kind() == OperationKind.CLEAR_VOLUME && other.volume().equals(run.volume()));
+            other.kind() == OperationKind.DELETE_VOLUME && other.volume().equals(run.volume()));
   }
 
   private boolean beside(StoredRun run, OperationKind kind) {

@@ -50,7 +50,7 @@ import java.util.random.RandomGenerator;
  */
 public final class SimulatedGroup {
   /** A server with its own host. */
-  public record ServerSpec(String node, Role role, String name) {}
+  public record ServerSpec(String host, Role role, String name) {}
 
   /** A second storage, s1, receives restores. */
   static final List<ServerSpec> WITHOUT_LOGS =
@@ -140,7 +140,7 @@ public final class SimulatedGroup {
   }
 
   private void place(ServerSpec serverSpec) {
-    SimulatedHost host = newHost(serverSpec.node());
+    SimulatedHost host = newHost(serverSpec.host());
     Peer self = new Peer(FixedGroupKeys.GROUP, serverSpec.name(), serverSpec.role());
     servers.add(
         new SimulatedServer(this, host, self, incarnation -> service(serverSpec, incarnation)));

@@ -53,7 +53,7 @@ public final class SimulatedPool {
     HANGS,
     ROTS,
     FULL,
-    /** The weak disks and one more are away, so the archive must stop and wait. */
+    /** The weak disks and one more are missing, so the archive must stop and wait. */
     TOO_MANY_UNREACHABLE
   }
 
@@ -62,7 +62,7 @@ public final class SimulatedPool {
   private final ErasureScheme scheme;
   private final MemoryPoolMounts mounts = new MemoryPoolMounts();
 
-  /** Also those that are away. */
+  /** Also those that are missing. */
   private final Map<String, MemoryDisk> disks = new TreeMap<>();
 
   private final Map<String, DiskFault> ills = new TreeMap<>();

@@ -247,15 +247,15 @@ final class Simulation {
   }
 
   private List<VolumeModel> makeVolumes() throws IOException {
-    SimulatedHost node = group.storage().host();
-    node.disk().setFreezeSupported(random.nextInt(3) == 0);
-    node.disk().setStampsSupported(random.nextInt(4) > 0);
+    SimulatedHost host = group.storage().host();
+    host.disk().setFreezeSupported(random.nextInt(3) == 0);
+    host.disk().setStampsSupported(random.nextInt(4) > 0);
     List<VolumeModel> volumes = new ArrayList<>();
     int many = 1 + random.nextInt(2);
     for (int i = 0; i < many; i++) {
       ModelImage image = ModelImage.random(size(), random);
       volumes.add(
-          replyChecker.add(SourceVolume.create("v" + i, node, random.nextInt(4) == 0, image)));
+          replyChecker.add(SourceVolume.create("v" + i, host, random.nextInt(4) == 0, image)));
     }
     return volumes;
   }
@@ -324,7 +324,7 @@ final class Simulation {
         () -> group.servers().stream().allMatch(SimulatedServer::isServing),
         () -> {});
     stateChecker.checkSteadyState();
-    for (SimulatedHost node : group.hosts()) stateChecker.checkAllBytes(node);
+    for (SimulatedHost host : group.hosts()) stateChecker.checkAllBytes(host);
   }
 
   private boolean nothingRuns() throws IOException {
@@ -351,7 +351,7 @@ final class Simulation {
       }
     }
     stateChecker.checkSteadyState();
-    for (SimulatedHost node : group.hosts()) stateChecker.checkAllBytes(node);
+    for (SimulatedHost host : group.hosts()) stateChecker.checkAllBytes(host);
   }
 
   private static boolean isUnknown(StoredRun run) {

@@ -14,24 +14,24 @@ final class SourceVolume {
   record Version(long fromNanos, ModelImage image) {}
 
   private final String name;
-  private final SimulatedHost node;
+  private final SimulatedHost host;
   private final String path;
   private final List<Version> versions = new ArrayList<>();
   private final Map<String, Version> byEvidence = new HashMap<>();
 
-  private SourceVolume(String name, SimulatedHost node, String path) {
+  private SourceVolume(String name, SimulatedHost host, String path) {
     this.name = name;
-    this.node = node;
+    this.host = host;
     this.path = path;
   }
 
-  static SourceVolume create(String name, SimulatedHost node, boolean blockDevice, ModelImage image)
+  static SourceVolume create(String name, SimulatedHost host, boolean blockDevice, ModelImage image)
       throws IOException {
-    SourceVolume volume = new SourceVolume(name, node, "/dev/" + name);
-    node.createZeroed(volume.path, blockDevice, image.sizeBytes());
+    SourceVolume volume = new SourceVolume(name, host, "/dev/" + name);
+    host.createZeroed(volume.path, blockDevice, image.sizeBytes());
     for (int i = 0; i < image.ranges(); i++) {
       if (!isZero(image.range(i)))
-        node.write(volume.path, (long) i * ModelImage.RANGE_BYTES, image.range(i));
+        host.write(volume.path, (long) i * ModelImage.RANGE_BYTES, image.range(i));
     }
     volume.versions.add(new Version(0, image));
     volume.recordChangeStamp();
@@ -65,7 +65,7 @@ final class SourceVolume {
     for (int i = random.nextInt(3); i >= 0; i--) {
       int range = random.nextInt(image.ranges());
       byte[] bytes = image.mutateRange(range, random);
-      node.write(path, (long) range * ModelImage.RANGE_BYTES, bytes);
+      host.write(path, (long) range * ModelImage.RANGE_BYTES, bytes);
       image = image.withRange(range, bytes);
     }
     versions.add(new Version(nanos, image));
@@ -75,7 +75,7 @@ final class SourceVolume {
   /** To be called whenever the change stamp may be different: after changes and restarts. */
   void recordChangeStamp() throws IOException {
     byEvidence.put(
-        node.inspect(mount -> mount.devices().changeStamp(path)).evidence(), currentVersion());
+        host.inspect(mount -> mount.devices().changeStamp(path)).evidence(), currentVersion());
   }
 
   /** The data of the source when it had this change stamp. */

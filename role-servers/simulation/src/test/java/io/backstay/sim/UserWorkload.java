@@ -61,7 +61,7 @@ final class UserWorkload {
       else if (choice < 68) verify(volume, anyGid(gids));
       else if (choice < 76) delete(volume, anyGid(gids));
       else if (choice < 93) deleteWhileRead(volume, anyGid(gids));
-      else clearAndAdd(volume);
+      else deleteAndAdd(volume);
     }
   }
 
@@ -204,16 +204,19 @@ final class UserWorkload {
                 new RestoreDestination(group.receiver(), "/restore/d" + ++ids),
                 ONLY_EMPTY);
     group.scheduler().sleep(random.nextLong(Duration.ofSeconds(3).toNanos()) + 1);
-    if (random.nextInt(4) == 0) clearAndAdd(volume);
+    if (random.nextInt(4) == 0) deleteAndAdd(volume);
     else delete(volume, gid);
     ended(reading, gid);
   }
 
-  private void clearAndAdd(VolumeModel volume) throws InterruptedException, IOException {
-    StoredRun clear =
+  private void deleteAndAdd(VolumeModel volume) throws InterruptedException, IOException {
+    StoredRun deletion =
         start(
-            "clear-volume", volume, OperationKind.CLEAR_VOLUME, scripts.clearVolume(volume.name()));
-    ended(clear, -1);
+            "delete-volume",
+            volume,
+            OperationKind.DELETE_VOLUME,
+            scripts.deleteVolume(volume.name()));
+    ended(deletion, -1);
     add(volume);
   }
 

@@ -24,7 +24,7 @@ final class VolumeModel {
   private final TreeMap<Long, PointModel> points = new TreeMap<>();
   private final TreeMap<Long, String> reportedGids = new TreeMap<>();
   private final Set<Long> deletableGids = new TreeSet<>();
-  private final Set<String> pendingClears = new TreeSet<>();
+  private final Set<String> pendingDeletions = new TreeSet<>();
   private final TreeMap<Long, Corruption> corruptedGids = new TreeMap<>();
   private final Map<String, Long> epochs = new HashMap<>();
   private final Map<Long, String> holders = new TreeMap<>();
@@ -59,9 +59,9 @@ final class VolumeModel {
     return deletableGids;
   }
 
-  /** Operations that clear the volume and may still be running. */
-  Set<String> pendingClears() {
-    return pendingClears;
+  /** Operations that delete the volume and may still be running. */
+  Set<String> pendingDeletions() {
+    return pendingDeletions;
   }
 
   /** Gids with flipped bits on disk. */

@@ -27,7 +27,7 @@ import java.util.Optional;
 
 /**
  * Adds a volume to this storage server. For a logged volume, creates the data file and the log if
- * they do not exist. If the volume was cleared earlier, its preserved data file is reused.
+ * they do not exist. If the volume was deleted earlier, its preserved data file is reused.
  */
 final class AddSourceTask implements OperationTask<StorageVolumeMetadata, Work.AddVolume> {
   private final ServerContext context;

@@ -10,7 +10,7 @@ import java.util.Optional;
 
 /**
  * Stores each volume's {@link ContentId} on this server. The file outlives its volume, so that the
- * clients of a cleared volume cannot resume on a new one with the same name.
+ * clients of a deleted volume cannot resume on a new one with the same name.
  */
 final class ContentIdStore {
   private static final String FILE = "content-id";

@@ -13,9 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Data files that an operator marked for deletion when clearing a volume. Each is kept for 7 days,
- * so that a mistake or a stolen key cannot destroy data immediately. If the disk fills up, files
- * are purged early, oldest first.
+ * Data files that an operator deleted together with their volume. Each is kept for 7 days, so that
+ * a mistake or a stolen key cannot destroy data immediately. If the disk fills up, files are purged
+ * early, oldest first.
  */
 final class DataFilePurger {
   private static final Logger LOG = LoggerFactory.getLogger(DataFilePurger.class);

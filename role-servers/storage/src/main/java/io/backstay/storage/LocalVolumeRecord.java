@@ -98,7 +98,7 @@ final class LocalVolumeRecord {
           .exception("this storage server has an earlier volume with the same name")
           .attempted("send the log of " + volume)
           .found(
-              "the volume was cleared while this server was offline, or the server was"
+              "the volume was deleted while this server was offline, or the server was"
                   + " restored to an older state")
           .next("restore a newer copy of the storage server's directory, or delete the volume");
     store

@@ -488,7 +488,7 @@ final class LoggedVolumeService {
       errors.put(name, e);
       throw e;
     } catch (BackstayException e) {
-      errors.put(name, new IOException("it was about to be cleared", e));
+      errors.put(name, new IOException("it was about to be deleted", e));
       throw e;
     } finally {
       lock.unlock();

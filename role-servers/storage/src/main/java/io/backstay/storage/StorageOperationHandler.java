@@ -22,7 +22,7 @@ final class StorageOperationHandler implements OperationHandler<StorageVolumeMet
   private final AddSourceTask addTask;
   private final UpdateSourceTask<Work.Resize> resizeTask;
   private final UpdateSourceTask<Work.SetVolume> setTask;
-  private final ClearSourceTask clearTask;
+  private final DeleteSourceTask deleteTask;
   private final BackupTask<Work.FullBackup> fullBackupTask;
   private final BackupTask<Work.HashBackup> hashBackupTask;
   private final SnapshotTask snapshotTask;
@@ -40,7 +40,7 @@ final class StorageOperationHandler implements OperationHandler<StorageVolumeMet
     this.setTask =
         new UpdateSourceTask<>(
             context, store, logged, record -> new WorkResult.VolumeSet(record.version()));
-    this.clearTask = new ClearSourceTask(context, store, logged);
+    this.deleteTask = new DeleteSourceTask(context, store, logged);
     this.fullBackupTask = new BackupTask<>(context, store, logged);
     this.hashBackupTask = new BackupTask<>(context, store, logged);
     this.snapshotTask = new SnapshotTask(context, store, logged);
@@ -55,7 +55,7 @@ final class StorageOperationHandler implements OperationHandler<StorageVolumeMet
       case Work.AddVolume add -> new BoundTask<>(addTask, add);
       case Work.Resize resize -> new BoundTask<>(resizeTask, resize);
       case Work.SetVolume set -> new BoundTask<>(setTask, set);
-      case Work.ClearVolume clear -> new BoundTask<>(clearTask, clear);
+      case Work.DeleteVolume deletion -> new BoundTask<>(deleteTask, deletion);
       case Work.FullBackup backup -> new BoundTask<>(fullBackupTask, backup);
       case Work.HashBackup backup -> new BoundTask<>(hashBackupTask, backup);
       case Work.Snapshot snapshot -> new BoundTask<>(snapshotTask, snapshot);

@@ -141,13 +141,13 @@ public record StorageVolumeMetadata(
               new StateTable.Transition<>(State.READY, OperationKind.SET_VOLUME, State.READY),
               new StateTable.Transition<>(State.CLEAR, OperationKind.RESTORE_SOURCE, State.READY),
               new StateTable.Transition<>(State.READY, OperationKind.RESTORE_SOURCE, State.READY),
-              new StateTable.Transition<>(State.READY, OperationKind.CLEAR_VOLUME, State.CLEAR),
+              new StateTable.Transition<>(State.READY, OperationKind.DELETE_VOLUME, State.CLEAR),
               new StateTable.Transition<>(
                   State.RESTORING, OperationKind.RESTORE_SOURCE, State.READY),
               new StateTable.Transition<>(
                   State.RESTORING, OperationKind.SET_VOLUME, State.RESTORING),
               new StateTable.Transition<>(
-                  State.RESTORING, OperationKind.CLEAR_VOLUME, State.CLEAR)));
+                  State.RESTORING, OperationKind.DELETE_VOLUME, State.CLEAR)));
 
   public static final StateTable<State> LOGGED =
       new StateTable<>(
@@ -170,7 +170,7 @@ public record StorageVolumeMetadata(
               new StateTable.Transition<>(
                   State.SYNC_READY, OperationKind.SNAPSHOT, State.SYNC_READY),
               new StateTable.Transition<>(
-                  State.SYNC_READY, OperationKind.CLEAR_VOLUME, State.CLEAR),
+                  State.SYNC_READY, OperationKind.DELETE_VOLUME, State.CLEAR),
               new StateTable.Transition<>(State.TARGET, OperationKind.FULL_BACKUP, State.TARGET),
               new StateTable.Transition<>(State.TARGET, OperationKind.HASH_BACKUP, State.TARGET),
               new StateTable.Transition<>(State.TARGET, OperationKind.SNAPSHOT, State.TARGET),
@@ -182,7 +182,7 @@ public record StorageVolumeMetadata(
               new StateTable.Transition<>(
                   State.TARGET, OperationKind.RESET_VOLUME, State.SYNC_READY),
               new StateTable.Transition<>(State.TARGET, OperationKind.ACCEPT_LOSS, State.TARGET),
-              new StateTable.Transition<>(State.TARGET, OperationKind.CLEAR_VOLUME, State.CLEAR),
+              new StateTable.Transition<>(State.TARGET, OperationKind.DELETE_VOLUME, State.CLEAR),
               new StateTable.Transition<>(
                   State.TARGET_STOPPED, OperationKind.STOP_VOLUME, State.TARGET_STOPPED),
               new StateTable.Transition<>(
@@ -190,14 +190,14 @@ public record StorageVolumeMetadata(
               new StateTable.Transition<>(
                   State.TARGET_STOPPED, OperationKind.START_VOLUME, State.TARGET),
               new StateTable.Transition<>(
-                  State.TARGET_STOPPED, OperationKind.CLEAR_VOLUME, State.CLEAR),
+                  State.TARGET_STOPPED, OperationKind.DELETE_VOLUME, State.CLEAR),
               new StateTable.Transition<>(State.STOPPED, OperationKind.STOP_VOLUME, State.STOPPED),
               new StateTable.Transition<>(State.STOPPED, OperationKind.SET_VOLUME, State.STOPPED),
               new StateTable.Transition<>(
                   State.STOPPED, OperationKind.START_VOLUME, State.SYNC_READY),
               new StateTable.Transition<>(
                   State.SYNC_READY, OperationKind.START_VOLUME, State.SYNC_READY),
-              new StateTable.Transition<>(State.STOPPED, OperationKind.CLEAR_VOLUME, State.CLEAR),
+              new StateTable.Transition<>(State.STOPPED, OperationKind.DELETE_VOLUME, State.CLEAR),
               new StateTable.Transition<>(
                   State.CLEAR, OperationKind.RESTORE_SOURCE, State.SYNC_READY),
               new StateTable.Transition<>(
@@ -213,7 +213,7 @@ public record StorageVolumeMetadata(
               new StateTable.Transition<>(
                   State.RESTORING, OperationKind.SET_VOLUME, State.RESTORING),
               new StateTable.Transition<>(
-                  State.RESTORING, OperationKind.CLEAR_VOLUME, State.CLEAR)));
+                  State.RESTORING, OperationKind.DELETE_VOLUME, State.CLEAR)));
 
   static StateTable<State> stateTable(VolumeKind kind) {
     return switch (kind) {

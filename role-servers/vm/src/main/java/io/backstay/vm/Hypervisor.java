@@ -39,7 +39,7 @@ import java.util.stream.Stream;
 
 /**
  * The virtual machines of a storage server's host. Only this server calls libvirt, so commands work
- * from any machine. {@link VmCoverageResolver} decides what is backed up, {@link VmCutRegistry}
+ * from any host. {@link VmCoverageResolver} decides what is backed up, {@link VmCutRegistry}
  * captures the moments, and {@link VmRestoreService} brings VMs back.
  */
 public final class Hypervisor implements VmHost {
@@ -67,7 +67,7 @@ public final class Hypervisor implements VmHost {
    */
   public Hypervisor(
       StorageServerContext self, DeviceProvider files, ProgramRunner programRunner, Env env) {
-    Path directory = self.directory().resolve("machines");
+    Path directory = self.directory().resolve("vms");
     HookRegistry hooks = HookRegistry.of(programRunner, self.directory());
     String owner = Cbor.hash(self.directory().toString()).substring(0, 8);
     this.self = self;

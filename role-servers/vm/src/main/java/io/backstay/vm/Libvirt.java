@@ -282,7 +282,7 @@ public final class Libvirt {
    */
   List<JsonNode> sendQmp(String uuid, QemuCommand... commands) throws IOException {
     if (commands.length == 0) return List.of(); // virsh would wait for input
-    return answers(virsh(line(uuid, commands)), commands);
+    return parseResponses(virsh(line(uuid, commands)), commands);
   }
 
   /**
@@ -297,7 +297,7 @@ public final class Libvirt {
         virsh("dumpxml %s;echo %s;%s".formatted(uuid, NEXT, line(uuid, commands)))
             .split("\\R" + NEXT + "\\R", 2);
     if (output.length < 2) throw new IOException("virsh returned no definition for VM " + uuid);
-    return new QmpResult(VirtualMachine.parse(output[0]), answers(output[1], commands));
+    return new QmpResult(VirtualMachine.parse(output[0]), parseResponses(output[1], commands));
   }
 
   private static String line(String uuid, QemuCommand... commands) throws IOException {
@@ -309,20 +309,23 @@ public final class Libvirt {
     return line.toString();
   }
 
-  private static List<JsonNode> answers(String output, QemuCommand... commands) throws IOException {
-    List<JsonNode> answers = new ArrayList<>();
+  private static List<JsonNode> parseResponses(String output, QemuCommand... commands)
+      throws IOException {
+    List<JsonNode> responses = new ArrayList<>();
     try (MappingIterator<JsonNode> all =
         Cbor.jsonMapper().readerFor(JsonNode.class).readValues(output)) {
-      while (all.hasNext()) answers.add(all.next());
+      while (all.hasNext()) responses.add(all.next());
     }
     for (int i = 0; i < commands.length; i++)
-      if (i >= answers.size() || !answers.get(i).has("return"))
+      if (i >= responses.size() || !responses.get(i).has("return"))
         throw new IOException(
             "QEMU refuses %s: %s"
                 .formatted(
                     commands[i].execute(),
-                    i < answers.size() ? answers.get(i).at("/error/desc").asText() : "no answer"));
-    return answers.stream().map(answer -> answer.path("return")).toList();
+                    i < responses.size()
+                        ? responses.get(i).at("/error/desc").asText()
+                        : "no answer"));
+    return responses.stream().map(response -> response.path("return")).toList();
   }
 
   /** The definition for the VM's next start, including its display passwords. */
@@ -416,7 +419,7 @@ public final class Libvirt {
     virsh("screenshot", uuid, file.toString());
   }
 
-  boolean answers() throws InterruptedIOException {
+  boolean isResponding() throws InterruptedIOException {
     return succeeds("hostname");
   }
 
@@ -426,10 +429,13 @@ public final class Libvirt {
   }
 
   /** Whether this host's QEMU has the machine type. libvirt runs the emulator to find out. */
-  boolean supportsMachineType(String type, String emulator, String vm)
+  boolean supportsMachineType(String type, String emulator, String machineType)
       throws InterruptedIOException {
     return succeeds(
-        "domcapabilities", "--virttype=" + type, "--emulatorbin=" + emulator, "--machine=" + vm);
+        "domcapabilities",
+        "--virttype=" + type,
+        "--emulatorbin=" + emulator,
+        "--machine=" + machineType);
   }
 
   record QemuUser(int uid, int gid) {}

@@ -146,7 +146,7 @@ final class VmInventory {
     // One call for all VMs, and none if no disk has an iothread.
     boolean hasIoThreads =
         all.keySet().stream()
-            .flatMap(machine -> machine.disks().stream())
+            .flatMap(defined -> defined.disks().stream())
             .anyMatch(VirtualMachine.Disk::hasIoThread);
     int version = hasIoThreads ? libvirt.qemuVersion() : 0;
     List<VmEntry> vms = new ArrayList<>();

@@ -134,7 +134,7 @@ final class VmRestorePlanner {
   }
 
   private void requireLibvirt() throws BackstayException, IOException {
-    if (context.libvirt().answers()) return;
+    if (context.libvirt().isResponding()) return;
     throw ErrorCode.WRONG_STATE
         .exception("libvirt does not respond on the host of " + request.storage())
         .next("start it there ('systemctl start libvirtd'), or choose another host with --host");

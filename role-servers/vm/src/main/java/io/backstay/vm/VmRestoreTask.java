@@ -166,7 +166,7 @@ final class VmRestoreTask {
       if (job.request().start() && !isRunning()) libvirt.start(job.uuid());
     } catch (IOException e) {
       // Without libvirt, it is unknown whether the call had an effect.
-      if (!libvirt.answers()) throw e;
+      if (!libvirt.isResponding()) throw e;
       // After a crash, the guest may have run already. Its data is then brought home in any case.
       if (!job.request().start() || !wasDefined && !(isRunning() && isDefined())) {
         rollBack(bundle, definition, e);

@@ -386,7 +386,7 @@ class ConsoleIT {
             .path("id")
             .asText();
     Await.until(
-        "'backstay group log' names the pass %s for %s".formatted(id, part),
+        "'backstay group log' names the token %s for %s".formatted(id, part),
         () ->
             group
                 .runChecked("group", "log")

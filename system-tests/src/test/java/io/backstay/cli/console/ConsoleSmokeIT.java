@@ -41,7 +41,7 @@ class ConsoleSmokeIT {
       assertThat(browser.has("#verdict[data-state=ok]")).isFalse();
       assertThat(modules()).contains("/app.js");
       browser.script(
-          "return Promise.all(arguments[0].map(one => import(one))).then(() => 0)", modules());
+          "return Promise.all(arguments[0].map(url => import(url))).then(() => 0)", modules());
       // Requests that need the archive or a worker fail.
       assertThat(browser.errors()).allMatch(error -> error.contains("/api/v1/"));
     }

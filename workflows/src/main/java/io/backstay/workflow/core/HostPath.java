@@ -4,7 +4,7 @@ import io.backstay.model.Names;
 import java.util.Objects;
 import java.util.Optional;
 
-/** A path on a host: {@code [NODE:]/absolute/path}. A one-host group can omit NODE. */
+/** A path on a host: {@code [HOST:]/absolute/path}. A one-host group can omit HOST. */
 public record HostPath(Optional<String> host, String path) {
   /** The Linux limit on path length. */
   private static final int PATH_CHARACTERS_MAX = 4095;
@@ -14,7 +14,7 @@ public record HostPath(Optional<String> host, String path) {
     host.ifPresent(name -> Names.requireValid("host", name));
     if (!path.startsWith("/") || path.length() > PATH_CHARACTERS_MAX || path.indexOf('\0') >= 0) {
       throw new IllegalArgumentException(
-          "'%s' is not an absolute path: use the form [NODE:]/absolute/path".formatted(path));
+          "'%s' is not an absolute path: use the form [HOST:]/absolute/path".formatted(path));
     }
   }
 
@@ -25,7 +25,7 @@ public record HostPath(Optional<String> host, String path) {
   public static HostPath parse(String what, String text) {
     if (text == null || text.isBlank()) {
       throw new IllegalArgumentException(
-          "no %s was specified: use the form [NODE:]/absolute/path".formatted(what));
+          "no %s was specified: use the form [HOST:]/absolute/path".formatted(what));
     }
     int colon = text.indexOf(":/");
     return text.startsWith("/") || colon < 0

@@ -17,7 +17,7 @@ public interface RunHandlers {
 
   /** The progress of the step and, if it is waiting, the reason. */
   @SignalMethod(
-      name = "news",
+      name = "progress",
       description = "sent by an activity to report its progress and what it is waiting for")
   void progressUpdate(ProgressUpdate update);
 }

@@ -31,15 +31,15 @@ public record DqliteRecoveryPlan(Head head, String volume, List<DqliteNodeLocati
     ServerResolver servers = new ServerResolver(view);
     List<DqliteNodeLocation> places = new ArrayList<>();
     for (NodeSpec spec : wanted) {
-      String node = servers.resolveHost(spec.host());
+      String host = servers.resolveHost(spec.host());
       ServerRecord storage =
           servers.select(
               Optional.empty(),
               Role.STORAGE,
-              server -> server.host().equals(node),
-              " on node " + node);
-      String host = storage.address().substring(0, storage.address().lastIndexOf(':'));
-      places.add(new DqliteNodeLocation(storage.name(), host, spec.path(), spec.address()));
+              server -> server.host().equals(host),
+              " on host " + host);
+      String address = storage.address().substring(0, storage.address().lastIndexOf(':'));
+      places.add(new DqliteNodeLocation(storage.name(), address, spec.path(), spec.address()));
     }
     return new DqliteRecoveryPlan(head, cluster, places);
   }

@@ -25,7 +25,7 @@ public interface RecoverDqliteWorkflow {
 
   /**
    * @param cluster an arbitrary name that identifies the cluster in the approval
-   * @param nodes the directory of each surviving node: {@code [ADDRESS=][NODE:]/absolute/path}
+   * @param nodes the directory of each surviving node: {@code [ADDRESS=][HOST:]/absolute/path}
    */
   record Input(String cluster, List<String> nodes) implements RunInput<Result> {
     private static final int NODES_MAX = 100;
@@ -103,17 +103,17 @@ public interface RecoverDqliteWorkflow {
 
   /** The open question; null if there is none. */
   @QueryMethod(
-      name = "question",
+      name = "approvalRequest",
       description = "the question that an operator must answer, or null")
   RecoverWorkflow.ApprovalRequest pendingRequest();
 
   @UpdateMethod(
-      name = "answer",
+      name = "respond",
       description =
           "approves or refuses replacing the directories: use 'backstay run approve' or"
               + " 'backstay run reject'")
   void respond(RecoverWorkflow.ApprovalResponse response);
 
-  @UpdateValidatorMethod(updateName = "answer")
+  @UpdateValidatorMethod(updateName = "respond")
   void validateResponse(RecoverWorkflow.ApprovalResponse response);
 }

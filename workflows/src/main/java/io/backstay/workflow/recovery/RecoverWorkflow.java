@@ -118,18 +118,18 @@ public interface RecoverWorkflow {
 
   /** The open question; null if there is none. */
   @QueryMethod(
-      name = "question",
+      name = "approvalRequest",
       description = "the question that an operator must answer, or null")
   ApprovalRequest pendingRequest();
 
   /** After an approval, the servers are queried again before any data is lost. */
   @UpdateMethod(
-      name = "answer",
+      name = "respond",
       description =
           "accepts or refuses the data loss: use 'backstay run approve' or"
               + " 'backstay run reject'")
   void respond(ApprovalResponse response);
 
-  @UpdateValidatorMethod(updateName = "answer")
+  @UpdateValidatorMethod(updateName = "respond")
   void validateResponse(ApprovalResponse response);
 }

@@ -26,7 +26,7 @@ public interface ReplicateWorkflow {
    * @param rateLimit such as "100MiB/s"; null for no limit
    * @param from "newest" to fall back to copying only the newest point if diffs cannot update the
    *     destination; null for all points
-   * @param seed "[NODE:]/abs/path" of a file on the destination's host that contains most of the
+   * @param seed "[HOST:]/abs/path" of a file on the destination's host that contains most of the
    *     volume's data; null to send everything
    * @param merge true to merge adjacent diffs before sending, so that only snapshots and points in
    *     use are kept; null for false

@@ -31,7 +31,7 @@ public interface RestoreWorkflow {
    * @param at selects the newest point that is valid for this time
    * @param maxGap how much older than {@code at} the point may be, such as "15m"; null for the
    *     volume's default
-   * @param to {@code [NODE:]/absolute/path}
+   * @param to {@code [HOST:]/absolute/path}
    * @param overwrite true if the target may contain data, in which case an operator has to approve
    *     the run
    * @param rateLimit such as "100MiB/s"; null for no limit

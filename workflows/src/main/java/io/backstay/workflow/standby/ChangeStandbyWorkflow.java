@@ -42,7 +42,7 @@ public interface ChangeStandbyWorkflow {
 
     @Override
     public OperationKind operationKind() {
-      return remove ? OperationKind.CLEAR_VOLUME : OperationKind.SET_VOLUME;
+      return remove ? OperationKind.DELETE_VOLUME : OperationKind.SET_VOLUME;
     }
 
     /** No approval is needed if the server is gone, because no data is destroyed there. */

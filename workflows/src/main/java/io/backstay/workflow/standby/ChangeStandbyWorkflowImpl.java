@@ -10,7 +10,7 @@ import io.temporal.failure.ApplicationFailure;
 import java.util.Optional;
 
 /**
- * To add: write the record, add the volume at the standby, notify the target. To remove: clear the
+ * To add: write the record, add the volume at the standby, notify the target. To remove: delete the
  * volume at the standby, write the record, notify the target. An interrupted run can be completed
  * by rerunning it.
  */
@@ -56,11 +56,11 @@ public final class ChangeStandbyWorkflowImpl implements ChangeStandbyWorkflow {
     Optional<String> data = Optional.empty();
     if (plan.existsAtStandby()) {
       String server = input.storage();
-      var work = new Work.ClearVolume(Optional.empty());
-      var request = steps.newRequest(server, "clear/" + server, epoch, work);
+      var work = new Work.DeleteVolume(Optional.empty());
+      var request = steps.newRequest(server, "delete/" + server, epoch, work);
       data =
           steps
-              .execute(request, "clearing the volume on " + server, WorkResult.VolumeCleared.class)
+              .execute(request, "deleting the volume on " + server, WorkResult.VolumeDeleted.class)
               .data();
     }
     steps.sendRecord(plan.record().storage(), epoch, steps.writeRecord(epoch, plan.record()));

@@ -47,7 +47,7 @@ public interface RestoreVmWorkflow {
     /** Only one run at a time restores the original, on whichever host. */
     @Override
     public String workflowId() {
-      return "restore-machine/"
+      return "restore-vm/"
           + order.volumePrefix()
           + order.name().map(name -> "/" + order.storage() + "/" + name).orElse("");
     }

@@ -45,7 +45,7 @@ public interface VmDrillWorkflow {
 
     @Override
     public String workflowId() {
-      return "machine-drill/" + VmVolumes.prefixOf(volume);
+      return "vm-drill/" + VmVolumes.prefixOf(volume);
     }
 
     @Override

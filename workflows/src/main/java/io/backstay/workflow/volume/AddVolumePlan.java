@@ -109,7 +109,7 @@ public record AddVolumePlan(Head head, VolumeRecord record, List<String> servers
             request.storage(),
             Role.STORAGE,
             server -> request.host().isEmpty() || server.host().equals(request.host().get()),
-            request.host().map(host -> " on node " + host).orElse(""));
+            request.host().map(host -> " on host " + host).orElse(""));
     if (request.host().isPresent() && !storage.host().equals(request.host().get())) {
       throw ErrorCode.BAD_INPUT
           .exception(

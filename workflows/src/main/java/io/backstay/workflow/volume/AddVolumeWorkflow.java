@@ -29,7 +29,7 @@ public interface AddVolumeWorkflow {
 
   /**
    * @param kind "plain" or "logged"
-   * @param device {@code [NODE:]/absolute/path} of the source. For a logged volume this is the data
+   * @param device {@code [HOST:]/absolute/path} of the source. For a logged volume this is the data
    *     device, or null to have a file created
    * @param storage server name; null for the only storage server on the device's host
    * @param archive server name; null to choose one

@@ -64,7 +64,7 @@ public final class AddVolumeWorkflowImpl implements AddVolumeWorkflow {
     }
   }
 
-  /** The rollback loses no data, because no server clears points without a grant. */
+  /** The rollback loses no data, because no server deletes points without a grant. */
   private void rollBack(AddVolumePlan plan, long epoch) {
     steps.runDetached(() -> {
       for (OperationRequest request : taken.reversed()) forget(plan, request.server(), epoch);
@@ -76,10 +76,10 @@ public final class AddVolumeWorkflowImpl implements AddVolumeWorkflow {
   }
 
   private void forget(AddVolumePlan plan, String server, long epoch) {
-    var work = new Work.ClearVolume(Optional.empty());
+    var work = new Work.DeleteVolume(Optional.empty());
     OperationRequest request = steps.newRequest(server, "undo-add-volume/" + server, epoch, work);
     try {
-      steps.execute(request, "undo: forgetting at " + server, WorkResult.VolumeCleared.class);
+      steps.execute(request, "undo: forgetting at " + server, WorkResult.VolumeDeleted.class);
     } catch (ApplicationFailure e) {
       Workflow.getLogger(AddVolumeWorkflowImpl.class)
           .warn("{} keeps {}: {}", server, plan.volume(), e.getMessage());

@@ -26,7 +26,7 @@ public interface SetVolumeWorkflow {
    * @param rateLimit maximum rate of the log to the proxy; {@link #NONE} removes the limit
    * @param diffRateLimit maximum rate of the diffs from a proxy to an archive; same format
    * @param device path of the source of a plain volume, or the new path of a logged volume's data
-   *     device, as [NODE:]/absolute/path; cannot be combined with other fields
+   *     device, as [HOST:]/absolute/path; cannot be combined with other fields
    */
   record Input(
       String volume,

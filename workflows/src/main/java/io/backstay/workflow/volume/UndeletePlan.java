@@ -5,7 +5,7 @@ import io.backstay.policy.Plan;
 import java.util.List;
 
 /**
- * A cleared volume that is being recovered.
+ * A deleted volume that is being recovered.
  *
  * @param record its newest record, from an archive
  * @param epoch the highest epoch that any server has seen for this name

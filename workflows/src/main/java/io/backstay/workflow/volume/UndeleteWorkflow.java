@@ -9,13 +9,13 @@ import io.temporal.workflow.WorkflowMethod;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Recovers a cleared volume with all its points. */
+/** Recovers a deleted volume with all its points. */
 @WorkflowInterface
 public interface UndeleteWorkflow {
   String TYPE = "Undelete";
 
   /**
-   * @param copy the copy to recover if several volumes with this name were cleared, such as
+   * @param copy the copy to recover if several volumes with this name were deleted, such as
    *     "vol0~2026-12-23"; null for the newest
    */
   record Input(String volume, String copy) implements RunInput<Result> {

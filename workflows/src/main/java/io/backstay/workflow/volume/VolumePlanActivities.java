@@ -10,7 +10,7 @@ import io.temporal.activity.ActivityInterface;
 public interface VolumePlanActivities {
   AddVolumePlan planAddVolume(AddVolumeWorkflow.Input input, String run);
 
-  ClearVolumePlan planClearVolume(ClearVolumeWorkflow.Input input);
+  DeleteVolumePlan planDeleteVolume(DeleteVolumeWorkflow.Input input);
 
   UndeletePlan planUndelete(UndeleteWorkflow.Input input);
 

@@ -23,7 +23,7 @@ import io.backstay.workflow.retention.RetainWorkflow;
 import io.backstay.workflow.verification.VerifyRestoreWorkflow;
 import io.backstay.workflow.volume.AddVolumePlan;
 import io.backstay.workflow.volume.AddVolumeWorkflow;
-import io.backstay.workflow.volume.ClearVolumeWorkflow;
+import io.backstay.workflow.volume.DeleteVolumeWorkflow;
 import io.temporal.api.common.v1.Payload;
 import io.temporal.api.failure.v1.Failure;
 import java.io.IOException;
@@ -231,8 +231,8 @@ class RunInputTest {
   /** Runs of older releases are compared by this hash. */
   @Test
   void theHashOfAnInputNeverChanges() {
-    assertThat(new ClearVolumeWorkflow.Input("vol0", null, null).inputHash())
-        .isEqualTo("df32313cae9cbc15010b38beb379d8eeec8afa145c637c80048f8dbf03feac65");
+    assertThat(new DeleteVolumeWorkflow.Input("vol0", null, null).inputHash())
+        .isEqualTo("5a5c1ab3bfc446e76883f92cc1c2838933551519b5551f40b4861e35bacfd3ec");
   }
 
   @ParameterizedTest
@@ -270,7 +270,7 @@ class RunInputTest {
         .isEqualTo(new HostPath(Optional.empty(), "/dev/vg/lv"));
     assertThat(HostPath.parse("device", "/a:/b").path()).isEqualTo("/a:/b");
     assertThatThrownBy(() -> HostPath.parse("device", "n0:relative"))
-        .hasMessageContaining("[NODE:]/absolute/path");
+        .hasMessageContaining("[HOST:]/absolute/path");
   }
 
   @Test

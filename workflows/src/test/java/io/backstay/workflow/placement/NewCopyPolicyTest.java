@@ -175,13 +175,13 @@ class NewCopyPolicyTest {
           """
           PLAIN  | a0 a1         | a4       |             | the lost archive has no copy
           PLAIN  | a0 a1         | a1       | v a0>a3     | not on the host of the remaining copy
-          PLAIN  | a0 a1         | a1 a4    | v a0>a3     | two of five archives are away
+          PLAIN  | a0 a1         | a1 a4    | v a0>a3     | two of five archives are unreachable
           PLAIN  | a0 a1         | a0       | v a1>a2     | the primary is lost
           PLAIN  | a0 a1o a3     | a0       | v a3>a2     | from the copy with the newest point
           PLAIN  | a0            | a0       | v no-source | the only copy is lost
           PLAIN  | a0 a1e        | a0       | v no-source | the other copy has no point
           PLAIN  | a0 a1 a2 a3   | a1 a4    | v no-target | every reachable archive has a copy
-          PLAIN  | a0 a1         | a1 a3 a4 | v majority-unreachable | three of five archives are away
+          PLAIN  | a0 a1         | a1 a3 a4 | v majority-unreachable | three of five archives are unreachable
           PLAIN  | a0 a1 a2se    | a1       | v a0>a2     | an interrupted copy is resumed
           PLAIN  | a0 a1 a3s     | a1       | v done      | a finished copy is not made again
           PLAIN  | a0 a1 a3so    | a1       | v done      | the next backup updates the copy
@@ -192,8 +192,8 @@ class NewCopyPolicyTest {
           LOGGED | a0 a1r        | a1       | v a0>a3 log | also in place of a scheduled replica
           LOGGED | a0 a3r a1     | a0       | v a1>a2 log | from an archive that gets the log
           LOGGED | a0 a1r        | a0       | v a1>a2     | only a replica is left
-          LOGGED | a0 a1         | a1 s0    | v a0>a3     | the storage server is away
-          LOGGED | a0 a1         | a1 p0    | v a0>a3     | the proxy is away
+          LOGGED | a0 a1         | a1 s0    | v a0>a3     | the storage server is unreachable
+          LOGGED | a0 a1         | a1 p0    | v a0>a3     | the proxy is unreachable
           LOGGED | a0 a1 a3sr    | a1 s0    | v done      | the log has to wait for the storage server
           LOGGED | a0 a1 a3sr    | a1       | v a0>a3 log | the log follows when it is back
           LOGGED | a0 a1 a3s     | a1       | v done      | the substitute gets the log

@@ -40,8 +40,8 @@ class AddVolumePlanTest {
   private static final ServerRecord A0 = server("a0", Role.ARCHIVE, "n0");
   private static final ServerRecord A1 = server("a1", Role.ARCHIVE, "n2");
 
-  private static ServerRecord server(String name, Role role, String node) {
-    return new ServerRecord(name, role, node, name + ":1", "");
+  private static ServerRecord server(String name, Role role, String host) {
+    return new ServerRecord(name, role, host, name + ":1", "");
   }
 
   private static VolumeRecord record(long bytes, String storage, String... archives) {
@@ -74,20 +74,20 @@ class AddVolumePlanTest {
         .satisfies(e -> assertThat(e.error().code()).isEqualTo(code));
   }
 
-  private static AddVolumePlan.Request wanted(String node, String storage, String... archives) {
-    return wanted(VolumeKind.PLAIN, node, storage, Optional.empty(), archives);
+  private static AddVolumePlan.Request wanted(String host, String storage, String... archives) {
+    return wanted(VolumeKind.PLAIN, host, storage, Optional.empty(), archives);
   }
 
   private static AddVolumePlan.Request wanted(
       VolumeKind kind,
-      String node,
+      String host,
       String storage,
       Optional<AddVolumePlan.LogRequest> log,
       String... archives) {
     return new AddVolumePlan.Request(
         "vol0",
         kind,
-        Optional.ofNullable(node),
+        Optional.ofNullable(host),
         Optional.of("/dev/x"),
         Optional.empty(),
         log,
@@ -285,21 +285,22 @@ class AddVolumePlanTest {
         ErrorCode.ALREADY_EXISTS, () -> add(device(8192), record(4096, "s1", "a0"), "s0"));
   }
 
-  private static ClearVolumePlan clear(VolumeRecord record, String... knowing)
+  private static DeleteVolumePlan deletePlan(VolumeRecord record, String... knowing)
       throws BackstayException {
-    return ClearVolumePlan.choose(HEAD, record, Set.of(knowing), List.of());
+    return DeleteVolumePlan.choose(HEAD, record, Set.of(knowing), List.of());
   }
 
   /** An archive that may refuse is asked before the storage deletes anything. */
   @Test
-  void aVolumeIsClearedAtItsArchivesFirst() throws Exception {
+  void aVolumeIsDeletedAtItsArchivesFirst() throws Exception {
     VolumeRecord record = record(4096, "s0", "a0", "a1");
-    assertThat(clear(record, "s0", "a0", "a1", "s1").servers()).containsExactly("a0", "a1", "s0");
-    assertThat(clear(record, "s0").servers()).containsExactly("s0");
-    assertThat(ClearVolumePlan.choose(HEAD, record, Set.of("s0", "a0"), List.of("a2")).servers())
+    assertThat(deletePlan(record, "s0", "a0", "a1", "s1").servers())
+        .containsExactly("a0", "a1", "s0");
+    assertThat(deletePlan(record, "s0").servers()).containsExactly("s0");
+    assertThat(DeleteVolumePlan.choose(HEAD, record, Set.of("s0", "a0"), List.of("a2")).servers())
         .as("a copy that was left at an archive goes, too")
         .containsExactly("a2", "a0", "s0");
-    assertThat(clear(record).description())
+    assertThat(deletePlan(record).description())
         .isEqualTo("vol0 no longer exists on any server: remove its record");
   }
 
@@ -320,9 +321,9 @@ class AddVolumePlanTest {
             .log(Optional.of(RecordFixtures.writeLogConfig("/dev/l", 1 << 30, 1 << 26)))
             .shipping(Optional.of(ShippingSettings.defaults(List.of("p1", "p0"))))
             .build();
-    assertThat(clear(logged, "s0", "a0", "a1").servers())
+    assertThat(deletePlan(logged, "s0", "a0", "a1").servers())
         .containsExactly("a0", "a1", "s0", "p1", "p0");
-    assertThat(clear(logged).servers()).containsExactly("p1", "p0");
+    assertThat(deletePlan(logged).servers()).containsExactly("p1", "p0");
   }
 
   private static AddVolumePlan.InspectedPaths found(DeviceInfo device, Optional<DeviceInfo> log) {

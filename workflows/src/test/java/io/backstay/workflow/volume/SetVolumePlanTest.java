@@ -104,7 +104,7 @@ class SetVolumePlanTest {
     assertThat(shipping(back).formerProxies()).containsExactly("p1");
     assertThat(back.record().version()).isEqualTo(4);
     assertThat(
-            ClearVolumePlan.choose(new Plan.Head(true), back.record(), Set.of(), List.of())
+            DeleteVolumePlan.choose(new Plan.Head(true), back.record(), Set.of(), List.of())
                 .servers())
         .containsExactly("p0", "p2", "p1");
   }

@@ -141,20 +141,20 @@ final class BucketMonitor {
   }
 
   private Optional<ErrorInfo> tryToCheck() throws InterruptedException {
-    ErrorInfo refusal;
+    ErrorInfo failure;
     try {
       check();
       return Optional.empty();
     } catch (BucketException e) {
-      refusal = e.error();
+      failure = e.error();
     } catch (BackstayException e) {
-      refusal = e.error();
+      failure = e.error();
     } catch (IOException | RuntimeException e) {
-      refusal = ErrorInfo.of(ErrorCode.SERVER_FAILED, "the check failed").found(e.toString());
+      failure = ErrorInfo.of(ErrorCode.SERVER_FAILED, "the check failed").found(e.toString());
     }
     if (!isStopped && error.isEmpty())
-      LOG.warn("cannot check {}: {}", attached.settings(), refusal);
-    return Optional.of(refusal);
+      LOG.warn("cannot check {}: {}", attached.settings(), failure);
+    return Optional.of(failure);
   }
 
   private void check() throws BackstayException, IOException, InterruptedException {
@@ -375,7 +375,7 @@ final class BucketMonitor {
         .flatMap(record -> attached.findSeries(record).stream());
   }
 
-  /** The volumes of this archive, without the cleared and quarantined ones. */
+  /** The volumes of this archive, without the deleted and quarantined ones. */
   private Stream<VolumeRecord> volumes() {
     return archive.store().all().stream()
         .filter(volume -> !Names.isQuarantined(volume.volume()))

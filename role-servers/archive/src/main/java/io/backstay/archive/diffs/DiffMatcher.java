@@ -22,7 +22,7 @@ public final class DiffMatcher {
 
   /** Checks that the files of a listed diff exist and agree with the list. */
   interface FileCheck {
-    boolean isIntact(StoredDiff kept) throws IOException;
+    boolean isIntact(StoredDiff stored) throws IOException;
   }
 
   /**
@@ -50,8 +50,9 @@ public final class DiffMatcher {
   public DiffPresence match(DiffSidecar offered, List<Cut> images) throws IOException {
     if (offered.compared()) return matchHashBackup(offered, images);
     int session = offered.session().number();
-    for (StoredDiff kept : diffs.touching(session, offered.begin().gid(), offered.endCut().gid())) {
-      Optional<DiffPresence> seen = compare(kept, offered);
+    for (StoredDiff stored :
+        diffs.touching(session, offered.begin().gid(), offered.endCut().gid())) {
+      Optional<DiffPresence> seen = compare(stored, offered);
       if (seen.isPresent()) return seen.get();
     }
     Optional<DiffPresence> seen = applied.compare(offered);
@@ -93,12 +94,13 @@ public final class DiffMatcher {
     for (Cut image : images)
       if (image.gid() > reached.gid() && offered.containsCut(image)) reached = image;
     int session = offered.session().number();
-    for (StoredDiff kept : diffs.touching(session, reached.gid(), offered.endCut().gid())) {
-      boolean continues = kept.begin().gid() <= reached.gid() && kept.end().gid() > reached.gid();
+    for (StoredDiff stored : diffs.touching(session, reached.gid(), offered.endCut().gid())) {
+      boolean continues =
+          stored.begin().gid() <= reached.gid() && stored.end().gid() > reached.gid();
       if (continues
-          && kept.diff().isClean()
-          && offered.containsCut(kept.end())
-          && files.isIntact(kept)) reached = kept.end();
+          && stored.diff().isClean()
+          && offered.containsCut(stored.end())
+          && files.isIntact(stored)) reached = stored.end();
     }
     return reached;
   }
@@ -111,8 +113,8 @@ public final class DiffMatcher {
     if (Stream.concat(images.stream(), ends).anyMatch(here -> differs(here, offered.endCut())))
       return new DiffPresence.Conflict(
           "gid %d refers to a different point on this archive".formatted(offered.endCut().gid()));
-    Optional<StoredDiff> kept = diffs.find(StoredDiff.of(offered, offered.toDiff(false)));
-    return kept.isPresent() && files.isIntact(kept.get())
+    Optional<StoredDiff> stored = diffs.find(StoredDiff.of(offered, offered.toDiff(false)));
+    return stored.isPresent() && files.isIntact(stored.get())
         ? new DiffPresence.AlreadyStored("it is here")
         : new DiffPresence.Wanted();
   }
@@ -143,55 +145,57 @@ public final class DiffMatcher {
     }
     for (DiffSpan later : diffs.touching(cut.session(), cut.gid() + 1, Long.MAX_VALUE).spans())
       if (cut.toSteadyTime().isAfter(later.getFirst().end().toSteadyTime())) return true;
-    for (StoredDiff kept : diffs.touching(cut.session(), cut.gid(), cut.gid()))
-      if (contradicts(kept, cut)) return true;
+    for (StoredDiff stored : diffs.touching(cut.session(), cut.gid(), cut.gid()))
+      if (contradicts(stored, cut)) return true;
     OptionalLong mark = applied.markOf(cut.session(), cut.gid());
     return mark.isPresent() && !cut.hasFingerprint(mark.getAsLong());
   }
 
   /** Empty if the two diffs do not overlap. */
-  Optional<DiffPresence> compare(StoredDiff kept, DiffSidecar offered) throws IOException {
-    if (kept.end().gid() < offered.begin().gid() || kept.begin().gid() > offered.endCut().gid())
+  Optional<DiffPresence> compare(StoredDiff stored, DiffSidecar offered) throws IOException {
+    if (stored.end().gid() < offered.begin().gid() || stored.begin().gid() > offered.endCut().gid())
       return Optional.empty();
-    if (!kept.session().uuid().equals(offered.session().uuid()))
-      return Optional.of(new DiffPresence.Conflict("%s belongs to another log".formatted(kept)));
+    if (!stored.session().uuid().equals(offered.session().uuid()))
+      return Optional.of(new DiffPresence.Conflict("%s belongs to another log".formatted(stored)));
     boolean contains =
-        kept.begin().gid() <= offered.begin().gid() && kept.end().gid() >= offered.endCut().gid();
+        stored.begin().gid() <= offered.begin().gid()
+            && stored.end().gid() >= offered.endCut().gid();
     for (Cut cut : List.of(offered.begin(), offered.endCut()))
-      if ((contains || isEnd(kept, cut)) && contradicts(kept, cut))
+      if ((contains || isEnd(stored, cut)) && contradicts(stored, cut))
         return Optional.of(
             new DiffPresence.Conflict(
                 "gid %d of %s refers to a different cut on this archive"
-                    .formatted(cut.gid(), kept)));
+                    .formatted(cut.gid(), stored)));
     boolean holds =
         contains
-            && !kept.diff().compared()
-            && kept.diff().isClean()
-            && has(kept, offered.begin())
-            && has(kept, offered.endCut());
+            && !stored.diff().compared()
+            && stored.diff().isClean()
+            && has(stored, offered.begin())
+            && has(stored, offered.endCut());
     boolean same =
-        kept.diff().from().equals(offered.from()) && kept.diff().to().equals(offered.to());
-    return (holds || contains && same) && files.isIntact(kept)
-        ? Optional.of(new DiffPresence.AlreadyStored("the data is in " + kept))
+        stored.diff().from().equals(offered.from()) && stored.diff().to().equals(offered.to());
+    return (holds || contains && same) && files.isIntact(stored)
+        ? Optional.of(new DiffPresence.AlreadyStored("the data is in " + stored))
         : Optional.empty();
   }
 
-  private static boolean isEnd(StoredDiff kept, Cut cut) {
-    return cut.gid() == kept.begin().gid() || cut.gid() == kept.end().gid();
+  private static boolean isEnd(StoredDiff stored, Cut cut) {
+    return cut.gid() == stored.begin().gid() || cut.gid() == stored.end().gid();
   }
 
   /** Whether the diff has another cut with this cut's gid, which must lie within the diff. */
-  private boolean contradicts(StoredDiff kept, Cut cut) throws IOException {
-    return (isEnd(kept, cut) || kept.cuts() > 1 && !kept.diff().compared()) && !has(kept, cut);
+  private boolean contradicts(StoredDiff stored, Cut cut) throws IOException {
+    return (isEnd(stored, cut) || stored.cuts() > 1 && !stored.diff().compared())
+        && !has(stored, cut);
   }
 
-  private boolean has(StoredDiff kept, Cut cut) throws IOException {
-    if (cut.gid() == kept.begin().gid()) return cut.hasFingerprint(kept.begin().fingerprint());
-    if (cut.gid() == kept.end().gid()) return cut.hasFingerprint(kept.end().fingerprint());
-    return kept.cuts() > 1
+  private boolean has(StoredDiff stored, Cut cut) throws IOException {
+    if (cut.gid() == stored.begin().gid()) return cut.hasFingerprint(stored.begin().fingerprint());
+    if (cut.gid() == stored.end().gid()) return cut.hasFingerprint(stored.end().fingerprint());
+    return stored.cuts() > 1
         && chainCache
             .merged
-            .get(kept.fingerprint(), () -> kept.readSidecar(directory))
+            .get(stored.fingerprint(), () -> stored.readSidecar(directory))
             .containsCut(cut);
   }
 

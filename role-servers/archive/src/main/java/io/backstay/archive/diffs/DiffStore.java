@@ -150,9 +150,9 @@ public final class DiffStore {
   /** The diffs of one log session, sorted by gids. */
   public DiffList ofSession(LogSession session) {
     return all()
-        .filterSpans(kept ->
-            kept.session().number() == session.number()
-                && kept.session().uuid().equals(session.uuid()));
+        .filterSpans(stored ->
+            stored.session().number() == session.number()
+                && stored.session().uuid().equals(session.uuid()));
   }
 
   /** Increases whenever the set of diffs changes. */
@@ -175,7 +175,7 @@ public final class DiffStore {
 
   /** A gid greater than all gids of the stored diffs. */
   public long nextGid() {
-    return all().lastOfEachSpan().mapToLong(kept -> kept.diff().to().end() + 1).max().orElse(0);
+    return all().lastOfEachSpan().mapToLong(stored -> stored.diff().to().end() + 1).max().orElse(0);
   }
 
   // ---- checking
@@ -196,9 +196,9 @@ public final class DiffStore {
       try (var _ = changeLock.acquire()) {
         if (!isReadable(segment)) continue;
         List<StoredDiff> missing = new ArrayList<>();
-        for (StoredDiff kept : diffs.currentDiffs(segment.asSpan()))
-          if (!directory.exists(kept.diff().fileName()) || !directory.exists(kept.sidecarName()))
-            missing.add(kept);
+        for (StoredDiff stored : diffs.currentDiffs(segment.asSpan()))
+          if (!directory.exists(stored.diff().fileName())
+              || !directory.exists(stored.sidecarName())) missing.add(stored);
         if (!missing.isEmpty()) unlist(missing, List.of());
         missing.forEach(unreadable::recordMissing);
       }
@@ -216,24 +216,26 @@ public final class DiffStore {
 
   /** Checks the listed diffs against their sidecars and wdiff sizes, and corrects the list. */
   public void reconcile(DiffSpan span) throws IOException {
-    if (isReadable(span.segment())) for (StoredDiff kept : span) isIntact(kept);
+    if (isReadable(span.segment())) for (StoredDiff stored : span) isIntact(stored);
   }
 
   /** Whether the files agree with the list. If they do not, the list is corrected. */
-  private boolean isIntact(StoredDiff kept) throws IOException {
-    if (agrees(kept)) return true;
+  private boolean isIntact(StoredDiff stored) throws IOException {
+    if (agrees(stored)) return true;
     try (var _ = changeLock.acquire()) {
-      Optional<StoredDiff> now = diffs.find(kept);
+      Optional<StoredDiff> now = diffs.find(stored);
       if (now.isEmpty() || agrees(now.get())) return now.isPresent();
-      Optional<StoredDiff> read = unreadable.read(now.get().diff().fileName(), kept.sidecarName());
+      Optional<StoredDiff> read =
+          unreadable.read(now.get().diff().fileName(), stored.sidecarName());
       unlist(List.of(now.get()), read.stream().toList());
       return false;
     }
   }
 
-  private boolean agrees(StoredDiff kept) throws IOException {
+  private boolean agrees(StoredDiff stored) throws IOException {
     try {
-      return kept.readSidecar(directory).fileBytes() == directory.sizeBytes(kept.diff().fileName());
+      return stored.readSidecar(directory).fileBytes()
+          == directory.sizeBytes(stored.diff().fileName());
     } catch (DamagedDiffException | NoSuchFileException e) {
       return false;
     }
@@ -311,22 +313,22 @@ public final class DiffStore {
   /**
    * @throws DamagedDiffException if the sidecar is missing or damaged
    */
-  public DiffSidecar sidecar(StoredDiff kept) throws IOException {
-    return kept.readSidecar(directory);
+  public DiffSidecar sidecar(StoredDiff stored) throws IOException {
+    return stored.readSidecar(directory);
   }
 
   /**
    * Compares the two copies in a diff's sidecar. If one is damaged, rewrites the file and returns
    * true.
    */
-  public boolean repairSidecar(StoredDiff kept) throws IOException {
-    byte[] bytes = directory.read(kept.sidecarName());
+  public boolean repairSidecar(StoredDiff stored) throws IOException {
+    byte[] bytes = directory.read(stored.sidecarName());
     int half = bytes.length / 2;
     if (Arrays.equals(bytes, 0, half, bytes, half, bytes.length)) return false;
     try (var _ = changeLock.acquire()) {
-      if (diffs.find(kept).isEmpty()) return false;
-      LOG.warn("{}: rewriting {}, which is damaged", directory.description(), kept.sidecarName());
-      directory.writeAtomically(kept.sidecarName(), sidecar(kept).encodeFile());
+      if (diffs.find(stored).isEmpty()) return false;
+      LOG.warn("{}: rewriting {}, which is damaged", directory.description(), stored.sidecarName());
+      directory.writeAtomically(stored.sidecarName(), sidecar(stored).encodeFile());
       return true;
     }
   }
@@ -372,33 +374,34 @@ public final class DiffStore {
           "received a wdiff of %d bytes for %s, but its sidecar says %d"
               .formatted(draft.sizeBytes(), sidecar.toDiff(mergeable), sidecar.fileBytes()));
     draft.sync();
-    StoredDiff kept = StoredDiff.of(sidecar, sidecar.toDiff(mergeable));
+    StoredDiff stored = StoredDiff.of(sidecar, sidecar.toDiff(mergeable));
     try (var _ = changeLock.acquire()) {
-      Optional<StoredDiff> known = diffs.find(kept);
+      Optional<StoredDiff> known = diffs.find(stored);
       if (known.isPresent()
           && matcher.compare(known.get(), sidecar).orElse(null)
               instanceof DiffPresence.AlreadyStored) return known.get();
-      requireFree(kept);
+      requireFree(stored);
       directory.writeAtomically(sidecar.fileName(), sidecar.encodeFile());
-      draft.rename(kept.diff().fileName());
+      draft.rename(stored.diff().fileName());
       directory.sync();
-      diffTracker.complete(kept);
-      diffs.add(List.of(kept));
-      return kept;
+      diffTracker.complete(stored);
+      diffs.add(List.of(stored));
+      return stored;
     }
   }
 
   /** Two diffs with the same gids would have the same name. */
-  private void requireFree(StoredDiff kept) throws IOException {
-    if (diffs.hasGids(kept.diff()))
+  private void requireFree(StoredDiff stored) throws IOException {
+    if (diffs.hasGids(stored.diff()))
       throw new IOException(
-          "another diff already has gids %s: cannot store %s".formatted(kept.diff().gids(), kept));
+          "another diff already has gids %s: cannot store %s"
+              .formatted(stored.diff().gids(), stored));
     try (var _ = pinLock.acquire()) {
-      if (pins.isPendingDelete(kept.diff()))
-        throw new IOException("%s is being deleted but still has readers".formatted(kept));
+      if (pins.isPendingDelete(stored.diff()))
+        throw new IOException("%s is being deleted but still has readers".formatted(stored));
     }
-    unreadable.quarantineConflicts(kept);
-    diffTracker.begin(kept);
+    unreadable.quarantineConflicts(stored);
+    diffTracker.begin(stored);
   }
 
   // ---- keeping
@@ -449,11 +452,11 @@ public final class DiffStore {
    * Replaces a damaged file with a draft that holds the correct data. The draft is made durable
    * before it is renamed.
    */
-  public void heal(StoredDiff kept, DiffDraft draft) throws IOException {
+  public void heal(StoredDiff stored, DiffDraft draft) throws IOException {
     draft.sync();
     try (var _ = changeLock.acquire()) {
-      Optional<StoredDiff> now = diffs.find(kept);
-      draft.rename(now.orElseThrow(() -> new IOException(kept + " is gone")).diff().fileName());
+      Optional<StoredDiff> now = diffs.find(stored);
+      draft.rename(now.orElseThrow(() -> new IOException(stored + " is gone")).diff().fileName());
       directory.sync();
     }
   }
@@ -462,9 +465,9 @@ public final class DiffStore {
    * Removes an unreadable diff from the set but keeps its files. Another server can fill the
    * resulting gap in the chain.
    */
-  public void exclude(StoredDiff kept, String reason) {
+  public void exclude(StoredDiff stored, String reason) {
     try (var _ = changeLock.acquire()) {
-      Optional<StoredDiff> now = diffs.find(kept);
+      Optional<StoredDiff> now = diffs.find(stored);
       if (now.isEmpty()) return;
       unlist(List.of(now.get()), List.of());
       unreadable.recordDamaged(now.get().diff().fileName(), now.get().diff(), reason);
@@ -482,7 +485,7 @@ public final class DiffStore {
   public int deleteUpTo(long gid, String successor) throws IOException {
     try (var _ = changeLock.acquire()) {
       DiffList gone =
-          all().endingBetween(-1, gid).filterSpans(kept -> kept.diff().to().end() <= gid);
+          all().endingBetween(-1, gid).filterSpans(stored -> stored.diff().to().end() <= gid);
       applied.record(gone);
       remove(gone, successor);
       unreadable.untrackUpTo(gid);
@@ -508,8 +511,8 @@ public final class DiffStore {
     }
   }
 
-  private boolean isMergeable(StoredDiff kept) {
-    return diffs.find(kept).orElse(kept).diff().mergeable();
+  private boolean isMergeable(StoredDiff stored) {
+    return diffs.find(stored).orElse(stored).diff().mergeable();
   }
 
   /**
@@ -539,7 +542,7 @@ public final class DiffStore {
         unlist(now, List.of());
         unread = pins.remove(now);
       }
-      delete(unread, kept -> List.of(kept.diff()));
+      delete(unread, stored -> List.of(stored.diff()));
     }
   }
 
@@ -552,10 +555,10 @@ public final class DiffStore {
   private void delete(List<StoredDiff> gone, Function<StoredDiff, List<Diff>> names)
       throws IOException {
     if (gone.isEmpty()) return;
-    for (StoredDiff kept : gone)
-      for (Diff diff : names.apply(kept)) directory.delete(diff.fileName());
+    for (StoredDiff stored : gone)
+      for (Diff diff : names.apply(stored)) directory.delete(diff.fileName());
     directory.sync();
-    for (StoredDiff kept : gone) directory.delete(kept.sidecarName());
+    for (StoredDiff stored : gone) directory.delete(stored.sidecarName());
   }
 
   // ---- reading
@@ -569,24 +572,24 @@ public final class DiffStore {
     }
 
     /** Opens a diff for reading, even if it was renamed after being pinned. */
-    public BlockDevice open(StoredDiff kept) throws IOException {
+    public BlockDevice open(StoredDiff stored) throws IOException {
       try {
-        return directory.openDevice(kept.diff().fileName());
+        return directory.openDevice(stored.diff().fileName());
       } catch (NoSuchFileException e) {
         try (var _ = pinLock.acquire()) {
-          for (Diff diff : nameVariants(kept))
+          for (Diff diff : nameVariants(stored))
             if (directory.exists(diff.fileName())) return directory.openDevice(diff.fileName());
         }
-        throw new DamagedDiffException(kept, e);
+        throw new DamagedDiffException(stored, e);
       }
     }
 
-    private static List<Diff> nameVariants(StoredDiff kept) {
-      return List.of(kept.diff().withMergeable(true), kept.diff().withMergeable(false));
+    private static List<Diff> nameVariants(StoredDiff stored) {
+      return List.of(stored.diff().withMergeable(true), stored.diff().withMergeable(false));
     }
 
-    public DiffSidecar sidecar(StoredDiff kept) throws IOException {
-      return DiffStore.this.sidecar(kept);
+    public DiffSidecar sidecar(StoredDiff stored) throws IOException {
+      return DiffStore.this.sidecar(stored);
     }
 
     /** Directory for a reader's temporary files. Leftovers are deleted after a restart. */

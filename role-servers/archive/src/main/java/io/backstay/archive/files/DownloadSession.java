@@ -23,7 +23,7 @@ import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The connection to one reader. Nothing more is sent once its pass has ended. */
+/** The connection to one reader. Nothing more is sent once its token has ended. */
 final class DownloadSession implements FileSink {
   private static final Logger LOG = LoggerFactory.getLogger(DownloadSession.class);
 
@@ -35,7 +35,7 @@ final class DownloadSession implements FileSink {
   /** Long enough for an appliance to boot without KVM. */
   private static final Duration FROZEN_AFTER = Duration.ofMinutes(3);
 
-  /** One pass cannot take all readers, open points or images, and so keep an operator out. */
+  /** One token cannot take all readers, open points or images, and so keep an operator out. */
   private static final int PER_TOKEN_MAX = PointMountCache.POINTS_MAX - 2;
 
   private static final int IMAGES_PER_TOKEN_MAX = FileService.IMAGES_MAX - 1;
@@ -76,7 +76,8 @@ final class DownloadSession implements FileSink {
     } catch (IOException e) {
       ended =
           Optional.of(
-              ErrorInfo.of(ErrorCode.UNREACHABLE, "the pass cannot be checked: " + e.getMessage()));
+              ErrorInfo.of(
+                  ErrorCode.UNREACHABLE, "the token cannot be checked: " + e.getMessage()));
     }
   }
 
@@ -96,14 +97,15 @@ final class DownloadSession implements FileSink {
   }
 
   /**
-   * @throws BackstayException {@code busy} if this reader's pass already has its share
+   * @throws BackstayException {@code busy} if this reader's token already has its share
    */
   void requireQuota(Collection<DownloadSession> others) throws BackstayException {
     List<DownloadSession> same = others.stream().filter(this::hasSameToken).toList();
     if (same.size() >= PER_TOKEN_MAX)
-      throw FileService.busyError("requests with this pass", PER_TOKEN_MAX);
+      throw FileService.busyError("requests with this token", PER_TOKEN_MAX);
     if (isImage() && same.stream().filter(DownloadSession::isImage).count() >= IMAGES_PER_TOKEN_MAX)
-      throw FileService.busyError("downloads of whole points with this pass", IMAGES_PER_TOKEN_MAX);
+      throw FileService.busyError(
+          "downloads of whole points with this token", IMAGES_PER_TOKEN_MAX);
   }
 
   /** Compares the content, because anybody can derive a second valid signature from the first. */

@@ -49,7 +49,7 @@ public final class FileService {
 
   static final int IMAGES_MAX = 4;
 
-  /** How often passes are checked again, and idle points are closed. */
+  /** How often tokens are checked again, and idle points are closed. */
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(10);
 
   private static final int LIST_BATCH = 32;

@@ -124,7 +124,7 @@ final class ApplianceFileReader implements FileSystemReader {
     String prefix =
         isDirectory && !path.isEmpty() ? path + "/" : path.substring(0, path.lastIndexOf('/') + 1);
     try (GuestfsAppliance.ScriptOutput scriptOutput =
-        appliance.start(
+        appliance.startScript(
             "exec find %s -mindepth %d -maxdepth 1 -type d,f,l -printf '%%f\\0%%y\\0%%s\\0%%T@\\0%%l\\0'"
                 .formatted(forScript(full), isDirectory ? 1 : 0))) {
       DirectoryListing entries = entries(scriptOutput, prefix, entriesMax);
@@ -209,7 +209,7 @@ final class ApplianceFileReader implements FileSystemReader {
             .map(name -> GuestfsAppliance.shellQuote("--exclude=" + name))
             .collect(Collectors.joining(" "));
     try (GuestfsAppliance.ScriptOutput scriptOutput =
-        appliance.start(
+        appliance.startScript(
             PACK.formatted(
                 forScript(root(appliance)), GuestfsAppliance.shellQuote(top), excluded))) {
       try {

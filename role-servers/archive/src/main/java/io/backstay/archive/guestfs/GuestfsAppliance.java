@@ -177,7 +177,7 @@ final class GuestfsAppliance implements Closeable {
   }
 
   /** Starts a shell script whose output can have any length. */
-  ScriptOutput start(String script) throws IOException, InterruptedException {
+  ScriptOutput startScript(String script) throws IOException, InterruptedException {
     try (var _ = lock.acquireInterruptibly()) {
       return new ScriptOutput(script, "%s/%d".formatted(ROOT, names++));
     }

@@ -40,7 +40,7 @@ import java.util.stream.Stream;
  * @param retention policy for the removal of points; empty if all points are kept
  * @param policies the replaced and shared policies, and the time the policy was last set
  * @param checks known damage, and the last comparison with the source
- * @param deletion present if the volume was cleared; takes effect only once the volume has been
+ * @param deletion present if the volume was deleted; takes effect only once the volume has been
  *     renamed, see {@link #isDeleted}
  * @param deletedPoints points that an operator deleted, by gid. They are hidden, and {@link
  *     io.backstay.archive.retention.RetainWork} removes their data later
@@ -92,7 +92,7 @@ public record ArchiveVolume(
                   State.SYNC_READY, OperationKind.SET_RETENTION, State.SYNC_READY),
               new StateTable.Transition<>(State.SYNC_READY, OperationKind.BUCKET, State.SYNC_READY),
               new StateTable.Transition<>(
-                  State.SYNC_READY, OperationKind.CLEAR_VOLUME, State.CLEAR),
+                  State.SYNC_READY, OperationKind.DELETE_VOLUME, State.CLEAR),
               new StateTable.Transition<>(
                   State.ARCHIVED, OperationKind.FULL_BACKUP, State.ARCHIVED),
               new StateTable.Transition<>(
@@ -112,7 +112,7 @@ public record ArchiveVolume(
                   State.ARCHIVED, OperationKind.SET_RETENTION, State.ARCHIVED),
               new StateTable.Transition<>(State.ARCHIVED, OperationKind.BUCKET, State.ARCHIVED),
               new StateTable.Transition<>(
-                  State.ARCHIVED, OperationKind.CLEAR_VOLUME, State.CLEAR)));
+                  State.ARCHIVED, OperationKind.DELETE_VOLUME, State.CLEAR)));
 
   public ArchiveVolume {
     deletedPoints = deletedPoints == null ? Map.of() : Map.copyOf(deletedPoints);
@@ -255,16 +255,16 @@ public record ArchiveVolume(
         Map.of());
   }
 
-  /** A copy of this metadata, marked as cleared in preparation for the rename. */
-  public ArchiveVolume withDeletion(DeletionMarker cleared) {
-    return change(builder -> builder.deletion = Optional.of(cleared));
+  /** A copy of this metadata, marked as deleted in preparation for the rename. */
+  public ArchiveVolume withDeletion(DeletionMarker deleted) {
+    return change(builder -> builder.deletion = Optional.of(deleted));
   }
 
   public ArchiveVolume withDeletedPoints(Map<Long, DeletionMarker> deleted) {
     return change(builder -> builder.deletedPoints = deleted);
   }
 
-  /** Whether the volume was cleared and can be undeleted. */
+  /** Whether the volume was deleted and can be undeleted. */
   public boolean isDeleted() {
     return deletion.isPresent() && Names.isQuarantined(volume) && state != State.CLEAR;
   }

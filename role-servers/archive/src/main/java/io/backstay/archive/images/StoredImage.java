@@ -39,7 +39,7 @@ public final class StoredImage implements PointImage {
 
   @Override
   public ImageRange read(long offset, BufferPool.Lease lease) throws IOException {
-    boolean kept = false;
+    boolean leaseTransferred = false;
     try {
       int length = (int) Math.min(ImageChunk.RANGE_BYTES, sizeBytes() - offset);
       ImageSidecar.Entry entry = entry(offset / ImageChunk.RANGE_BYTES);
@@ -52,10 +52,10 @@ public final class StoredImage implements PointImage {
       if (damaged >= 0)
         throw new CorruptImageException(
             position(chunk, damaged), "checksum mismatch in a 64 KiB block of " + files.image());
-      kept = true;
+      leaseTransferred = true;
       return new ImageRange.Chunk(chunk, payload);
     } finally {
-      if (!kept) lease.close();
+      if (!leaseTransferred) lease.close();
     }
   }
 

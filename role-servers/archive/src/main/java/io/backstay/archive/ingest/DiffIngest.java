@@ -180,7 +180,7 @@ public final class DiffIngest {
       throws IOException {
     ArchiveVolume known = store.get(volume);
     if (known.record().isEmpty())
-      return new OfferResponse(Verdict.UNKNOWN_VOLUME, "it was cleared");
+      return new OfferResponse(Verdict.UNKNOWN_VOLUME, "it was deleted");
     if (recordVersion(known) > knownVersion)
       return new OfferResponse(Verdict.NEWER_RECORD, "version " + recordVersion(known));
     if (sidecar.recordVersion() < known.record().get().createdVersion().orElse(0L))

@@ -49,7 +49,7 @@ public final class DamageAssessor {
 
   /** Whether damage remained after the last heal, because no archive has the correct data. */
   private static boolean isUnhealable(ArchiveVolume volume) {
-    return entriesSinceClear(volume).stream()
+    return entriesSinceDeletion(volume).stream()
         .filter(entry -> entry.work() instanceof HealRequest)
         .findFirst()
         .filter(CheckResults::isDamageReport)
@@ -183,10 +183,12 @@ public final class DamageAssessor {
         && entry.error().filter(reason -> reason.code() == ErrorCode.CORRUPT).isEmpty();
   }
 
-  /** Entries since the last clear, newest first. Earlier entries belong to a different volume. */
-  static List<LedgerEntry> entriesSinceClear(ArchiveVolume volume) {
+  /**
+   * Entries since the last deletion, newest first. Earlier entries belong to a different volume.
+   */
+  static List<LedgerEntry> entriesSinceDeletion(ArchiveVolume volume) {
     return volume.ledger().entries().stream()
-        .takeWhile(entry -> !(entry.work() instanceof Work.ClearVolume))
+        .takeWhile(entry -> !(entry.work() instanceof Work.DeleteVolume))
         .toList();
   }
 }

@@ -65,7 +65,7 @@ public final class DiffStoreRegistry implements DiffDestination {
   private final CloseableLock openLock = new CloseableLock();
   private final ReentrantLock cleanUpLock = new ReentrantLock();
   private final Map<String, DiffStore> stores = new ConcurrentHashMap<>();
-  private final QuietTimeTracker recordQuiet;
+  private final QuietTimeTracker quietTimes;
   private final ChainCache chainCache = new ChainCache();
   private final Map<String, PendingOpen> openings = new ConcurrentHashMap<>();
   private final Set<DiffStore> rereading = ConcurrentHashMap.newKeySet();
@@ -95,7 +95,7 @@ public final class DiffStoreRegistry implements DiffDestination {
     this.store = store;
     this.env = env;
     this.ended = env.newSignal();
-    this.recordQuiet = new QuietTimeTracker(store, env);
+    this.quietTimes = new QuietTimeTracker(store, env);
   }
 
   /**
@@ -106,7 +106,7 @@ public final class DiffStoreRegistry implements DiffDestination {
   public void start() {
     for (ArchiveVolume volume : store.all()) {
       try {
-        recordQuiet.load(volume.volume());
+        quietTimes.load(volume.volume());
         if (beginOpening(volume.volume()).isEmpty()) cleanUp(volume.volume());
       } catch (IOException e) {
         LOG.error("{}: cannot read the volume's diffs", volume.volume(), e);
@@ -137,7 +137,7 @@ public final class DiffStoreRegistry implements DiffDestination {
   public void stop() {
     ended.signal();
     maintainer.ifPresent(HistoryMaintainer::stop);
-    recordQuiet.stop();
+    quietTimes.stop();
   }
 
   /**
@@ -205,7 +205,7 @@ public final class DiffStoreRegistry implements DiffDestination {
   private void await(PendingOpen slow) {
     try {
       long left = slow.deadlineNanos - env.nanoTime();
-      // A gate lets only one thread pass, so each thread reopens it for the next.
+      // A signal wakes only one thread, so each thread signals the next.
       if (left > 0 && slow.done.await(Duration.ofNanos(left))) slow.done.signal();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -275,8 +275,8 @@ public final class DiffStoreRegistry implements DiffDestination {
     }
   }
 
-  Optional<QuietReport> recordQuiet(String volume) {
-    return recordQuiet.latest(volume);
+  Optional<QuietReport> quietReport(String volume) {
+    return quietTimes.latest(volume);
   }
 
   @Override
@@ -359,7 +359,7 @@ public final class DiffStoreRegistry implements DiffDestination {
 
   @Override
   public void recordQuiet(String volume, int session, long gid, Instant at) {
-    recordQuiet.record(volume, new QuietReport(session, gid, at));
+    quietTimes.record(volume, new QuietReport(session, gid, at));
   }
 
   @Override
@@ -437,16 +437,16 @@ public final class DiffStoreRegistry implements DiffDestination {
     try (var _ = openLock.acquire()) {
       openings.remove(volume);
       stores.remove(volume);
-      recordQuiet.release(volume);
+      quietTimes.release(volume);
     }
   }
 
-  /** Deletes all diffs of a cleared volume. */
+  /** Deletes all diffs of a deleted volume. */
   private void forget(String volume) throws IOException {
-    diffStore(volume).deleteDiffs(diffStore(volume).all(), "nothing (the volume was cleared)");
+    diffStore(volume).deleteDiffs(diffStore(volume).all(), "nothing (the volume was deleted)");
     try (var _ = openLock.acquire()) {
       stores.remove(volume);
-      recordQuiet.remove(volume);
+      quietTimes.remove(volume);
       store.dropCache(volume);
       store.directory(volume).delete(DiffStore.DIRECTORY);
       store.directory(volume).sync();

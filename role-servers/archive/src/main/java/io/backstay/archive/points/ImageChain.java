@@ -24,17 +24,18 @@ import java.util.Optional;
  */
 public record ImageChain(ImageRecord image, DiffList branch, DiffList diffs) {
 
-  public static ImageChain of(ImageRecord image, DiffList kept) {
-    DiffList applying = pendingApplyDiffs(image, kept);
+  public static ImageChain of(ImageRecord image, DiffList stored) {
+    DiffList applying = pendingApplyDiffs(image, stored);
     Snap reached = applying.stateAfter(image.base().snap());
-    return new ImageChain(image, kept, applying.concat(kept.longestChain(reached, Long.MAX_VALUE)));
+    return new ImageChain(
+        image, stored, applying.concat(stored.longestChain(reached, Long.MAX_VALUE)));
   }
 
   /** The diffs that an unfinished apply has to write into the image. */
-  static DiffList pendingApplyDiffs(ImageRecord image, DiffList kept) {
+  static DiffList pendingApplyDiffs(ImageRecord image, DiffList stored) {
     return image
         .applying()
-        .map(applying -> kept.longestChain(image.base().snap(), applying.to().gid()))
+        .map(applying -> stored.longestChain(image.base().snap(), applying.to().gid()))
         .orElse(DiffList.NONE);
   }
 

@@ -98,7 +98,7 @@ public final class PointResolver {
   public RestorablePoints restorablePoints(ArchiveVolume volume) throws IOException {
     DiffStore diffs = diffStores.diffStore(volume.volume());
     long version = diffs.version();
-    Optional<QuietTimeTracker.QuietReport> quiet = diffStores.recordQuiet(volume.volume());
+    Optional<QuietTimeTracker.QuietReport> quiet = diffStores.quietReport(volume.volume());
     boolean mirrored = volume.record().filter(record -> !record.standbys().isEmpty()).isPresent();
     Set<Long> gone = lostImages.lostImages(volume.volume()).keySet();
     Set<Long> deleted = volume.deletedPoints().keySet();
@@ -120,8 +120,8 @@ public final class PointResolver {
       List<ImageChain> chains = new ArrayList<>();
       for (ImageRecord image : volume.images())
         if (!gone.contains(image.serial()))
-          for (DiffList kept : BranchResolver.ofLogged(volume, image, all))
-            chains.add(ImageChain.of(image, kept));
+          for (DiffList stored : BranchResolver.ofLogged(volume, image, all))
+            chains.add(ImageChain.of(image, stored));
       restorables = new RestorablePoints(volume.volume(), chains, quiet, mirrored, deleted);
     } catch (UncheckedIOException e) {
       throw e.getCause();

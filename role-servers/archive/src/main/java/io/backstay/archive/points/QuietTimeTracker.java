@@ -115,7 +115,7 @@ final class QuietTimeTracker {
     }
   }
 
-  /** Called after the volume has been cleared. */
+  /** Called after the volume has been deleted. */
   void remove(String volume) throws IOException {
     try (var _ = saveLock.acquire()) {
       release(volume);

@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Finds stale volume copies, which must not receive new backups. A stale copy belongs either to an
- * earlier volume with the same name that was cleared while this archive was offline, or to a
+ * earlier volume with the same name that was deleted while this archive was offline, or to a
  * diverged history of the group. Stale copies are quarantined as separate volumes. Their points can
  * still be restored, and only an operator can delete them.
  */

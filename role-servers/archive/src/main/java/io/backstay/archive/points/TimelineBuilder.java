@@ -99,7 +99,7 @@ public final class TimelineBuilder {
   /** The newest successful check of each point, as far back as the last discovery of damage. */
   private static Map<Long, String> proofs(ArchiveVolume volume) {
     Map<Long, String> proofs = new HashMap<>();
-    for (LedgerEntry entry : DamageAssessor.entriesSinceClear(volume)) {
+    for (LedgerEntry entry : DamageAssessor.entriesSinceDeletion(volume)) {
       if (CheckResults.isDamageReport(entry)) break;
       if (entry.work() instanceof BucketWork) continue;
       Instant at = entry.changed().truncatedTo(ChronoUnit.SECONDS);

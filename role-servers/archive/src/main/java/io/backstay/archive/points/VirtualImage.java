@@ -79,12 +79,12 @@ final class VirtualImage implements PointImage {
 
   @Override
   public ImageRange read(long offset, BufferPool.Lease lease) throws IOException {
-    boolean kept = false;
+    boolean leaseTransferred = false;
     try {
       int length = (int) Math.min(ImageChunk.RANGE_BYTES, sizeBytes - offset);
       DiffLayer.Overlay overlay = diffs.overlay(offset, length);
       if (overlay.isEmpty() && offset + length <= image.sizeBytes()) {
-        kept = true;
+        leaseTransferred = true;
         return image.read(offset, lease);
       }
       ByteBuffer bytes = lease.buffer().clear().limit(length);
@@ -93,12 +93,12 @@ final class VirtualImage implements PointImage {
       }
       overlay.copyInto(bytes);
       ImageRange range = ImageRange.of(offset, bytes, lease);
-      kept = range instanceof ImageRange.Chunk;
+      leaseTransferred = range instanceof ImageRange.Chunk;
       return range;
     } catch (DamagedDiffException e) {
       throw new CorruptImageException(offset, e.getMessage());
     } finally {
-      if (!kept) lease.close();
+      if (!leaseTransferred) lease.close();
     }
   }
 

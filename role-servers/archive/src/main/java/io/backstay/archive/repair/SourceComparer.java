@@ -185,7 +185,7 @@ final class SourceComparer {
             .diffStore(volume)
             .all()
             .lastOfEachSpan()
-            .mapToLong(kept -> kept.end().gid())
+            .mapToLong(stored -> stored.end().gid())
             .anyMatch(end -> end > latest && end >= gid);
     if (!isTorn || here.has(gid)) return;
     throw ErrorCode.NEVER_RESTORABLE

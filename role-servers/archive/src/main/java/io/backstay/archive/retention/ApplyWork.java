@@ -210,7 +210,9 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
               files,
               layer,
               (done, begun) ->
-                  archive.store().update(volume, before -> archive(before, image, done, begun)))
+                  archive
+                      .store()
+                      .update(volume, before -> withProgress(before, image, done, begun)))
           .run(operation);
     } catch (CorruptImageException | DamagedDiffException e) {
       throw ErrorCode.CORRUPT
@@ -221,7 +223,7 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
     }
   }
 
-  private static ArchiveVolume archive(
+  private static ArchiveVolume withProgress(
       ArchiveVolume before, ImageRecord image, long done, long begun) {
     return before.withLedger(
         before.images().stream()

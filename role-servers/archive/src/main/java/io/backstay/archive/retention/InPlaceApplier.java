@@ -156,7 +156,7 @@ final class InPlaceApplier {
     DiffLayer.Overlay overlay = diffs.overlay(offset, length);
     BufferPool.Lease lease = context.bufferPool().acquire();
     ImageRange range;
-    boolean kept = false;
+    boolean leaseTransferred = false;
     try {
       ByteBuffer bytes = lease.buffer().clear().limit(length);
       try (DiffLayer.Prefetch _ = overlay.prefetch(context.env())) {
@@ -164,9 +164,9 @@ final class InPlaceApplier {
       }
       overlay.copyInto(bytes);
       range = ImageRange.of(offset, bytes, lease);
-      kept = range instanceof ImageRange.Chunk;
+      leaseTransferred = range instanceof ImageRange.Chunk;
     } finally {
-      if (!kept) lease.close();
+      if (!leaseTransferred) lease.close();
     }
     switch (range) {
       case ImageRange.Chunk(ImageChunk chunk, Payload payload) -> {

@@ -129,16 +129,16 @@ public final class RetentionEvaluator {
 
   RemovalDecision decide(Point point) {
     Point last = newest.orElseThrow();
-    List<String> why = new ArrayList<>();
-    if (point.gid() == last.gid()) why.add("the newest");
-    point.label().ifPresent(label -> why.add("snapshot '%s'".formatted(label)));
-    if (held.test(point.gid())) why.add(HELD);
-    if (firstOfDays.contains(point.gid())) why.add("the first point of its day");
-    if (point.gid() >= firstOfLast) why.add("one of the last " + policy.last());
+    List<String> keepReasons = new ArrayList<>();
+    if (point.gid() == last.gid()) keepReasons.add("the newest");
+    point.label().ifPresent(label -> keepReasons.add("snapshot '%s'".formatted(label)));
+    if (held.test(point.gid())) keepReasons.add(HELD);
+    if (firstOfDays.contains(point.gid())) keepReasons.add("the first point of its day");
+    if (point.gid() >= firstOfLast) keepReasons.add("one of the last " + policy.last());
     if (!policy.within().isZero() && !point.time().isBefore(last.time().minus(policy.within())))
-      why.add("recent");
-    why.addAll(reasons.getOrDefault(point.gid(), List.of()));
-    return RemovalDecision.of(point, why);
+      keepReasons.add("recent");
+    keepReasons.addAll(reasons.getOrDefault(point.gid(), List.of()));
+    return RemovalDecision.of(point, keepReasons);
   }
 
   /** The decisions for all points, oldest first. */

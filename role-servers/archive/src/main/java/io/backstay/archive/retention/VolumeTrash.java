@@ -30,15 +30,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Volumes that an operator has cleared. Their points are kept for 7 days, so that neither a mistake
+ * Volumes that an operator has deleted. Their points are kept for 7 days, so that neither a mistake
  * nor a stolen key can destroy them immediately. During that time, each exists under a new name,
  * such as "vol0~2026-12-23", and its points can be restored. If the disk fills up, the oldest
- * cleared volumes are purged early.
+ * deleted volumes are purged early.
  */
 public final class VolumeTrash {
   private static final Logger LOG = LoggerFactory.getLogger(VolumeTrash.class);
 
-  /** Minimum time before a purge, so operators can notice that someone else cleared a volume. */
+  /** Minimum time before a purge, so operators can notice that someone else deleted a volume. */
   private static final Duration PURGE_MIN_AGE = Duration.ofDays(1);
 
   private final ServerContext context;
@@ -61,12 +61,12 @@ public final class VolumeTrash {
     context.dataDirectory().onDiskFull(this::deleteOldest);
   }
 
-  // ---- clearing
+  // ---- deleting
 
   /**
    * Renames the volume, keeping all its points. Idempotent.
    *
-   * @param operation the operation that clears the volume
+   * @param operation the operation that deletes the volume
    * @return the renamed volume
    * @throws IOException while one of its points is being read or is held
    */
@@ -88,12 +88,12 @@ public final class VolumeTrash {
             });
     // A transfer that was still running may have reopened the diffs.
     diffStores.onRenamed(volume);
-    LOG.info("{}: cleared; its points are kept as {}", volume, trashed);
+    LOG.info("{}: deleted; its points are kept as {}", volume, trashed);
     return store.get(trashed);
   }
 
   /**
-   * Refuses to purge a volume within a day of clearing it. Otherwise, an attacker with a stolen key
+   * Refuses to purge a volume within a day of deleting it. Otherwise, an attacker with a stolen key
    * could destroy the volume with just one more command.
    */
   public void requirePurgeable(ArchiveVolume volume) throws BackstayException {
@@ -101,13 +101,13 @@ public final class VolumeTrash {
     Instant from = volume.deletion().orElseThrow().at().plus(PURGE_MIN_AGE);
     if (context.holdClock().isExpired(from)) return;
     throw ErrorCode.LOCKED
-        .exception("the volume was cleared less than a day ago")
+        .exception("the volume was deleted less than a day ago")
         .attempted("delete %s for good".formatted(volume.volume()))
         .found("it can be purged after " + from)
         .next("no action needed; the space is reclaimed sooner if the disk fills up");
   }
 
-  /** The volume that this operation cleared and renamed. */
+  /** The volume that this operation deleted and renamed. */
   public Optional<ArchiveVolume> trashedBy(String operation) {
     return all().stream()
         .filter(volume -> volume.deletion().orElseThrow().operation().equals(operation))
@@ -131,7 +131,7 @@ public final class VolumeTrash {
   // ---- undeleting
 
   /**
-   * Undeletes a cleared volume's points if the record belongs to that volume. A different volume
+   * Undeletes a deleted volume's points if the record belongs to that volume. A different volume
    * with the same name has a different {@code born} value.
    */
   public void undelete(SignedContent signed, VolumeRecord record) throws IOException {
@@ -185,7 +185,7 @@ public final class VolumeTrash {
     } catch (NoRedundancyException e) {
       LOG.debug("nothing is purged while disks are missing: {}", e.getMessage());
     } catch (NoSpaceException e) {
-      LOG.debug("no cleared volumes are left to purge to free space: {}", e.getMessage());
+      LOG.debug("no deleted volumes are left to purge to free space: {}", e.getMessage());
     } catch (IOException e) {
       LOG.warn("cannot determine whether the disk is full", e);
     }

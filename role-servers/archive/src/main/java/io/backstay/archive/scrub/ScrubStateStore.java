@@ -67,7 +67,7 @@ final class ScrubStateStore {
    */
   record ScrubPass(
       Optional<String> operation, Instant began, Optional<ScrubPosition> at, Counts counts) {
-    ScrubPass at(Optional<ScrubPosition> next, Counts more) {
+    ScrubPass withProgress(Optional<ScrubPosition> next, Counts more) {
       return new ScrubPass(operation, began, next, counts.plus(more));
     }
   }

@@ -272,9 +272,9 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
   }
 
   private void begin(String name, Optional<String> operation) {
-    ScrubPass token =
+    ScrubPass pass =
         new ScrubPass(operation, env.now(), Optional.of(ScrubPosition.START), Counts.NONE);
-    state.update(name, before -> before.with(token));
+    state.update(name, before -> before.with(pass));
   }
 
   private void finish(String name, VolumeScanner.Throttler throttler)
@@ -319,7 +319,8 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
     repaired.addAndGet(more.repaired());
     state.update(
         name,
-        before -> before.pass().map(token -> before.with(token.at(next, more))).orElse(before));
+        before ->
+            before.pass().map(pass -> before.with(pass.withProgress(next, more))).orElse(before));
     if (!stopped) state.saveIfDue();
   }
 

@@ -319,7 +319,7 @@ final class VolumeScanner {
   private void requireCurrent(DiffStore diffs, Optional<LedgerEntry> heal) throws IOException {
     ArchiveVolume now = archive.store().get(volume);
     if (now.images().isEmpty() || !archive.diffStores().diffStore(volume).equals(diffs))
-      throw new BusyException(volume + " was cleared");
+      throw new BusyException(volume + " was deleted");
     requireUnhealed(now, heal);
   }
 

@@ -81,7 +81,7 @@ final class ModelVolume implements UploadSource {
             point.gid() != newest && !held.containsValue(point.gid()) && which.test(point));
   }
 
-  /** As if the bucket had been away for longer than a hold lasts. */
+  /** As if the bucket had been unreachable for longer than a hold lasts. */
   void expireHolds() {
     held.clear();
   }

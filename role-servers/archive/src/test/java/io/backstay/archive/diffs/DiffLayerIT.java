@@ -176,20 +176,20 @@ class DiffLayerIT {
   @Test
   void anyFlippedBitInAWdiffIsDetectedBeforeUseRuleX3() throws IOException {
     DiffGenerator history = new DiffGenerator(new Random(6), SECTORS, 1, 0);
-    StoredDiff kept = store(history.cuts(1, 60)).getFirst();
-    String path = "/volume/diffs/" + kept.diff().fileName();
+    StoredDiff stored = store(history.cuts(1, 60)).getFirst();
+    String path = "/volume/diffs/" + stored.diff().fileName();
     Random random = new Random(7);
     for (int i = 0; i < 60; i++) {
-      long at = random.nextLong(kept.fileBytes());
+      long at = random.nextLong(stored.fileBytes());
       int bit = random.nextInt(8);
       disk.flipBit(path, at, bit);
       assertThatThrownBy(
               () -> {
-                try (DiffLayer layer = layer(List.of(kept))) {
+                try (DiffLayer layer = layer(List.of(stored))) {
                   assertThat(over(history.imageAt(0), SECTORS * 512, layer))
                       .isEqualTo(history.currentImage());
                   // The damaged bit was not read: it is in the last pack, or after the end.
-                  throw new DamagedDiffException(kept, at, "not read");
+                  throw new DamagedDiffException(stored, at, "not read");
                 }
               })
           .as("bit %d of byte %d", bit, at)

@@ -111,10 +111,10 @@ class DiffSetIT {
 
   @Test
   void gidsAreFreeAgainWhenTheirDiffWasRemoved() {
-    StoredDiff kept = TestDiffs.diff(5, 6, false);
-    add(kept);
-    assertThat(set.hasGids(kept.diff())).isTrue();
-    remove(List.of(kept));
-    assertThat(set.hasGids(kept.diff())).isFalse();
+    StoredDiff stored = TestDiffs.diff(5, 6, false);
+    add(stored);
+    assertThat(set.hasGids(stored.diff())).isTrue();
+    remove(List.of(stored));
+    assertThat(set.hasGids(stored.diff())).isFalse();
   }
 }

@@ -22,14 +22,14 @@ import org.junit.jupiter.api.Test;
 /** Rule X3: how a volume's diffs are stored. Rule X2: how an offered diff is recognised. */
 class DiffStoreIT extends DiffStoreFixture {
   private static List<String> gids(DiffStore store) {
-    return store.all().stream().map(kept -> kept.diff().gids()).toList();
+    return store.all().stream().map(stored -> stored.diff().gids()).toList();
   }
 
   @Test
   void aDiffIsFoundByTheNextProcessAsItWasCommitted() throws IOException {
-    StoredDiff kept = add(store, 5, 6);
-    assertThat(crashAndReopen().all()).containsExactly(kept);
-    assertThat(store.sidecar(kept)).isEqualTo(sidecar(5, 6));
+    StoredDiff stored = add(store, 5, 6);
+    assertThat(crashAndReopen().all()).containsExactly(stored);
+    assertThat(store.sidecar(stored)).isEqualTo(sidecar(5, 6));
     assertThat(files().list()).containsExactly("1-5-6.side", "20261121080030-M--5-6.wdiff");
   }
 
@@ -107,10 +107,10 @@ class DiffStoreIT extends DiffStoreFixture {
     String how = "power %s seed %d at %d".formatted(power, seed, crashAt);
     assertThat(gids(after)).as(how).containsAll(notified);
     assertThat(after.excludedDiffs()).as(how).isEmpty();
-    for (StoredDiff kept : after.all())
-      assertThat(bytes(after, kept))
+    for (StoredDiff stored : after.all())
+      assertThat(bytes(after, stored))
           .as(how)
-          .isEqualTo(content(kept.begin().gid(), kept.end().gid()));
+          .isEqualTo(content(stored.begin().gid(), stored.end().gid()));
     return operations.get();
   }
 
@@ -123,14 +123,14 @@ class DiffStoreIT extends DiffStoreFixture {
     });
   }
 
-  private static byte[] bytes(DiffStore store, StoredDiff kept) throws IOException {
-    try (DiffStore.Pin pin = store.pin(List.of(kept)).orElseThrow()) {
-      return bytes(pin, kept);
+  private static byte[] bytes(DiffStore store, StoredDiff stored) throws IOException {
+    try (DiffStore.Pin pin = store.pin(List.of(stored)).orElseThrow()) {
+      return bytes(pin, stored);
     }
   }
 
-  private static byte[] bytes(DiffStore.Pin pin, StoredDiff kept) throws IOException {
-    try (BlockDevice device = pin.open(kept)) {
+  private static byte[] bytes(DiffStore.Pin pin, StoredDiff stored) throws IOException {
+    try (BlockDevice device = pin.open(stored)) {
       ByteBuffer buffer = BufferPool.allocateAligned((int) device.sizeBytes());
       device.read(0, buffer);
       byte[] content = new byte[buffer.capacity()];
@@ -239,15 +239,15 @@ class DiffStoreIT extends DiffStoreFixture {
 
   @Test
   void aReaderKeepsItsFilesWhateverHappensToTheDiff() throws IOException {
-    StoredDiff kept = add(store, 5, 6);
-    DiffStore.Pin first = store.pin(List.of(kept)).orElseThrow();
-    DiffStore.Pin second = store.pin(List.of(kept)).orElseThrow();
+    StoredDiff stored = add(store, 5, 6);
+    DiffStore.Pin first = store.pin(List.of(stored)).orElseThrow();
+    DiffStore.Pin second = store.pin(List.of(stored)).orElseThrow();
     store.setKept(5, true);
     store.deleteUpTo(6, "image |6|");
     assertThat(store.all()).isEmpty();
-    assertThat(store.pin(List.of(kept))).isEmpty();
+    assertThat(store.pin(List.of(stored))).isEmpty();
     first.close();
-    assertThat(bytes(second, kept)).isEqualTo(content(5, 6));
+    assertThat(bytes(second, stored)).isEqualTo(content(5, 6));
     second.close();
     assertThat(files().list()).containsExactly("applied-cuts");
   }

@@ -268,12 +268,12 @@ class LongHistoryIT {
 
   @Test
   void theAuditFindsATruncatedDiffThatTheIndexLists() throws IOException {
-    StoredDiff kept = open().all().get(1500);
-    files().writeAtomically(kept.diff().fileName(), new byte[100]);
+    StoredDiff stored = open().all().get(1500);
+    files().writeAtomically(stored.diff().fileName(), new byte[100]);
     assertThat(open().excludedDiffs()).isEmpty();
     for (DiffSpan span : store.all().spans()) store.reconcile(span);
     assertThat(store.excludedDiffs()).singleElement().asString().contains("it has 100 bytes");
-    assertThat(store.all().find(kept)).isEmpty();
+    assertThat(store.all().find(stored)).isEmpty();
   }
 
   @Test

@@ -14,7 +14,7 @@ final class MemoryPoint implements PointReader {
   final AtomicInteger reads = new AtomicInteger();
   private final CloseableLock lock = new CloseableLock();
   private final Condition changed = lock.newCondition();
-  private boolean blockReads;
+  private boolean readsBlocked;
   private boolean failing;
   private int waiting;
   private int waitingMax;
@@ -52,7 +52,7 @@ final class MemoryPoint implements PointReader {
 
   private void set(boolean shutNow, boolean failingNow) {
     try (var _ = lock.acquire()) {
-      blockReads = shutNow;
+      readsBlocked = shutNow;
       failing = failingNow;
       changed.signalAll();
     }
@@ -82,7 +82,7 @@ final class MemoryPoint implements PointReader {
       waiting++;
       waitingMax = Math.max(waitingMax, waiting);
       changed.signalAll();
-      while (blockReads) changed.awaitUninterruptibly();
+      while (readsBlocked) changed.awaitUninterruptibly();
       waiting--;
       if (failing) throw new IOException("a test's page is damaged");
     }

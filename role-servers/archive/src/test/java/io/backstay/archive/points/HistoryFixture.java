@@ -377,8 +377,8 @@ final class HistoryFixture {
     return new Work.SetRetention(Optional.of(policy), Optional.of(signed()));
   }
 
-  static Work clearWork() {
-    return new Work.ClearVolume(Optional.of(signed()), false);
+  static Work deleteVolumeWork() {
+    return new Work.DeleteVolume(Optional.of(signed()), false);
   }
 
   static Work deleteWork(long gid) {

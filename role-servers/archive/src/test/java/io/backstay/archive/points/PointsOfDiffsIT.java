@@ -121,7 +121,7 @@ class PointsOfDiffsIT {
     assertThat(points.get(1).quietUntil()).contains(points.get(1).time().plusMillis(1700));
     assertThat(points.get(2).quietUntil()).contains(Instant.parse("2026-11-21T09:00:00Z"));
     fixture.histories.recordQuiet(VOLUME, 1, 1, Instant.parse("2026-11-21T10:00:00Z"));
-    assertThat(fixture.histories.recordQuiet(VOLUME).map(QuietReport::gid)).isPresent();
+    assertThat(fixture.histories.quietReport(VOLUME).map(QuietReport::gid)).isPresent();
   }
 
   private Optional<Instant> quietUntil() throws Exception {
@@ -177,14 +177,14 @@ class PointsOfDiffsIT {
   }
 
   @Test
-  void aClearCountsTheRestorablePoints() throws Exception {
+  void aDeletionCountsTheRestorablePoints() throws Exception {
     takeDirtyImage();
     int points = fixture.gids().size();
     assertThat(points).isGreaterThan(1);
-    OperationReport report = fixture.run("r1/clear", HistoryFixture.clearWork());
+    OperationReport report = fixture.run("r1/delete", HistoryFixture.deleteVolumeWork());
     assertThat(report.state()).as("%s", report).isEqualTo(State.DONE);
-    WorkResult.VolumeCleared cleared = (WorkResult.VolumeCleared) report.result().orElseThrow();
-    assertThat(cleared.pointsDestroyed()).isEqualTo(points);
+    WorkResult.VolumeDeleted deleted = (WorkResult.VolumeDeleted) report.result().orElseThrow();
+    assertThat(deleted.pointsDestroyed()).isEqualTo(points);
   }
 
   @Test

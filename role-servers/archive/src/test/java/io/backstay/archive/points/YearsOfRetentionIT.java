@@ -66,7 +66,9 @@ class YearsOfRetentionIT {
     assertThat(fixture.gids()).isEqualTo(wanted(7, 4, 12, 4));
     for (long gid : fixture.gids()) assertThat(fixture.image(gid)).isEqualTo(history.imageAt(gid));
     DiffStore diffs = fixture.histories.diffStore(HistoryFixture.VOLUME);
-    assertThat(diffs.all()).hasSize(fixture.gids().size() - 1).allMatch(kept -> kept.cuts() < 1000);
+    assertThat(diffs.all())
+        .hasSize(fixture.gids().size() - 1)
+        .allMatch(stored -> stored.cuts() < 1000);
 
     set(new RetentionPolicy(0, Duration.ZERO, 0, 2, 0, 0, 0, ZoneOffset.UTC));
     for (int day = 0; day < 6; day++) simulateDay();

@@ -34,35 +34,35 @@ final class ClockModel {
     this.nanos = nanos;
   }
 
-  boolean isSkewed(SimulatedHost node) {
-    return skews.containsKey(node.name());
+  boolean isSkewed(SimulatedHost host) {
+    return skews.containsKey(host.name());
   }
 
-  void adjust(SimulatedHost node, Duration jump) {
-    node.jumpClock(jump.toNanos());
-    settings(node).add(new Adjustment(nanos.getAsLong(), Duration.ofNanos(node.clockAheadNanos())));
+  void adjust(SimulatedHost host, Duration jump) {
+    host.jumpClock(jump.toNanos());
+    settings(host).add(new Adjustment(nanos.getAsLong(), Duration.ofNanos(host.clockAheadNanos())));
   }
 
   /** Moves the clock to the next day, so that later points belong to another day. */
-  boolean advanceDay(SimulatedHost node) {
-    if (isSkewed(node) || node.clockAheadNanos() > AHEAD_MAX.toNanos()) return false;
-    adjust(node, Duration.ofHours(25));
+  boolean advanceDay(SimulatedHost host) {
+    if (isSkewed(host) || host.clockAheadNanos() > AHEAD_MAX.toNanos()) return false;
+    adjust(host, Duration.ofHours(25));
     return true;
   }
 
-  void skew(SimulatedHost node, Duration jump) {
-    node.jumpClock(jump.toNanos());
-    skews.put(node.name(), jump);
+  void skew(SimulatedHost host, Duration jump) {
+    host.jumpClock(jump.toNanos());
+    skews.put(host.name(), jump);
   }
 
-  void removeSkew(SimulatedHost node) {
-    Optional.ofNullable(skews.remove(node.name()))
-        .ifPresent(jump -> node.jumpClock(-jump.toNanos()));
+  void removeSkew(SimulatedHost host) {
+    Optional.ofNullable(skews.remove(host.name()))
+        .ifPresent(jump -> host.jumpClock(-jump.toNanos()));
   }
 
-  private List<Adjustment> settings(SimulatedHost node) {
+  private List<Adjustment> settings(SimulatedHost host) {
     return settings.computeIfAbsent(
-        node.name(), _ -> new ArrayList<>(List.of(new Adjustment(0, Duration.ZERO))));
+        host.name(), _ -> new ArrayList<>(List.of(new Adjustment(0, Duration.ZERO))));
   }
 
   /** The simulated moment for this clock time; empty if a correct clock never showed it. */

@@ -16,24 +16,24 @@ final class DiskFaultTracker {
   private final Map<SimulatedHost, Integer> faultCount = new HashMap<>();
 
   /** The host's disk fails intermittently until it is repaired. */
-  void recordFault(SimulatedHost node) {
-    failingHosts.add(node);
-    faultCount.merge(node, 1, Integer::sum);
-    for (SimulatedServer server : node.servers())
+  void recordFault(SimulatedHost host) {
+    failingHosts.add(host);
+    faultCount.merge(host, 1, Integer::sum);
+    for (SimulatedServer server : host.servers())
       server.process().ifPresent(affectedProcesses::add);
   }
 
-  void recordRepair(SimulatedHost node) {
-    failingHosts.remove(node);
+  void recordRepair(SimulatedHost host) {
+    failingHosts.remove(host);
   }
 
   /** Number of times that a disk on the host has started failing. */
-  int faultCount(SimulatedHost node) {
-    return faultCount.getOrDefault(node, 0);
+  int faultCount(SimulatedHost host) {
+    return faultCount.getOrDefault(host, 0);
   }
 
-  boolean isFailing(SimulatedHost node) {
-    return failingHosts.contains(node);
+  boolean isFailing(SimulatedHost host) {
+    return failingHosts.contains(host);
   }
 
   void onProcessStart(SimulatedServer server) {

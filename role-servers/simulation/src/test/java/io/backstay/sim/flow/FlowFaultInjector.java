@@ -68,23 +68,23 @@ final class FlowFaultInjector extends GroupFaultInjector {
   }
 
   @Override
-  protected void losePower(SimulatedHost node) {
-    node.losePower(random);
-    List<String> here = node.servers().stream().map(SimulatedServer::name).toList();
+  protected void losePower(SimulatedHost host) {
+    host.losePower(random);
+    List<String> here = host.servers().stream().map(SimulatedServer::name).toList();
     for (FlowVolumeModel volume : volumes)
       for (StorageCopyModel copyModel : volume.storageCopies())
         if (here.contains(copyModel.storage())) copyModel.onPowerLoss();
   }
 
   @Override
-  protected void failDisk(SimulatedHost node) {
-    faultTracker.recordFault(node);
+  protected void failDisk(SimulatedHost host) {
+    faultTracker.recordFault(host);
   }
 
   @Override
-  protected void repairDisk(SimulatedHost node) {
-    super.repairDisk(node);
-    faultTracker.recordRepair(node);
+  protected void repairDisk(SimulatedHost host) {
+    super.repairDisk(host);
+    faultTracker.recordRepair(host);
   }
 
   /** Also restarts offline servers. */
@@ -127,24 +127,24 @@ final class FlowFaultInjector extends GroupFaultInjector {
   }
 
   /** Moves the clock forward permanently, or temporarily in either direction. */
-  private void clockJump(SimulatedHost node) {
+  private void clockJump(SimulatedHost host) {
     Duration jump =
         ClockModel.detectableJump(
             faultScheduler.randomDuration(
                 random.nextInt(3) == 0 ? Duration.ofDays(2) : Duration.ofMinutes(40)));
-    if (clocks.isSkewed(node)
-        || node.clockAheadNanos() + jump.toNanos() > CLOCKS_AHEAD_MAX.toNanos()) return;
+    if (clocks.isSkewed(host)
+        || host.clockAheadNanos() + jump.toNanos() > CLOCKS_AHEAD_MAX.toNanos()) return;
     if (random.nextBoolean()) {
-      recordAndRun(Fault.CLOCK_JUMP, node.name() + " " + jump, () -> clocks.adjust(node, jump));
+      recordAndRun(Fault.CLOCK_JUMP, host.name() + " " + jump, () -> clocks.adjust(host, jump));
       return;
     }
     Duration astray = random.nextBoolean() ? jump : jump.negated();
     recordAndRun(
         Fault.CLOCK_JUMP,
-        node.name() + " " + astray + " and back",
+        host.name() + " " + astray + " and back",
         () -> {
-          clocks.skew(node, astray);
-          scheduleRepair(ASTRAY_MAX, () -> clocks.removeSkew(node));
+          clocks.skew(host, astray);
+          scheduleRepair(ASTRAY_MAX, () -> clocks.removeSkew(host));
         });
   }
 }

@@ -192,9 +192,9 @@ public final class FlowWorld {
 
   /** The next flush of the volume's data device fails. */
   void failDataFlush(FlowVolumeModel volume) {
-    SimulatedHost node = group.server(volume.record().storage()).host();
-    faultTracker.recordFault(node);
-    node.disk().failNextFlush(volume.record().device());
+    SimulatedHost host = group.server(volume.record().storage()).host();
+    faultTracker.recordFault(host);
+    host.disk().failNextFlush(volume.record().device());
   }
 
   // ---- the simulation

@@ -15,10 +15,10 @@ final class RestoreChecker {
   }
 
   /** Called when the restore was reported as complete. */
-  void compare(FlowVolumeModel volume, long gid, SimulatedHost node, String path, String from)
+  void compare(FlowVolumeModel volume, long gid, SimulatedHost host, String path, String from)
       throws IOException {
     int size = (int) volume.record().sizeBytes();
-    ByteBuffer found = ByteBuffer.wrap(node.readAll(path));
+    ByteBuffer found = ByteBuffer.wrap(host.readAll(path));
     if (found.remaining() != size)
       throw new InvariantViolation(
           "3", "%s has %d bytes, the volume %d".formatted(path, found.remaining(), size));

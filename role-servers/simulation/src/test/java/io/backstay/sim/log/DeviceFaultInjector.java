@@ -15,7 +15,7 @@ final class DeviceFaultInjector {
   private double perRequest;
   private boolean acting;
   private boolean felt;
-  private boolean suppressFaults;
+  private boolean faultsSuppressed;
   private int flushFaults;
   private int deviceFaults;
   private int fullDisks;
@@ -108,13 +108,13 @@ final class DeviceFaultInjector {
 
   /** Whether there are no more faults. */
   boolean isSuppressed() {
-    return suppressFaults;
+    return faultsSuppressed;
   }
 
   /** From now on, there are no faults. */
   void suppressFaults() {
     perRequest = 0;
-    suppressFaults = true;
+    faultsSuppressed = true;
     repairAll();
     felt = false;
   }

@@ -54,7 +54,7 @@ final class CutBackfiller {
           volume,
           newest.lsid(),
           oldest);
-      cuts.overflow(oldest, now);
+      cuts.recordOverflow(oldest, now);
       return;
     }
     List<CutSpec> wanted = new ArrayList<>();

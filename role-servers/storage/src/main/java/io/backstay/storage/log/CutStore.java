@@ -304,7 +304,7 @@ final class CutStore {
    *
    * @param sentUpTo lsid; later cuts were not sent and can never be restored
    */
-  void overflow(long sentUpTo, Instant time) throws IOException {
+  void recordOverflow(long sentUpTo, Instant time) throws IOException {
     discardLog(new Overflow(session.number(), sentUpTo, time, Optional.empty()));
   }
 

@@ -8,7 +8,7 @@ final class EntryWindow {
   private final TailEntry[] entries;
   private long nextNumber;
   private long durableNumber;
-  private long removeApplied;
+  private long appliedNumber;
 
   /**
    * @param first number of the next entry; all earlier entries are durable and applied
@@ -17,13 +17,13 @@ final class EntryWindow {
     this.entries = new TailEntry[entriesMax];
     this.nextNumber = first;
     this.durableNumber = first;
-    this.removeApplied = first;
+    this.appliedNumber = first;
   }
 
   /** Inserts the durable but unapplied entries left by a crash, ahead of any new entries. */
   void adopt(List<TailEntry> found) {
     for (TailEntry entry : found) entries[slot(entry.number())] = entry;
-    if (!found.isEmpty()) removeApplied = found.getFirst().number();
+    if (!found.isEmpty()) appliedNumber = found.getFirst().number();
   }
 
   private int slot(long number) {
@@ -40,8 +40,8 @@ final class EntryWindow {
   }
 
   /** Number of the first entry that is not applied. */
-  long removeApplied() {
-    return removeApplied;
+  long appliedNumber() {
+    return appliedNumber;
   }
 
   boolean allDurable() {
@@ -49,11 +49,11 @@ final class EntryWindow {
   }
 
   boolean allApplied() {
-    return removeApplied == nextNumber;
+    return appliedNumber == nextNumber;
   }
 
   boolean hasSpaceFor(int more) {
-    return nextNumber + more - removeApplied <= entries.length;
+    return nextNumber + more - appliedNumber <= entries.length;
   }
 
   void add(TailEntry entry) {
@@ -61,20 +61,20 @@ final class EntryWindow {
     nextNumber++;
   }
 
-  void durableNumber(long end) {
+  void markDurable(long end) {
     durableNumber = end;
   }
 
   /** The oldest unapplied entry, which must exist. */
   TailEntry firstToApply() {
-    return entries[slot(removeApplied)];
+    return entries[slot(appliedNumber)];
   }
 
   /** The next entries that are durable but not applied. Empty if there are none. */
   List<TailEntry> nextToApply(int entriesMax, long bytesMax) {
     List<TailEntry> some = new ArrayList<>();
     long bytes = 0;
-    for (long number = removeApplied;
+    for (long number = appliedNumber;
         number < durableNumber && some.size() < entriesMax && bytes < bytesMax;
         number++) {
       TailEntry entry = entries[slot(number)];
@@ -87,6 +87,6 @@ final class EntryWindow {
   /** Removes these entries, which are the oldest ones. */
   void removeApplied(List<TailEntry> done) {
     for (TailEntry entry : done) entries[slot(entry.number())] = null;
-    removeApplied = done.getLast().number() + 1;
+    appliedNumber = done.getLast().number() + 1;
   }
 }

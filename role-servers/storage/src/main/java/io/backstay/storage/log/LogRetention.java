@@ -79,7 +79,7 @@ final class LogRetention {
 
   private long discardLog(long wanted, long written) {
     try {
-      cutScheduler.endSessionWith(() -> cuts.overflow(wanted, env.now()));
+      cutScheduler.endSessionWith(() -> cuts.recordOverflow(wanted, env.now()));
       LOG.error(
           "volume {}: its log is full. {} blocks starting at lsid {} were discarded before"
               + " they reached an archive. The volume is not protected until the next hash or full"

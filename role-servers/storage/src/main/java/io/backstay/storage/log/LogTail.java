@@ -272,7 +272,7 @@ final class LogTail {
     long first = locked(entries::durableNumber);
     List<Callback> callbacks =
         locked(() -> {
-          entries.durableNumber(batch.endNumber());
+          entries.markDurable(batch.endNumber());
           durableLsid = batch.endLsid();
           memory.markDurable(batch.endNumber());
           if (position().needsCheckpoint()) signals.space().signal();
@@ -281,7 +281,7 @@ final class LogTail {
     for (Callback callback : callbacks) callback.complete(Export.DONE);
     // Wake waiting clients first. Wake the applier only if it may be asleep, that is, if all
     // earlier entries are applied.
-    if (locked(entries::removeApplied) == first || needsApply()) signals.apply().signal();
+    if (locked(entries::appliedNumber) == first || needsApply()) signals.apply().signal();
   }
 
   // ---- cuts and sessions
@@ -333,7 +333,7 @@ final class LogTail {
     locked(() -> {
       for (TailEntry entry : done) if (entry.kind() != TailEntry.Kind.PADDING) index.remove(entry);
       entries.removeApplied(done);
-      memory.markApplied(entries.removeApplied());
+      memory.markApplied(entries.appliedNumber());
       return true;
     });
     admitWaiting();

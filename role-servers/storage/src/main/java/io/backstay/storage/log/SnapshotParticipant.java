@@ -56,7 +56,7 @@ public final class SnapshotParticipant {
   private final WakeSignal changed;
   private final long readyNanos;
   private final PendingCut.Trigger.Requested point = new PendingCut.Trigger.Requested();
-  private final PendingCut.Trigger.Requested requestSnapshot = new PendingCut.Trigger.Requested();
+  private final PendingCut.Trigger.Requested snapshotTrigger = new PendingCut.Trigger.Requested();
 
   private Step step = Step.READY;
   private long deadlineNanos;
@@ -89,7 +89,7 @@ public final class SnapshotParticipant {
   public Instant holdWrites() throws BackstayException, IOException {
     try (var _ = lock.acquire()) {
       requireStep(Step.READY);
-      cutScheduler.holdAndPlace(List.of(point, requestSnapshot));
+      cutScheduler.holdAndPlace(List.of(point, snapshotTrigger));
       transitionTo(Step.HELD, HOLD_MAX);
       heldSince = clock.now();
       return heldSince.plus(clock.adjustment());
@@ -130,7 +130,7 @@ public final class SnapshotParticipant {
     try (var _ = lock.acquire()) {
       requireStep(Step.RELEASED);
       Optional<Instant> common = point.request().resultNow().time();
-      requestSnapshot
+      snapshotTrigger
           .request()
           .complete(new PendingCut.Request(true, label, Optional.empty(), common));
       end();
@@ -144,7 +144,7 @@ public final class SnapshotParticipant {
 
   /** Returns the snapshot once it is durable. Call after {@link #requestSnapshot}. */
   public Cut awaitSnapshot() throws BackstayException, IOException, InterruptedException {
-    return cutScheduler.awaitRecorded(requestSnapshot);
+    return cutScheduler.awaitRecorded(snapshotTrigger);
   }
 
   /** Releases whatever is still held. Idempotent. */
@@ -153,7 +153,7 @@ public final class SnapshotParticipant {
       if (step == Step.HELD) tail.resumeWrites();
       transitionTo(Step.ENDED, Duration.ZERO);
       point.request().complete(PendingCut.Request.ORDINARY);
-      requestSnapshot.request().complete(PendingCut.Request.ORDINARY);
+      snapshotTrigger.request().complete(PendingCut.Request.ORDINARY);
     }
     cutScheduler.wake();
   }

@@ -146,7 +146,7 @@ class ManyCutsIT {
     open(); // The next change writes a new file.
     disk.flipBit(FILE, 20_000, 1);
     assertThatThrownBy(this::assertAllInOrder).isInstanceOf(DamagedCutsException.class);
-    cuts.overflow(0, Instant.EPOCH);
+    cuts.recordOverflow(0, Instant.EPOCH);
     cuts.beginSession(session(2, 5000), Instant.EPOCH);
     open();
     assertThat(cuts.history().cuts()).extracting(Cut::gid).containsExactly(5000L);

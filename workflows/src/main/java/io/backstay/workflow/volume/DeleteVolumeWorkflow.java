@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
  * on its archives.
  */
 @WorkflowInterface
-public interface ClearVolumeWorkflow {
-  String TYPE = "ClearVolume";
+public interface DeleteVolumeWorkflow {
+  String TYPE = "DeleteVolume";
 
   /**
    * @param deleteData true to also delete the data file of a logged volume, if Backstay created it;
@@ -38,20 +38,20 @@ public interface ClearVolumeWorkflow {
     }
 
     /** The work that each server performs. */
-    public Work.ClearVolume work() {
-      return new Work.ClearVolume(Optional.empty(), Boolean.TRUE.equals(deleteData));
+    public Work.DeleteVolume work() {
+      return new Work.DeleteVolume(Optional.empty(), Boolean.TRUE.equals(deleteData));
     }
 
     @Override
     public OperationKind operationKind() {
-      return OperationKind.CLEAR_VOLUME;
+      return OperationKind.DELETE_VOLUME;
     }
 
     @Override
     public String summary() {
       if (keepPoints != null)
         return "retire volume %s, keep its points and its data".formatted(volume);
-      return "clear volume %s, destroy its points%s"
+      return "delete volume %s, destroy its points%s"
           .formatted(volume, deleteData == null ? ", keep its data" : " and delete its data");
     }
   }

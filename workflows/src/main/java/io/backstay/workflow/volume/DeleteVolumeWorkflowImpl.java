@@ -15,34 +15,34 @@ import java.util.Optional;
  * is deleted last, so a rerun can complete an interrupted run. To retire a volume, only the storage
  * server removes it, and the record is updated instead.
  */
-public final class ClearVolumeWorkflowImpl implements ClearVolumeWorkflow {
-  private final RunSteps steps = new RunSteps(OperationKind.CLEAR_VOLUME);
+public final class DeleteVolumeWorkflowImpl implements DeleteVolumeWorkflow {
+  private final RunSteps steps = new RunSteps(OperationKind.DELETE_VOLUME);
 
   @Override
   public Result run(Input input) {
     steps.begin(input);
     steps.awaitGrant();
-    Result result = steps.withReservation(epoch -> clear(input, epoch));
+    Result result = steps.withReservation(epoch -> delete(input, epoch));
     steps.progressLog().finish();
     return result;
   }
 
-  private Result clear(Input input, long epoch) {
-    ClearVolumePlan plan =
-        steps.plan(VolumePlanActivities.class, planner -> planner.planClearVolume(input));
+  private Result delete(Input input, long epoch) {
+    DeleteVolumePlan plan =
+        steps.plan(VolumePlanActivities.class, planner -> planner.planDeleteVolume(input));
     Optional<String> data = Optional.empty();
     Optional<Instant> until = Optional.empty();
     long points = 0;
     long bytes = 0;
     for (String server : plan.servers()) {
       OperationRequest request =
-          steps.newRequest(server, "clear-volume/" + server, epoch, input.work());
-      String description = "clearing %s at %s".formatted(plan.volume(), server);
-      var cleared = steps.execute(request, description, WorkResult.VolumeCleared.class);
-      points += cleared.pointsDestroyed();
-      bytes += cleared.bytesFreed();
-      data = data.or(cleared::data);
-      until = until.or(cleared::recoverableUntil);
+          steps.newRequest(server, "delete-volume/" + server, epoch, input.work());
+      String description = "deleting %s at %s".formatted(plan.volume(), server);
+      var deleted = steps.execute(request, description, WorkResult.VolumeDeleted.class);
+      points += deleted.pointsDestroyed();
+      bytes += deleted.bytesFreed();
+      data = data.or(deleted::data);
+      until = until.or(deleted::recoverableUntil);
     }
     if (Names.isQuarantined(plan.volume()))
       return new Result(plan.volume(), points, bytes, null, null);

@@ -16,19 +16,19 @@ import io.backstay.wire.Reply;
 import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
 import io.backstay.wire.VolumeInUseCheck;
-import io.backstay.workflow.volume.ClearVolumePlan;
+import io.backstay.workflow.volume.DeleteVolumePlan;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
 /**
- * What clearing a volume would do.
+ * What deleting a volume would do.
  *
  * @param path current path of the data on the storage's host
  * @param obstacles why it would be refused now
  */
-public record ClearPreview(
+public record DeleteVolumePreview(
     String volume,
     List<PointCount> points,
     DataDisposition data,
@@ -54,7 +54,7 @@ public record ClearPreview(
    */
   public record PointCount(String archive, Optional<Integer> count) {}
 
-  static ClearPreview of(ServerRpc servers, String volume, boolean deleteData)
+  static DeleteVolumePreview of(ServerRpc servers, String volume, boolean deleteData)
       throws BackstayException, IOException, InterruptedException {
     VolumeRecord record = VolumeLookup.find(servers, volume);
     if (deleteData) record.requireActive();
@@ -66,7 +66,7 @@ public record ClearPreview(
           .next("omit --delete-data; if you no longer need the source, delete it manually");
     PreconditionErrors obstacles = new PreconditionErrors();
     if (!Names.isQuarantined(volume) && record.retired().isEmpty()) {
-      obstacles.check(() -> ClearVolumePlan.requireNoStandby(record));
+      obstacles.check(() -> DeleteVolumePlan.requireNoStandby(record));
       obstacles.check(() -> VolumeInUseCheck.requireUnused(servers, record.storage(), volume));
     }
     List<PointCount> points = new ArrayList<>();
@@ -78,7 +78,7 @@ public record ClearPreview(
       Optional<Integer> left = count(new PointBrowser(servers, other.name(), volume));
       if (left.isPresent()) points.add(new PointCount(other.name(), left));
     }
-    return new ClearPreview(
+    return new DeleteVolumePreview(
         volume,
         points,
         data(servers, record, deleteData),

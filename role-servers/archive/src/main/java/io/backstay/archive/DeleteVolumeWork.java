@@ -25,7 +25,7 @@ import java.util.Optional;
  * Removes a volume and all its points from this archive. The points stay recoverable for a few
  * days. If the volume is already quarantined, its points are deleted permanently.
  */
-final class ClearVolumeWork implements OperationTask<ArchiveVolume, Work.ClearVolume> {
+final class DeleteVolumeWork implements OperationTask<ArchiveVolume, Work.DeleteVolume> {
   private final ServerContext context;
   private final VolumeMetadataStore<ArchiveVolume> store;
   private final DiffStoreRegistry diffStores;
@@ -33,7 +33,7 @@ final class ClearVolumeWork implements OperationTask<ArchiveVolume, Work.ClearVo
   private final RemovalValidator validator;
   private final VolumeTrash deleted;
 
-  ClearVolumeWork(
+  DeleteVolumeWork(
       ServerContext context,
       VolumeMetadataStore<ArchiveVolume> store,
       DiffStoreRegistry diffStores,
@@ -50,17 +50,17 @@ final class ClearVolumeWork implements OperationTask<ArchiveVolume, Work.ClearVo
 
   @Override
   public ArchiveVolume admit(
-      ArchiveVolume before, Command.StartOperation start, Work.ClearVolume clear)
+      ArchiveVolume before, Command.StartOperation start, Work.DeleteVolume deletion)
       throws BackstayException {
     validator.requireNotHeld(RemovalValidator.withoutReplicaHolds(before), start, gid -> true);
     deleted.requirePurgeable(before);
     return before.images().isEmpty()
         ? before
-        : new GrantRedeemer(context).redeem(before, start, clear);
+        : new GrantRedeemer(context).redeem(before, start, deletion);
   }
 
   @Override
-  public Completion<ArchiveVolume> attempt(RunningOperation operation, Work.ClearVolume clear)
+  public Completion<ArchiveVolume> attempt(RunningOperation operation, Work.DeleteVolume deletion)
       throws BackstayException, IOException, InterruptedException {
     ArchiveVolume volume = store.get(operation.volume());
     // Check again: clients may have connected while this operation was waiting to run.
@@ -84,11 +84,11 @@ final class ClearVolumeWork implements OperationTask<ArchiveVolume, Work.ClearVo
         });
   }
 
-  private WorkResult.VolumeCleared result(ArchiveVolume volume, Optional<ArchiveVolume> trashed)
+  private WorkResult.VolumeDeleted result(ArchiveVolume volume, Optional<ArchiveVolume> trashed)
       throws IOException {
     long images = volume.images().stream().mapToLong(image -> image.point().storedBytes()).sum();
     long diffs = diffStores.diffStore(volume.volume()).all().bytes();
-    return new WorkResult.VolumeCleared(
+    return new WorkResult.VolumeDeleted(
         points.restorablePoints(volume).points().size(),
         images + diffs,
         Optional.empty(),

@@ -31,9 +31,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** What happens to a logged volume's data when its protection ends (rule K11). */
 @Timeout(60)
-class ClearVolumeIT {
+class DeleteVolumeIT {
   private static final int BYTES = 2 * InMemoryGroup.MIB;
-  private static final String CLEAR = "r2/clear/s0";
+  private static final String DELETE = "r2/delete/s0";
 
   @RegisterExtension final InMemoryGroup group = new InMemoryGroup();
   private LoggedVolumeFixture source;
@@ -51,32 +51,32 @@ class ClearVolumeIT {
     return source;
   }
 
-  private static Work clear(boolean deleteData, String nonce) {
-    String target = Work.ClearVolume.grantTarget(deleteData);
-    return new Work.ClearVolume(
-        Optional.of(InMemoryGroup.grant("clear-volume", target, nonce)), deleteData);
+  private static Work deleteWork(boolean deleteData, String nonce) {
+    String target = Work.DeleteVolume.grantTarget(deleteData);
+    return new Work.DeleteVolume(
+        Optional.of(InMemoryGroup.grant("delete-volume", target, nonce)), deleteData);
   }
 
-  private OperationReport cleared(boolean deleteData) throws Exception {
-    group.storage.start(CLEAR, 3, clear(deleteData, "n"));
-    return group.storage.await(CLEAR);
+  private OperationReport deleteVolume(boolean deleteData) throws Exception {
+    group.storage.start(DELETE, 3, deleteWork(deleteData, "n"));
+    return group.storage.await(DELETE);
   }
 
   private static Optional<String> data(OperationReport report) {
     assertThat(report.state()).as("%s", report).isEqualTo(State.DONE);
-    return ((WorkResult.VolumeCleared) report.result().orElseThrow()).data();
+    return ((WorkResult.VolumeDeleted) report.result().orElseThrow()).data();
   }
 
   private ErrorCode errorCode(Work work) {
     BackstayException[] found = new BackstayException[1];
-    assertThatThrownBy(() -> group.storage.start(CLEAR, 3, work))
+    assertThatThrownBy(() -> group.storage.start(DELETE, 3, work))
         .isInstanceOfSatisfying(BackstayException.class, refused -> found[0] = refused);
     return found[0].error().code();
   }
 
   @Test
   void clientDataIsKeptByteForByte() throws Exception {
-    String kept = data(cleared(false)).orElseThrow();
+    String kept = data(deleteVolume(false)).orElseThrow();
     assertThat(InMemoryGroup.read(group.storage.disk, kept)).isEqualTo(source.model);
     assertThat(group.storage.disk.directory("/state/volumes/vol0").list())
         .as("no log, and no data under the old name")
@@ -88,7 +88,7 @@ class ClearVolumeIT {
   void aUserProvidedDeviceKeepsAllItsDataAndItsName() throws Exception {
     group.storage.disk.addBlockDevice("/dev/own", BYTES);
     Reply.DefaultPaths own = group.defaultPaths();
-    cleared(true);
+    deleteVolume(true);
     VolumeRecord record =
         VolumeRecord.builder()
             .version(9)
@@ -107,28 +107,29 @@ class ClearVolumeIT {
     group.storage.start("r3/add", 4, InMemoryGroup.addWork(record));
     assertThat(group.storage.await("r3/add").state()).isEqualTo(State.DONE);
     source.fill();
-    group.storage.start("r4/clear", 5, clear(false, "m"));
-    assertThat(data(group.storage.await("r4/clear"))).contains("/dev/own");
+    group.storage.start("r4/delete", 5, deleteWork(false, "m"));
+    assertThat(data(group.storage.await("r4/delete"))).contains("/dev/own");
     assertThat(InMemoryGroup.read(group.storage.disk, "/dev/own")).isEqualTo(source.model);
   }
 
   @Test
   void dataIsDeletedOnlyIfTheGrantSaysSo() throws Exception {
     Optional<SignedContent> keeps =
-        Optional.of(InMemoryGroup.grant("clear-volume", Work.ClearVolume.grantTarget(false), "n"));
-    assertThat(errorCode(new Work.ClearVolume(keeps, true))).isEqualTo(ErrorCode.NOT_AUTHORISED);
-    assertThat(errorCode(new Work.ClearVolume(Optional.empty(), true)))
+        Optional.of(
+            InMemoryGroup.grant("delete-volume", Work.DeleteVolume.grantTarget(false), "n"));
+    assertThat(errorCode(new Work.DeleteVolume(keeps, true))).isEqualTo(ErrorCode.NOT_AUTHORISED);
+    assertThat(errorCode(new Work.DeleteVolume(Optional.empty(), true)))
         .isEqualTo(ErrorCode.GRANT_REQUIRED);
-    String deleted = data(cleared(true)).orElseThrow();
+    String deleted = data(deleteVolume(true)).orElseThrow();
     assertThat(deleted).contains("/deleted-");
     assertThat(InMemoryGroup.read(group.storage.disk, deleted)).isEqualTo(source.model);
   }
 
   @Test
-  void aVolumeWithAClientIsNotCleared() throws Exception {
+  void aVolumeWithAClientIsNotDeleted() throws Exception {
     group.storage.endpoint.connect("vol0", "database");
-    assertThat(errorCode(clear(false, "n"))).isEqualTo(ErrorCode.IN_USE);
-    assertThat(errorCode(clear(true, "m"))).isEqualTo(ErrorCode.IN_USE);
+    assertThat(errorCode(deleteWork(false, "n"))).isEqualTo(ErrorCode.IN_USE);
+    assertThat(errorCode(deleteWork(true, "m"))).isEqualTo(ErrorCode.IN_USE);
     source.putRandom(0, 4096);
   }
 
@@ -137,7 +138,7 @@ class ClearVolumeIT {
   void nothingIsDestroyedWithoutTheCatalogsConsent() throws Exception {
     group.stubDestroyCheck(
         _ -> new Reply.Refused(ErrorInfo.of(ErrorCode.SUPERSEDED, "the run was cancelled")));
-    OperationReport report = cleared(true);
+    OperationReport report = deleteVolume(true);
     assertThat(report.state()).isNotEqualTo(State.DONE);
     assertThat(InMemoryGroup.errorCode(report)).isEqualTo(ErrorCode.SUPERSEDED);
     source.putRandom(0, 4096);
@@ -147,7 +148,7 @@ class ClearVolumeIT {
 
   @Test
   void aNewVolumeWithTheSameNameDoesNotTouchTheRetainedData() throws Exception {
-    String kept = data(cleared(false)).orElseThrow();
+    String kept = data(deleteVolume(false)).orElseThrow();
     byte[] before = source.model;
     for (int i = 0; i < 2; i++) {
       LoggedVolumeFixture next = new LoggedVolumeFixture(group, BYTES);
@@ -157,8 +158,8 @@ class ClearVolumeIT {
       group.storage.start("add" + i, 10 + 2 * i, add);
       assertThat(group.storage.await("add" + i).state()).isEqualTo(State.DONE);
       next.putRandom(0, 4096);
-      group.storage.start("clear" + i, 11 + 2 * i, clear(false, "again" + i));
-      String also = data(group.storage.await("clear" + i)).orElseThrow();
+      group.storage.start("delete" + i, 11 + 2 * i, deleteWork(false, "again" + i));
+      String also = data(group.storage.await("delete" + i)).orElseThrow();
       assertThat(also).isNotEqualTo(kept);
       assertThat(InMemoryGroup.read(group.storage.disk, also)).isEqualTo(next.model);
     }
@@ -168,21 +169,21 @@ class ClearVolumeIT {
   /** Rule U13: even if the operator, or an attacker with the key, also deleted the data. */
   @Test
   void aRecoveredVolumeServesItsDataAgain() throws Exception {
-    cleared(false);
+    deleteVolume(false);
     LoggedVolumeFixture again = new LoggedVolumeFixture(group, BYTES);
     VolumeRecord record =
         again.record(4, BYTES, ShippingSettings.defaults(List.of("p0"))).asNewVolume(4);
     group.storage.start("add", 4, InMemoryGroup.addWork(record));
     assertThat(group.storage.await("add").state()).isEqualTo(State.DONE);
     again.fill();
-    group.storage.start("clear/first", 5, clear(true, "first"));
-    data(group.storage.await("clear/first"));
+    group.storage.start("delete/first", 5, deleteWork(true, "first"));
+    data(group.storage.await("delete/first"));
 
     group.storage.start("undelete", 6, InMemoryGroup.addWork(record.withVersion(6)));
     assertThat(group.storage.await("undelete").state()).isEqualTo(State.DONE);
     again.putRandom(0, 4096);
-    group.storage.start("clear/second", 7, clear(false, "second"));
-    String kept = data(group.storage.await("clear/second")).orElseThrow();
+    group.storage.start("delete/second", 7, deleteWork(false, "second"));
+    String kept = data(group.storage.await("delete/second")).orElseThrow();
     assertThat(InMemoryGroup.read(group.storage.disk, kept)).isEqualTo(again.model);
   }
 
@@ -196,8 +197,8 @@ class ClearVolumeIT {
       InMemoryGroup one = new InMemoryGroup();
       try {
         LoggedVolumeFixture source = served(one);
-        died = clearAndDie(one, ++at);
-        String kept = data(one.storage.await(CLEAR)).orElseThrow();
+        died = deleteAndDie(one, ++at);
+        String kept = data(one.storage.await(DELETE)).orElseThrow();
         assertThat(InMemoryGroup.read(one.storage.disk, kept))
             .as("died at %d", at)
             .isEqualTo(source.model);
@@ -209,7 +210,7 @@ class ClearVolumeIT {
   }
 
   /** Restarts the operation after a crash, as the worker does. */
-  private static boolean clearAndDie(InMemoryGroup group, int at) throws Exception {
+  private static boolean deleteAndDie(InMemoryGroup group, int at) throws Exception {
     AtomicInteger operations = new AtomicInteger();
     AtomicBoolean died = new AtomicBoolean();
     CountDownLatch dead = new CountDownLatch(1);
@@ -220,8 +221,8 @@ class ClearVolumeIT {
       dead.countDown();
     });
     try {
-      group.storage.start(CLEAR, 3, clear(false, "n"));
-      while (!died.get() && group.storage.watch(CLEAR).isRunning()) InMemoryGroup.pause();
+      group.storage.start(DELETE, 3, deleteWork(false, "n"));
+      while (!died.get() && group.storage.watch(DELETE).isRunning()) InMemoryGroup.pause();
     } catch (IOException | ProcessDiedError e) {
       assertThat(died).as("%s", e).isTrue();
     }
@@ -229,7 +230,7 @@ class ClearVolumeIT {
     if (died.get()) {
       dead.await(); // otherwise, the next process would die
       group.storage.killAndRestart();
-      group.storage.start(CLEAR, 3, clear(false, "n"));
+      group.storage.start(DELETE, 3, deleteWork(false, "n"));
     }
     return died.get();
   }

@@ -17,19 +17,19 @@ import java.util.stream.Stream;
  * if one refuses (a held point, a missing grant). The storage server is next. Proxies come last,
  * because incoming log data would recreate the volume there.
  *
- * @param servers the archives and the storage server, except those already cleared by an
+ * @param servers the archives and the storage server, except those that deleted the volume in an
  *     interrupted run. All proxies are always included, because any proxy may still receive the log
  *     until the storage server has removed the volume
  * @param retired the volume's new record, if it keeps its points
  */
-public record ClearVolumePlan(
+public record DeleteVolumePlan(
     Head head,
     String volume,
     String storage,
     List<String> servers,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<VolumeRecord> retired)
     implements Plan.Persistent {
-  public ClearVolumePlan {
+  public DeleteVolumePlan {
     servers = List.copyOf(servers);
   }
 
@@ -39,11 +39,11 @@ public record ClearVolumePlan(
    * @param left former archives of the volume that still have a copy
    * @throws BackstayException {@code wrong-state} if a standby serves the volume
    */
-  public static ClearVolumePlan choose(
+  public static DeleteVolumePlan choose(
       Head head, VolumeRecord record, Set<String> serversWithVolume, List<String> left)
       throws BackstayException {
     if (Names.isQuarantined(record.volume()))
-      return new ClearVolumePlan(
+      return new DeleteVolumePlan(
           head,
           record.volume(),
           record.storage(),
@@ -62,7 +62,7 @@ public record ClearVolumePlan(
             .flatMap(shipping -> shipping.allProxies().stream())
             // A retired volume does not keep its proxies from leaving the group.
             .filter(proxy -> record.retired().isEmpty() || serversWithVolume.contains(proxy));
-    return new ClearVolumePlan(
+    return new DeleteVolumePlan(
         head,
         record.volume(),
         record.storage(),
@@ -76,11 +76,11 @@ public record ClearVolumePlan(
    * @param serversWithVolume names of the servers that know the volume
    * @throws BackstayException see {@link #requireRetirable}
    */
-  public static ClearVolumePlan retire(
+  public static DeleteVolumePlan retire(
       Head head, VolumeRecord record, Set<String> serversWithVolume, Instant now)
       throws BackstayException {
     requireRetirable(record);
-    return new ClearVolumePlan(
+    return new DeleteVolumePlan(
         head,
         record.volume(),
         record.storage(),
@@ -114,7 +114,7 @@ public record ClearVolumePlan(
     String standby = record.standbys().getFirst().storage();
     throw ErrorCode.WRONG_STATE
         .exception("the volume has a standby")
-        .attempted("clear " + record.volume())
+        .attempted("delete " + record.volume())
         .found("%s serves it, too".formatted(standby))
         .next(
             "first run: backstay volume standby remove %s --server %s"
@@ -134,6 +134,6 @@ public record ClearVolumePlan(
       return "delete %s at %s".formatted(volume, String.join(", ", servers));
     return servers.isEmpty()
         ? "%s no longer exists on any server: remove its record".formatted(volume)
-        : "clear %s on %s, then remove its record".formatted(volume, String.join(", ", servers));
+        : "delete %s on %s, then remove its record".formatted(volume, String.join(", ", servers));
   }
 }

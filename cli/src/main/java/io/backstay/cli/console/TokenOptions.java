@@ -14,12 +14,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine.Option;
 
-/** The options that describe a new pass, for a link or a token. */
-final class PassOptions {
+/** The options that describe a new access token, for a link or a script. */
+final class TokenOptions {
   @Option(
       names = "--name",
       paramLabel = "NAME",
-      description = "Who uses the pass; shown in logs. Default: your user name.")
+      description = "Who uses the token; shown in logs. Default: your user name.")
   private String name;
 
   @Option(
@@ -34,20 +34,20 @@ final class PassOptions {
       names = "--volumes",
       paramLabel = "NAMES",
       description =
-          "Limit the pass to these volumes, separated by commas; * matches any characters.")
+          "Limit the token to these volumes, separated by commas; * matches any characters.")
   private String volumes = AccessToken.ALL_VOLUMES;
 
   @Option(
       names = "--for",
       paramLabel = "D",
       description =
-          "End the pass after this time, such as 15m, 8h or 7d. Default: as long as allowed.")
+          "End the token after this time, such as 15m, 8h or 7d. Default: as long as allowed.")
   private String lifetime;
 
-  ConsoleClient.TokenRequest pass(Shell shell, AccessToken.Kind kind) {
+  ConsoleClient.TokenRequest tokenRequest(Shell shell, AccessToken.Kind kind) {
     Set<AccessToken.Right> wanted =
         !rights.isEmpty()
-            ? rights.stream().map(PassOptions::right).collect(Collectors.toSet())
+            ? rights.stream().map(TokenOptions::right).collect(Collectors.toSet())
             : kind == AccessToken.Kind.LINK
                 ? EnumSet.allOf(AccessToken.Right.class)
                 : EnumSet.of(AccessToken.Right.SEE);

@@ -34,14 +34,14 @@ import org.slf4j.LoggerFactory;
  *   <li>remove the volume from the metadata; the result contains the path of the volume's data
  * </ol>
  */
-final class ClearSourceTask implements OperationTask<StorageVolumeMetadata, Work.ClearVolume> {
-  private static final Logger LOG = LoggerFactory.getLogger(ClearSourceTask.class);
+final class DeleteSourceTask implements OperationTask<StorageVolumeMetadata, Work.DeleteVolume> {
+  private static final Logger LOG = LoggerFactory.getLogger(DeleteSourceTask.class);
 
   private final ServerContext context;
   private final VolumeMetadataStore<StorageVolumeMetadata> store;
   private final LoggedVolumeService logged;
 
-  ClearSourceTask(
+  DeleteSourceTask(
       ServerContext context,
       VolumeMetadataStore<StorageVolumeMetadata> store,
       LoggedVolumeService logged) {
@@ -52,13 +52,14 @@ final class ClearSourceTask implements OperationTask<StorageVolumeMetadata, Work
 
   @Override
   public StorageVolumeMetadata admit(
-      StorageVolumeMetadata before, Command.StartOperation start, Work.ClearVolume clear)
+      StorageVolumeMetadata before, Command.StartOperation start, Work.DeleteVolume deletion)
       throws BackstayException, IOException {
     logged.requireUnused(before.volume());
     // Rolling back a failed 'volume add' needs no grant: it undoes only that command's changes and
     // deletes no data.
-    boolean isUndo = clear.grant().isEmpty() && !clear.deleteData() && wasAddedBy(before, start);
-    return isUndo ? before : new GrantRedeemer(context).redeem(before, start, clear);
+    boolean isUndo =
+        deletion.grant().isEmpty() && !deletion.deleteData() && wasAddedBy(before, start);
+    return isUndo ? before : new GrantRedeemer(context).redeem(before, start, deletion);
   }
 
   private static boolean wasAddedBy(StorageVolumeMetadata volume, Command.StartOperation start) {
@@ -70,17 +71,17 @@ final class ClearSourceTask implements OperationTask<StorageVolumeMetadata, Work
 
   @Override
   public Completion<StorageVolumeMetadata> attempt(
-      RunningOperation operation, Work.ClearVolume clear)
+      RunningOperation operation, Work.DeleteVolume deletion)
       throws BackstayException, IOException, InterruptedException {
     VolumeRecord record = store.get(operation.volume()).record().orElseThrow();
     Optional<String> data =
         record.kind() == VolumeKind.LOGGED
-            ? withoutLog(operation, record, clear)
+            ? withoutLog(operation, record, deletion)
             : Optional.of(record.device());
     context.devices().removeHostConfig(record.volume());
     logged.attachments().remove(record.volume());
     return new Completion<>(
-        new WorkResult.VolumeCleared(data),
+        new WorkResult.VolumeDeleted(data),
         StorageVolumeMetadata::clear,
         () -> releasePaths(record));
   }
@@ -95,7 +96,7 @@ final class ClearSourceTask implements OperationTask<StorageVolumeMetadata, Work
 
   /** Removes the log. Returns the path of the volume's data; empty if there is none. */
   private Optional<String> withoutLog(
-      RunningOperation operation, VolumeRecord record, Work.ClearVolume clear)
+      RunningOperation operation, VolumeRecord record, Work.DeleteVolume deletion)
       throws BackstayException, IOException, InterruptedException {
     logged.requireUnused(record.volume());
     ManagedFiles files = new ManagedFiles(store.directory(record.volume()));
@@ -105,11 +106,11 @@ final class ClearSourceTask implements OperationTask<StorageVolumeMetadata, Work
     // If the data file is missing, an earlier attempt already applied the log and moved or deleted
     // the file.
     if (isInPart) abandon(record.volume());
-    else if (!isOwn || files.hasData()) complete(record, operation, clear.deleteData());
+    else if (!isOwn || files.hasData()) complete(record, operation, deletion.deleteData());
     LocalDate today = LocalDate.ofInstant(context.holdClock().now(), ZoneOffset.UTC);
     Optional<String> data =
         isOwn
-            ? files.preserveData(record, today, clear.deleteData())
+            ? files.preserveData(record, today, deletion.deleteData())
             : Optional.of(record.device());
     logged.files().deleteLog(record);
     return data;
@@ -129,7 +130,7 @@ final class ClearSourceTask implements OperationTask<StorageVolumeMetadata, Work
     } catch (IOException e) {
       if (mayLackTheNewest) {
         LOG.warn(
-            "{}: the data kept from the cleared volume is missing the newest writes: {}",
+            "{}: the data kept from the deleted volume is missing the newest writes: {}",
             volume,
             e.getMessage());
         abandon(volume);
@@ -138,7 +139,7 @@ final class ClearSourceTask implements OperationTask<StorageVolumeMetadata, Work
       if (!(e instanceof LossNotAcceptedException)) throw e;
       throw ErrorCode.WRONG_STATE
           .exception("the volume's newest writes cannot be recovered")
-          .attempted("clear " + volume)
+          .attempted("delete " + volume)
           .found(e.getMessage())
           .next(
               "run 'backstay volume accept-loss %s' to keep the remaining data, then delete the volume again"
