@@ -54,7 +54,7 @@ export function Restore({ row, volume, chosen }) {
         ),
         // While another point is being looked up, nothing may be done with the previous one.
         el(
-          'div#way.chosen-option',
+          'div.chosen-option',
           { inert: !chosen.isCurrent },
           selected.control,
           selected.line && command(selected.line),

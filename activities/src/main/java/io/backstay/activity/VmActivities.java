@@ -16,7 +16,7 @@ public interface VmActivities {
    * @param run original run id
    */
   @ActivityMethod(name = "PrepareVmRestore")
-  VmRestorePreview prepareVm(String run, VmRestoreRequest order, SignedContent access);
+  VmRestorePreview prepareVm(String run, VmRestoreRequest request, SignedContent access);
 
   @ActivityMethod(name = "LaunchVm")
   Reply.VmRestoreProgress launchVm(String run, String storage);

@@ -16,13 +16,13 @@ public final class VmActivitiesImpl implements VmActivities {
   }
 
   @Override
-  public VmRestorePreview prepareVm(String run, VmRestoreRequest order, SignedContent access) {
+  public VmRestorePreview prepareVm(String run, VmRestoreRequest request, SignedContent access) {
     Optional<SignedContent> grant =
-        order.purpose() == VmRestoreRequest.Purpose.REHEARSAL
+        request.purpose() == VmRestoreRequest.Purpose.REHEARSAL
             ? Optional.empty()
             : calls.findGrant(run);
-    var prepare = new VmCommand.PrepareVmRestore(run, order, access, grant);
-    return calls.call(order.storage(), prepare, Reply.VmRestorePlanned.class).preview();
+    var prepare = new VmCommand.PrepareVmRestore(run, request, access, grant);
+    return calls.call(request.storage(), prepare, Reply.VmRestorePlanned.class).preview();
   }
 
   @Override

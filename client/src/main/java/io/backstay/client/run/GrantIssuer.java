@@ -73,10 +73,11 @@ public final class GrantIssuer {
       issue(run, disk.volume(), Optional.empty(), scope);
       return;
     }
-    if (input instanceof RestoreVmWorkflow.Input(VmRestoreRequest order, String _)) {
+    if (input instanceof RestoreVmWorkflow.Input(VmRestoreRequest request, String _)) {
       var scope =
-          new GrantScope(VmRestoreRequest.GRANT, Cbor.hash(order), Optional.of(order.storage()));
-      issue(run, order.volume(), Optional.empty(), scope);
+          new GrantScope(
+              VmRestoreRequest.GRANT, Cbor.hash(request), Optional.of(request.storage()));
+      issue(run, request.volume(), Optional.empty(), scope);
       return;
     }
     ServerRpc servers = connection.servers();

@@ -88,19 +88,19 @@ public record RestoreVmRequest(
     VmVolumes volumes = new VmNameResolver(connection, vmInventory, lostHost).find(vm);
     String home = vmInventory.host(volumes.storage());
     ServerRecord storage = storage(vmInventory, volumes);
-    VmRestoreRequest original = order(volumes, storage, newName);
+    VmRestoreRequest original = newRequest(volumes, storage, newName);
     String copyName = Names.shorten(volumes.prefix() + "-copy", Names.CHARACTERS_MAX);
-    VmRestoreRequest copy = order(volumes, storage, Optional.of(copyName));
+    VmRestoreRequest copy = newRequest(volumes, storage, Optional.of(copyName));
     boolean mayBeCopy = newName.isEmpty() && !inPlace && lostHost.isEmpty();
     new RunClient(connection).requireAvailable();
     Optional<String> replaces =
         open(connection, original)
-            .map(earlier -> earlier.order().storage())
+            .map(earlier -> earlier.request().storage())
             .filter(server -> lostHost.isPresent() && !vmInventory.replies().containsKey(server))
             .map(vmInventory::host);
-    for (VmRestoreRequest order : mayBeCopy ? List.of(original, copy) : List.of(original)) {
+    for (VmRestoreRequest request : mayBeCopy ? List.of(original, copy) : List.of(original)) {
       Optional<RestoreVmWorkflow.Input> running =
-          replaces.isPresent() ? Optional.empty() : running(connection, order);
+          replaces.isPresent() ? Optional.empty() : running(connection, request);
       if (running.isPresent())
         return new PreparedRestore(
             running.get(), storage.host(), Optional.empty(), Optional.empty(), Optional.empty());
@@ -115,7 +115,7 @@ public record RestoreVmRequest(
         Optional.of(copyReason(vmInventory, volumes))
             .filter(_ ->
                 mayBeCopy && !storage.host().equals(home) && !vmInventory.isConfirmedOff(volumes));
-    VmRestoreRequest order = copyReason.isPresent() ? copy : original;
+    VmRestoreRequest request = copyReason.isPresent() ? copy : original;
     SignedContent access =
         connection
             .signer()
@@ -129,13 +129,14 @@ public record RestoreVmRequest(
             .servers()
             .query(
                 storage.name(),
-                new VmCommand.PreviewVmRestore(order, access),
+                new VmCommand.PreviewVmRestore(request, access),
                 Reply.VmRestorePlanned.class)
             .preview();
     if (preview.former().isPresent()) requireUnambiguous(preview);
     var input =
         new RestoreVmWorkflow.Input(
-            order.toBuilder().approved(preview.hostResources()).build(), GrantCodec.encode(access));
+            request.toBuilder().approved(preview.hostResources()).build(),
+            GrantCodec.encode(access));
     return new PreparedRestore(input, storage.host(), Optional.of(preview), copyReason, replaces);
   }
 
@@ -160,7 +161,8 @@ public record RestoreVmRequest(
                 : "see: backstay doctor");
   }
 
-  private VmRestoreRequest order(VmVolumes volumes, ServerRecord storage, Optional<String> name) {
+  private VmRestoreRequest newRequest(
+      VmVolumes volumes, ServerRecord storage, Optional<String> name) {
     return VmRestoreRequest.builder()
         .volume(volumes.definition().volume())
         .storage(storage.name())
@@ -180,10 +182,10 @@ public record RestoreVmRequest(
 
   /** The input of the open run that has this order's workflow id. */
   private static Optional<RestoreVmWorkflow.Input> open(
-      ClientConnection connection, VmRestoreRequest order) throws IOException {
+      ClientConnection connection, VmRestoreRequest request) throws IOException {
     return connection
         .runs()
-        .findOpen(new RestoreVmWorkflow.Input(order, null).workflowId())
+        .findOpen(new RestoreVmWorkflow.Input(request, null).workflowId())
         .flatMap(TemporalRunClient.ActiveRun::input)
         .filter(RestoreVmWorkflow.Input.class::isInstance)
         .map(RestoreVmWorkflow.Input.class::cast);
@@ -191,15 +193,15 @@ public record RestoreVmRequest(
 
   /** The input of an open run for the same order, such as one whose command was killed. */
   private static Optional<RestoreVmWorkflow.Input> running(
-      ClientConnection connection, VmRestoreRequest order)
+      ClientConnection connection, VmRestoreRequest request)
       throws BackstayException, IOException, InterruptedException {
-    RestoreVmWorkflow.Input input = open(connection, order).orElse(null);
+    RestoreVmWorkflow.Input input = open(connection, request).orElse(null);
     if (input == null) return Optional.empty();
     String id = input.workflowId();
     // Attaching renews the grant. Anybody with access to Temporal could have started the run, so
     // approvals in its input are accepted only if an operator's grant is already there.
-    boolean isSame = input.order().toBuilder().approved(List.of()).build().equals(order);
-    if (isSame && (input.order().approved().isEmpty() || isGranted(connection, id)))
+    boolean isSame = input.request().toBuilder().approved(List.of()).build().equals(request);
+    if (isSame && (input.request().approved().isEmpty() || isGranted(connection, id)))
       return Optional.of(input);
     throw ErrorCode.ALREADY_RUNNING
         .exception("another restore of this VM is in progress")

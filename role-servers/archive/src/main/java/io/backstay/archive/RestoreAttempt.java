@@ -60,7 +60,7 @@ final class RestoreAttempt {
 
   private void write(RunningOperation operation, PointImage image)
       throws BackstayException, IOException, InterruptedException {
-    TargetRequest order =
+    TargetRequest targetRequest =
         new TargetRequest(
             operation.operationId(),
             operation.volume(),
@@ -69,7 +69,7 @@ final class RestoreAttempt {
             work.path(),
             work.overwrite(),
             work.grant());
-    try (TargetWriter target = targets.open(order)) {
+    try (TargetWriter target = targets.open(targetRequest)) {
       if (target.isComplete()) return;
       operation.step("writing", image.sizeBytes());
       operation.beginAttemptAt(target.resumeOffset());
@@ -77,7 +77,7 @@ final class RestoreAttempt {
           .copy(image, target, target.resumeOffset(), operation, work.bytesPerSecondMax());
       target.finish();
     } catch (NoSpaceException e) {
-      throw TargetErrors.noSpace(context.devices(), order, e);
+      throw TargetErrors.noSpace(context.devices(), targetRequest, e);
     }
   }
 

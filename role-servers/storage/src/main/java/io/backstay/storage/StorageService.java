@@ -344,7 +344,7 @@ public final class StorageService implements RoleService {
     }
     RoleCheck.require(channel.peer(), "write a restore target", Role.ARCHIVE);
     authoriser.requireAssigned(channel.peer(), open.volume());
-    TargetRequest order =
+    TargetRequest targetRequest =
         new TargetRequest(
             open.operation(),
             open.volume(),
@@ -353,7 +353,7 @@ public final class StorageService implements RoleService {
             open.path(),
             open.overwrite(),
             open.grant());
-    try (TargetWriter target = targets.open(order)) {
+    try (TargetWriter target = targets.open(targetRequest)) {
       Message.Committed committed =
           new Message.Committed(open.gid(), context.env().now(), Point.ConsistencyProof.FROZEN);
       if (target.isComplete()) {
@@ -365,7 +365,7 @@ public final class StorageService implements RoleService {
       target.finish();
       channel.send(Frame.of(committed));
     } catch (NoSpaceException e) {
-      throw TargetErrors.noSpace(context.devices(), order, e);
+      throw TargetErrors.noSpace(context.devices(), targetRequest, e);
     } catch (UncheckedIOException e) {
       throw e.getCause();
     }

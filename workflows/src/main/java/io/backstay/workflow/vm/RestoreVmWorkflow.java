@@ -19,19 +19,19 @@ public interface RestoreVmWorkflow {
 
   /**
    * @param grant see {@link GrantCodec}: a signed {@link io.backstay.model.VmReadPermission}. The
-   *     run also waits for an operator's approval of the order
+   *     run also waits for an operator's approval of the request
    */
-  record Input(VmRestoreRequest order, String grant) implements RunInput<Result> {
+  record Input(VmRestoreRequest request, String grant) implements RunInput<Result> {
     public Input {
-      if (order == null || order.purpose() == VmRestoreRequest.Purpose.REHEARSAL)
+      if (request == null || request.purpose() == VmRestoreRequest.Purpose.REHEARSAL)
         throw new IllegalArgumentException(
-            "'order' must be for the original VM or a copy; use 'backstay vm restore'");
+            "'request' must be for the original VM or a copy; use 'backstay vm restore'");
       GrantCodec.decode(grant);
     }
 
     @Override
     public String volume() {
-      return order.volume();
+      return request.volume();
     }
 
     @Override
@@ -48,8 +48,8 @@ public interface RestoreVmWorkflow {
     @Override
     public String workflowId() {
       return "restore-vm/"
-          + order.volumePrefix()
-          + order.name().map(name -> "/" + order.storage() + "/" + name).orElse("");
+          + request.volumePrefix()
+          + request.name().map(name -> "/" + request.storage() + "/" + name).orElse("");
     }
 
     /** Names everything that an approval permits. */
@@ -57,12 +57,16 @@ public interface RestoreVmWorkflow {
     public String summary() {
       return "restore of the VM %s %s on %s%s%s%s"
           .formatted(
-              order.volumePrefix(),
-              order.name().map("as %s"::formatted).orElse("in place"),
-              order.storage(),
-              order.devices().isEmpty() ? "" : " to " + String.join(", ", order.devices().values()),
-              order.lost().map(", because %s is lost"::formatted).orElse(""),
-              order.approved().isEmpty() ? "" : ", with " + String.join(", ", order.approved()));
+              request.volumePrefix(),
+              request.name().map("as %s"::formatted).orElse("in place"),
+              request.storage(),
+              request.devices().isEmpty()
+                  ? ""
+                  : " to " + String.join(", ", request.devices().values()),
+              request.lost().map(", because %s is lost"::formatted).orElse(""),
+              request.approved().isEmpty()
+                  ? ""
+                  : ", with " + String.join(", ", request.approved()));
     }
   }
 

@@ -52,22 +52,22 @@ public final class RestoreVmWorkflowImpl implements RestoreVmWorkflow {
   private final RunSteps steps = new RunSteps(OperationKind.RESTORE);
 
   private final List<String> warnings = new ArrayList<>();
-  private VmRestoreRequest order;
+  private VmRestoreRequest request;
   private VmRestorePlan plan;
   private VmSteps vmSteps;
 
   @Override
   public Result run(Input input) {
-    order = steps.begin(input).order();
+    request = steps.begin(input).request();
     steps.awaitGrant();
     Result result =
         steps.withSingleUseGrant(() -> {
           plan =
               steps.plan(
                   VmPlanActivities.class,
-                  planner -> planner.planVm(order.volume(), order.storage()));
+                  planner -> planner.planVm(request.volume(), request.storage()));
           vmSteps = new VmSteps(steps, plan);
-          return vmSteps.withPreparedVm(order, input.grant(), this::restore);
+          return vmSteps.withPreparedVm(request, input.grant(), this::restore);
         });
     steps.progressLog().finish();
     return result;
@@ -79,7 +79,7 @@ public final class RestoreVmWorkflowImpl implements RestoreVmWorkflow {
     withHolds(
         preview.disks(),
         () -> {
-          if (!order.start()) copy(preview.disks(), totalBytes);
+          if (!request.start()) copy(preview.disks(), totalBytes);
           // From here on, the run cannot be cancelled: a guest may be writing to the new disks.
           steps.runDetached(() -> launch(preview, totalBytes));
         });
@@ -88,8 +88,8 @@ public final class RestoreVmWorkflowImpl implements RestoreVmWorkflow {
     return new Result(
         preview.vm(),
         plan.host(),
-        order.purpose() == VmRestoreRequest.Purpose.COPY,
-        order.start(),
+        request.purpose() == VmRestoreRequest.Purpose.COPY,
+        request.start(),
         preview.time(),
         disks,
         preview.former().orElse(null),
@@ -100,7 +100,7 @@ public final class RestoreVmWorkflowImpl implements RestoreVmWorkflow {
     String running = "%s is running on %s; copying its data".formatted(preview.vm(), plan.host());
     vmSteps.launch(preview.vm(), running, totalBytes);
     steps.progressLog().share(null);
-    if (order.purpose() == VmRestoreRequest.Purpose.ORIGINAL) moveVolumes(preview);
+    if (request.purpose() == VmRestoreRequest.Purpose.ORIGINAL) moveVolumes(preview);
   }
 
   /** Holds all points at once, so that retention cannot remove one while another is copied. */
@@ -157,7 +157,7 @@ public final class RestoreVmWorkflowImpl implements RestoreVmWorkflow {
 
   /** A failure is only a warning: the VM has been restored, and the next backup tries again. */
   private void move(VmRestorePreview preview, String target) {
-    String volume = VmVolumes.volume(order.volumePrefix(), target);
+    String volume = VmVolumes.volume(request.volumePrefix(), target);
     if (!plan.elsewhere().contains(volume)) return;
     SetVolumeWorkflow.Input input =
         VmChangeInputs.move(volume, plan.host(), new VmDisk(preview.uuid(), target));

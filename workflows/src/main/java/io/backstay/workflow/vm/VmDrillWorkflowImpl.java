@@ -21,7 +21,7 @@ public final class VmDrillWorkflowImpl implements VmDrillWorkflow {
     VmRestorePlan plan =
         steps.plan(
             VmPlanActivities.class, planner -> planner.planVm(input.volume(), input.storage()));
-    VmRestoreRequest order =
+    VmRestoreRequest request =
         VmRestoreRequest.builder()
             .volume(input.volume())
             .storage(plan.storage())
@@ -31,7 +31,8 @@ public final class VmDrillWorkflowImpl implements VmDrillWorkflow {
             .build();
     VmSteps vm = new VmSteps(steps, plan);
     Result result =
-        vm.withPreparedVm(order, input.grant(), preview -> boot(vm, order.volumePrefix(), preview));
+        vm.withPreparedVm(
+            request, input.grant(), preview -> boot(vm, request.volumePrefix(), preview));
     steps.progressLog().finish();
     return result;
   }

@@ -40,7 +40,8 @@ final class VmSteps {
   /**
    * Prepares the order and does the work. If the work fails, the server deletes what it prepared.
    */
-  <R> R withPreparedVm(VmRestoreRequest order, String access, Function<VmRestorePreview, R> work) {
+  <R> R withPreparedVm(
+      VmRestoreRequest request, String access, Function<VmRestorePreview, R> work) {
     SignedContent signed =
         GrantCodec.decode(access)
             .orElseThrow(() ->
@@ -56,7 +57,7 @@ final class VmSteps {
           steps.call(
               VmActivities.class,
               description,
-              all -> all.prepareVm(steps.originalRunId(), order, signed));
+              all -> all.prepareVm(steps.originalRunId(), request, signed));
       steps.progressLog().recordCompleted("chose the moment " + preview.time());
       return work.apply(preview);
     } catch (TemporalFailure e) {
