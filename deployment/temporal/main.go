@@ -13,14 +13,14 @@ import (
 	"net"
 	"os"
 	"syscall"
-	_ "time/tzdata" // where the host has none
+	_ "time/tzdata" // where the machine has none
 
 	"github.com/temporalio/cli/temporalcli"
 	"go.temporal.io/server/temporal"
 	"golang.org/x/net/netutil"
 )
 
-// Anybody on this host can connect, and says nothing for ten seconds at most.
+// Anybody on this machine can connect, and says nothing for ten seconds at most.
 const uiConnections = 256
 
 func main() {
