@@ -3,7 +3,8 @@ package io.backstay.model;
 import java.util.Objects;
 
 /**
- * Carries a {@link ErrorInfo} from inside a conversation to the code that sends it as the reply.
+ * An expected error, such as bad input or a full disk. Create one with {@link ErrorCode#exception},
+ * and add the details before throwing it.
  */
 public final class BackstayException extends Exception implements ErrorInfoProvider {
   private static final long serialVersionUID = 1L;

@@ -45,7 +45,7 @@ class StableNamesTest {
     for (Scenario scenario : Scenario.ALL)
       now.put("input " + scenario, Set.of(scenario.input().inputHash()));
     now.put("operations", externalNames(OperationKind.values()));
-    now.put("refusals", externalNames(ErrorCode.values()));
+    now.put("errors", externalNames(ErrorCode.values()));
     now.put("findings", externalNames(Problem.Kind.values()));
     Path file =
         Path.of(System.getProperty("backstay.root", ".."))

@@ -32,11 +32,12 @@ class CatalogLogFormatTest {
                 + "0300000000000000" // generation
                 + "02270947" // CRC32C of the header
                 + "424b4345" // magic BKCE
-                + "2c000000" // body bytes
+                + "38000000" // body bytes
                 + "2900000000000000" // revision 41
-                + "11e73f5c" // CRC32C of the entry
+                + "a37fea32" // CRC32C of the entry
                 + "bf676368616e67657381" // {"changes": [
-                + "bf6269736872656c6561736564" // {"is": "released"
+                + "bf626973747265736572766174696f6e2d72656c6561736564" // {"is":
+                                                                       // "reservation-released"
                 + "66766f6c756d6564766f6c30" // "volume": "vol0"
                 + "6565706f636807ffff"); // "epoch": 7}]}
   }
@@ -53,14 +54,14 @@ class CatalogLogFormatTest {
                 + "0100000000000000" // generation
                 + "5432ec36" // CRC32C of the header
                 + "424b4345" // magic BKCE
-                + "5c000000" // body bytes
+                + "58000000" // body bytes
                 + "0000000000000000" // revision
-                + "f0e1641c" // CRC32C of the entry
+                + "ff13039e" // CRC32C of the entry
                 + "bf67686973746f7279" // {"history":
                 + "bf62696468303030303030306165666f726b7380ff" // {"id": "0000000a", "forks": []}
                 + "6567726f75706167" // "group": "g"
                 + "677365727665727380" // "servers": []
-                + "6b70726f74656374696f6e7380" // "protections": []
+                + "67766f6c756d657380" // "volumes": []
                 + "6c7265736572766174696f6e7380" // "reservations": []
                 + "6665706f636873bfff" // "epochs": {}
                 + "65656e646564bfffff"); // "ended": {}}

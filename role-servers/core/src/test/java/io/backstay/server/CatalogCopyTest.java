@@ -30,17 +30,17 @@ class CatalogCopyTest {
         .isEqualTo(
             "424b4343" // magic
                 + "02000000" // version
-                + "a9000000" // content bytes
-                + "7550f18b" // checksum of header and content
+                + "ae000000" // content bytes
+                + "913f5848" // checksum of header and content
                 + "bf69636f6e6669726d656474323032362d31312d32315431323a30303a30305a" // {"confirmed": "2026-11-21T12:00:00Z"
                 + "677265636f726473bf6269736f636174616c6f672d7265636f726473" // "records": {"is":
                 // "catalog-records"
-                + "646d61726bbf67686973746f7279bf62696468303030303030306165666f726b7380ff" // "mark": {"history": {..}
+                + "6776657273696f6ebf67686973746f7279bf62696468303030303030306165666f726b7380ff" // "version": {"history": {..}
                 + "687265766973696f6e05ff" // "revision": 5}
                 + "6567726f75706167" // "group": "g"
                 + "6773657276657273806e73657276657256657273696f6e73bfff" // "servers": [],
                 // "serverVersions": {}
-                + "6b70726f74656374696f6e73806c7265736572766174696f6e7380ffff"); // "protections":
+                + "6d766f6c756d655265636f726473806c7265736572766174696f6e7380ffff"); // "volumeRecords":
     // [],
     // "reservations":
     // []}}

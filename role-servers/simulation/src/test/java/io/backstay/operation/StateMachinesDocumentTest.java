@@ -40,7 +40,7 @@ class StateMachinesDocumentTest {
             """
             # State machines
 
-            `StateMachinesDocumentTest` generates this page from the code (`StateTable`, `Exclusion`). Do not edit it by hand.
+            `StateMachinesDocumentTest` generates this page from the code (`StateTable`, `ConcurrencyRules`). Do not edit it by hand.
 
             Each server keeps a state for each volume. An operation is allowed only in the states listed here;
             otherwise it is refused, and the error names the state. The state changes when the operation succeeds. If it
