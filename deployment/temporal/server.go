@@ -95,7 +95,7 @@ func openState(settings *Settings) (*config.SQL, error) {
 		}
 	}
 	attributes := map[string]enums.IndexedValueType{}
-	for _, name := range settings.SearchAttributeRegistrar {
+	for _, name := range settings.SearchAttributes {
 		attributes[name] = enums.INDEXED_VALUE_TYPE_KEYWORD
 	}
 	namespace, err := sqlite.NewNamespaceConfig(clusterName, settings.Namespace, false, attributes)

@@ -11,7 +11,7 @@ import (
 type Settings struct {
 	State            string   // the SQLite file; it is made if it is missing
 	Namespace        string   // it is made if it is missing
-	SearchAttributeRegistrar []string // keywords by which runs are found
+	SearchAttributes []string // keywords by which runs are found
 	Address          string   // IP:port where it listens for members
 	UI               string   // http://host:port/secret-path, or nothing for no UI
 	Name             string   // in the server's certificate
