@@ -51,16 +51,16 @@
     <!-- A test that is named on the command line exists in only one module. -->
     <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
     <failsafe.failIfNoSpecifiedTests>false</failsafe.failIfNoSpecifiedTests>
-    <!-- A test without a timeout of its own fails after this long, with a thread dump, so that a hang names its cause. -->
+    <!-- The default test timeout. A test that exceeds it fails with a thread dump. -->
     <backstay.test.timeout>20m</backstay.test.timeout>
-    <!-- Of the process that runs a module's tests: most of what tests do they do too seldom for the second compiler to pay. -->
+    <!-- JIT options for the test JVMs. Most test code runs too briefly to benefit from the optimising compiler. -->
     <backstay.test.compilers>-XX:TieredStopAtLevel=1</backstay.test.compilers>
-    <!-- Test classes of a module run in so many JVMs at once. -->
+    <!-- The number of JVMs that run a module's test classes in parallel. -->
     <backstay.test.forks>2</backstay.test.forks>
-    <!-- The launcher skips the tests' compilation; maven.test.skip would leave no test-jar for the modules that name one. -->
+    <!-- Lets the launcher skip compiling the tests. maven.test.skip would also skip the test-jars that other modules need. -->
     <backstay.skipTestCompile>false</backstay.skipTestCompile>
 
-    <!-- Beside Error Prone's errors, these of its warnings are errors; the others are silent, since a build has no warnings. -->
+    <!-- These Error Prone warnings are treated as errors. All its other warnings are disabled. -->
     <errorprone.checks>
       -XepDisableAllWarnings -Xep:BoxedPrimitiveEquality:ERROR -Xep:ByteBufferBackingArray:ERROR -Xep:CatchFail:ERROR -Xep:ClassCanBeStatic:ERROR
       -Xep:DoubleCheckedLocking:ERROR -Xep:EmptyCatch:ERROR -Xep:EqualsUsingHashCode:ERROR -Xep:FallThrough:ERROR -Xep:Finally:ERROR
@@ -299,13 +299,13 @@
         <scope>test</scope>
       </dependency>
       <dependency>
-        <!-- JUnit names an older version than Micrometer. -->
+        <!-- JUnit depends on an older version than Micrometer does. -->
         <groupId>org.jspecify</groupId>
         <artifactId>jspecify</artifactId>
         <version>1.0.1</version>
       </dependency>
 
-      <!-- gRPC and protobuf stand before Temporal's own choice: the newer protobuf no longer uses sun.misc.Unsafe. -->
+      <!-- Override Temporal's versions of gRPC and protobuf: the newer protobuf no longer uses sun.misc.Unsafe. -->
       <dependency>
         <groupId>io.grpc</groupId>
         <artifactId>grpc-bom</artifactId>
@@ -356,7 +356,7 @@
         <scope>import</scope>
       </dependency>
 
-      <!-- Temporal, gRPC and protobuf ask for different ones of these; the newest serves all. -->
+      <!-- Temporal, gRPC and protobuf depend on different versions of these. The newest works for all three. -->
       <dependency>
         <groupId>com.google.code.gson</groupId>
         <artifactId>gson</artifactId>
@@ -392,7 +392,7 @@
         <artifactId>s3</artifactId>
         <version>${aws.version}</version>
         <exclusions>
-          <!-- The JDK's HTTP client does the work: see url-connection-client. -->
+          <!-- We use the JDK's HTTP client instead: see url-connection-client. -->
           <exclusion>
             <groupId>software.amazon.awssdk</groupId>
             <artifactId>apache-client</artifactId>
@@ -819,7 +819,7 @@
             <configuration>
               <showWarnings>true</showWarnings>
               <compilerArgs>
-                <!-- path, classfile: complaints about other people's jars. options: none of ours are obsolete. -->
+                <!-- path and classfile warn about third-party jars. options only warns about obsolete compiler options. -->
                 <arg>-Xlint:all,-processing,-serial,-try,-path,-classfile,-options</arg>
                 <arg>-Werror</arg>
                 <arg>-XDcompilePolicy=simple</arg>
@@ -880,7 +880,7 @@
             <version>3.3.0</version>
             <executions>
               <execution>
-                <!-- Maven prints the id when this fails, and its own message names no remedy. -->
+                <!-- The id states the remedy, because Maven prints it on failure and its own message suggests none. -->
                 <id>a JDK 25 must be on this machine; ./backstay says how to get one</id>
                 <goals>
                   <goal>select-jdk-toolchain</goal>

@@ -10,7 +10,7 @@
   </parent>
   <artifactId>backstay-activities</artifactId>
   <name>Backstay activities</name>
-  <description>Temporal activities: start or attach a command and watch it.</description>
+  <description>Temporal activities: start or attach to an operation on a server, and watch it.</description>
 
   <dependencies>
     <dependency>

@@ -10,7 +10,7 @@
   </parent>
   <artifactId>backstay-cli</artifactId>
   <name>Backstay cli</name>
-  <description>The composition root and the one executable.</description>
+  <description>The command line, and the only executable.</description>
 
   <properties>
     <!-- Two test JVMs could choose the same ports for their groups. -->
@@ -225,7 +225,7 @@
   <build>
     <plugins>
       <plugin>
-        <!-- The launcher runs target/app/backstay.jar; the manifest names the other jars, so that a stale one beside it is never loaded. -->
+        <!-- The launcher runs target/app/backstay.jar. Its manifest lists the other jars, so stale jars are never loaded. -->
         <artifactId>maven-jar-plugin</artifactId>
         <executions>
           <execution>
@@ -268,8 +268,8 @@
               <overWriteSnapshots>true</overWriteSnapshots>
             </configuration>
           </execution>
-          <!-- Native libraries lie beside the jars. Else each start would unpack them into the temporary directory, which fails where that is
-               mounted noexec. -->
+          <!-- Unpack native libraries next to the jars. Otherwise each start would unpack them into the
+               temporary directory, which fails if that is mounted noexec. -->
           <execution>
             <id>native-x86_64</id>
             <phase>package</phase>

@@ -10,10 +10,10 @@
   </parent>
   <artifactId>backstay-host</artifactId>
   <name>Backstay host</name>
-  <description>The group on this host: its directory, processes, recovery kit, virtual machines and hooks.</description>
+  <description>The group on this host: its directory, processes, recovery kit, attached devices and notifications.</description>
 
   <properties>
-    <!-- Its tests choose ports for groups, so two processes could choose the same ones. -->
+    <!-- Two test JVMs could choose the same ports for their groups. -->
     <backstay.test.forks>1</backstay.test.forks>
   </properties>
 
@@ -72,7 +72,7 @@
   <build>
     <plugins>
       <plugin>
-        <!-- Version reads the release from the manifest. -->
+        <!-- The Version class reads the release number from the manifest. -->
         <artifactId>maven-jar-plugin</artifactId>
         <configuration>
           <archive>

@@ -10,7 +10,7 @@
   </parent>
   <artifactId>backstay-native</artifactId>
   <name>Backstay native</name>
-  <description>Real block devices and directories.</description>
+  <description>Linux block devices and directories.</description>
 
   <dependencies>
     <dependency>

@@ -10,7 +10,7 @@
   </parent>
   <artifactId>backstay-wire-protocol</artifactId>
   <name>Backstay wire protocol</name>
-  <description>What two machines must agree on: model, formats, commands and the seams. JDK and Jackson only.</description>
+  <description>What two machines must agree on: model, formats, commands and the platform interfaces. JDK and Jackson only.</description>
 
   <dependencies>
     <dependency>
@@ -34,7 +34,7 @@
       <artifactId>jackson-datatype-jsr310</artifactId>
     </dependency>
     <dependency>
-      <!-- Only an annotation for the compiler; nothing of it is shipped. -->
+      <!-- Needed only at compile time; not shipped. -->
       <groupId>io.soabase.record-builder</groupId>
       <artifactId>record-builder-core</artifactId>
       <scope>provided</scope>

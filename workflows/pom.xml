@@ -13,7 +13,7 @@
   <description>Temporal workflows, policies and the worker.</description>
 
   <properties>
-    <!-- Its tests mostly wait for Temporal's timers. -->
+    <!-- These tests mostly wait for Temporal's timers. -->
     <backstay.test.forks>3</backstay.test.forks>
   </properties>
 

@@ -55,7 +55,7 @@
       <classifier>linux-x86_64</classifier>
       <scope>runtime</scope>
       <exclusions>
-        <!-- The libraries of other platforms. -->
+        <!-- Exclude the native libraries for other platforms. -->
         <exclusion>
           <groupId>io.netty</groupId>
           <artifactId>netty-tcnative-boringssl-static</artifactId>
@@ -68,7 +68,7 @@
       <classifier>linux-aarch_64</classifier>
       <scope>runtime</scope>
       <exclusions>
-        <!-- The libraries of other platforms. -->
+        <!-- Exclude the native libraries for other platforms. -->
         <exclusion>
           <groupId>io.netty</groupId>
           <artifactId>netty-tcnative-boringssl-static</artifactId>

@@ -49,7 +49,7 @@ public final class ActivityRpcClient {
   /**
    * Returns the reply of the expected type.
    *
-   * @throws ApplicationFailure a {@link ApplicationFailures} for a refusal, or for {@code
+   * @throws ApplicationFailure an {@link ApplicationFailures} for a refusal, or for {@code
    *     unreachable}
    */
   public <T extends Reply> T call(String server, Command command, Class<T> expected) {

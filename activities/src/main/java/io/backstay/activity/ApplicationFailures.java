@@ -9,7 +9,7 @@ import io.temporal.failure.ApplicationFailure;
 import java.util.Optional;
 
 /**
- * Converts a {@link ErrorInfo} to a Temporal failure. The failure type is the refusal code as a
+ * Converts an {@link ErrorInfo} to a Temporal failure. The failure type is the refusal code as a
  * string. The details are the refusal and, for {@code already-running}, the holder of the volume.
  */
 public final class ApplicationFailures {

@@ -7,7 +7,10 @@ import io.backstay.wire.Reply;
 import io.temporal.activity.ActivityInterface;
 import io.temporal.activity.ActivityMethod;
 
-/** The steps of a VM's restore or rehearsal at its storage server: see {@link VmCommand}. */
+/**
+ * The steps of a VM's restore or rehearsal at its storage server: see {@link
+ * io.backstay.wire.VmCommand}.
+ */
 @ActivityInterface
 public interface VmActivities {
   /**

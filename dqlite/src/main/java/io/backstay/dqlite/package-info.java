@@ -1,9 +1,10 @@
 /**
  * Reads and writes the files of dqlite and cowsql nodes, to recover a broken cluster.
  *
- * <p>{@link io.backstay.dqlite.NodeCopy} reads the copy of a node's directory and changes nothing.
- * {@link io.backstay.dqlite.RecoverableState} finds the newest state that can be assembled from the
- * copies. {@link io.backstay.dqlite.ClusterRebuilder} writes that state to new node directories.
+ * <p>{@link io.backstay.dqlite.NodeDirectoryReader} reads the copy of a node's directory and
+ * changes nothing. {@link io.backstay.dqlite.RecoverableState} finds the newest state that can be
+ * assembled from the copies. {@link io.backstay.dqlite.ClusterRebuilder} writes that state to new
+ * node directories.
  *
  * <pre>
  * metadata1, metadata2                    term and vote, written alternately      {@link RaftMetadata}

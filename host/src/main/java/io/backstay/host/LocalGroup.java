@@ -50,7 +50,8 @@ import java.util.function.Consumer;
 /**
  * The group in a directory of this host. It may be missing, unreadable, stopped or running.
  *
- * <p>Parameters named {@code say} receive human-readable progress messages, with times in UTC.
+ * <p>Parameters named {@code onProgress} receive human-readable progress messages, with times in
+ * UTC.
  */
 public final class LocalGroup implements Closeable {
   private final GroupLayout layout;

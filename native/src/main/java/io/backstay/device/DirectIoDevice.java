@@ -17,7 +17,7 @@ import java.util.concurrent.atomic.AtomicLong;
 /**
  * A file or block device that is read and written with direct IO if possible.
  *
- * <p><b>Two paths to the same data.</b> Complete aligned blocks use a {@link InterruptSafeChannel}
+ * <p><b>Two paths to the same data.</b> Complete aligned blocks use an {@link InterruptSafeChannel}
  * with O_DIRECT. The JDK's channel is as fast as a raw system call, and a virtual thread that
  * blocks in it does not stall other threads. Direct IO cannot access a partial block at the end, so
  * that block uses the page cache and the {@link LinuxFile}. The two paths never access the same

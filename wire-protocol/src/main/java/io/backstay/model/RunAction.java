@@ -3,7 +3,7 @@ package io.backstay.model;
 import com.fasterxml.jackson.annotation.JsonValue;
 import java.util.Locale;
 
-/** The runs that a {@link AccessToken} can start. None of them deletes or overwrites data. */
+/** The runs that an {@link AccessToken} can start. None of them deletes or overwrites data. */
 public enum RunAction {
   BACKUP,
   /** Without a label. */

@@ -115,7 +115,7 @@ public record VolumeRecord(
     return withVersion(first).withCreatedVersion(Optional.of(first));
   }
 
-  /** A copy of this record with a different value of {@code born}. */
+  /** A copy of this record with a different value of {@code createdVersion}. */
   public VolumeRecord withCreatedVersion(Optional<Long> first) {
     return toBuilder().createdVersion(first).build();
   }

@@ -1,2 +1,2 @@
-/** Values that hosts exchange: names, records, refusals, operations and their reports. No I/O. */
+/** Values that hosts exchange: names, records, errors, operations and their reports. No I/O. */
 package io.backstay.model;

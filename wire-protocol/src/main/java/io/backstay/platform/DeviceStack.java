@@ -13,10 +13,10 @@ import java.util.Set;
  * @param containers its parent directories, and the devices of their file system
  */
 public record DeviceStack(String self, Set<String> overlapping, Set<String> containers) {
-  /** In {@code around}, stands for the directory of any pool on one of its disks. */
+  /** In {@code containers}, stands for the directory of any pool on one of its disks. */
   public static final String POOL = "pool";
 
-  /** In {@code bytes} or {@code around}, stands for the device of any attached volume. */
+  /** In {@code overlapping} or {@code containers}, stands for the device of any attached volume. */
   public static final String ATTACHED = "attached volume";
 
   public DeviceStack {

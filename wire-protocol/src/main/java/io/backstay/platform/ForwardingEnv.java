@@ -5,7 +5,7 @@ import java.time.Instant;
 import java.util.Optional;
 import java.util.random.RandomGenerator;
 
-/** A {@link Env} that delegates to another one, except for methods that a subclass overrides. */
+/** An {@link Env} that delegates to another one, except for methods that a subclass overrides. */
 public abstract class ForwardingEnv implements Env {
   protected final Env delegate;
 

@@ -20,8 +20,8 @@ public interface SharedMemory extends Closeable {
   void put(int offset, ByteBuffer from);
 
   /**
-   * A direct little-endian buffer over the same memory, with the same alignment as {@code at}. Use
-   * it only for reading, and write with {@link #put} and {@link #writeLong}.
+   * A direct little-endian buffer over the same memory, with the same alignment as {@code offset}.
+   * Use it only for reading, and write with {@link #put} and {@link #writeLong}.
    */
   ByteBuffer slice(int offset, int lengthBytes);
 

@@ -960,7 +960,7 @@ public sealed interface Command {
   }
 
   /**
-   * Record that a {@link io.backstay.model.AccessToken} is in use. Answered by {@link Reply.Done}.
+   * Record that an {@link io.backstay.model.AccessToken} is in use. Answered by {@link Reply.Done}.
    * Refused as {@code already-exists} the second time, so that a link works only once.
    */
   record RegisterToken(SignedContent token) implements ForCatalog {

@@ -64,7 +64,7 @@ public sealed interface Message {
     }
   }
 
-  /** A piece of a {@link Request} or an {@link Response}: see {@link MultipartMessages}. */
+  /** A piece of a {@link Request} or a {@link Response}: see {@link MultipartMessages}. */
   record Fragment(Bytes bytes, boolean last) implements Message {
     public Fragment {
       if (bytes == null || bytes.size() == 0) throw new IllegalArgumentException("an empty part");
@@ -86,7 +86,7 @@ public sealed interface Message {
 
   /**
    * Storage to archive: start the transfer of an image. Answered by {@link ImageResume}, or refused
-   * with an {@link Response}.
+   * with a {@link Response}.
    *
    * @param stamp change stamp of the source before it is read; a partial image with a different
    *     stamp is not resumed
@@ -153,7 +153,7 @@ public sealed interface Message {
 
   /**
    * Archive to storage server: write an image to this local path. Answered by {@link ImageResume},
-   * or refused with an {@link Response}.
+   * or refused with a {@link Response}.
    *
    * @param overwrite the same as in {@link io.backstay.model.Work.Restore}
    */
@@ -323,7 +323,7 @@ public sealed interface Message {
   // ---- the log of a volume, storage to proxy
 
   /**
-   * Storage to proxy: start the transfer of a volume's log. Refused by an {@link Response}, or
+   * Storage to proxy: start the transfer of a volume's log. Refused by a {@link Response}, or
    * answered by {@link WlogReady}.
    *
    * <pre>
@@ -378,7 +378,7 @@ public sealed interface Message {
   // ---- the diffs of a volume, proxy to archive
 
   /**
-   * Proxy to archive: start the transfer of a volume's diffs. Refused by an {@link Response}, or
+   * Proxy to archive: start the transfer of a volume's diffs. Refused by a {@link Response}, or
    * answered by {@link WdiffsReady}.
    *
    * <pre>
@@ -456,7 +456,7 @@ public sealed interface Message {
   // ---- the content of a point, archive to operator or gateway
 
   /**
-   * Asks an archive for the content of a point. An {@link Response} can refuse it at any time.
+   * Asks an archive for the content of a point. A {@link Response} can refuse it at any time.
    *
    * <pre>
    *   list:   FilesFound, FilesListed ..., FilesEnd

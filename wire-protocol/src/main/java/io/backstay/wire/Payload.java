@@ -5,8 +5,8 @@ import java.util.Arrays;
 import java.util.zip.CRC32C;
 
 /**
- * Bulk data of a frame with one CRC32C per {@link #BLOCK_BYTES}. The checksums are computed once,
- * when the data is read from the volume. They travel with the data, are verified before the
+ * Bulk data of a frame with one CRC32C per {@link #CHECKSUM_BLOCK}. The checksums are computed
+ * once, when the data is read from the volume. They travel with the data, are verified before the
  * receiver uses it, and are stored with the archive's image. The same checksum therefore protects
  * the data from the source's memory to the archive's disk.
  *

@@ -481,7 +481,7 @@ public sealed interface Reply {
    * @param unsentBytes durable log that no proxy has stored
    * @param unarchivedBytes durable log that is not known to have reached all archives
    * @param sent newest cut that a proxy has
-   * @param failingSince when proxies stopped accepting the log; {@code trouble} is the reason
+   * @param failingSince when proxies stopped accepting the log; {@code error} is the reason
    * @param oldestUnsent time of the oldest write that no proxy has; empty if none is known
    * @param releasedGid the log up to this gid was sent and released, so it cannot be sent again
    */

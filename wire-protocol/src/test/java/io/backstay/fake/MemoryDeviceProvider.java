@@ -306,7 +306,7 @@ final class MemoryDeviceProvider implements DeviceProvider {
     }
   }
 
-  /** The twin keeps no times, so its files count as old. */
+  /** The fake keeps no times, so its files count as old. */
   @Override
   public Optional<Instant> lastModified(String path) {
     return Optional.of(Instant.EPOCH);

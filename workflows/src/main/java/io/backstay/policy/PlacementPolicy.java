@@ -177,7 +177,7 @@ public final class PlacementPolicy {
     return server.labelValue(label).isPresent() && other.labelValue(label).isPresent();
   }
 
-  /** Whether {@code one} is known to share a location with any of the other servers. */
+  /** Whether {@code server} is known to share a location with any of the other servers. */
   private static boolean isColocated(ServerRecord server, List<ServerRecord> others, String label) {
     return others.stream()
         .anyMatch(other -> areKnown(server, other, label) && !isApart(server, other, label));

@@ -289,7 +289,7 @@ final class OpenRunReconciler {
     LOG.info("released {}, because {} is gone", held.volume(), held.workflowId());
   }
 
-  /** Like Temporal's answer, but a run that is about to be started again also counts as open. */
+  /** A run is open if Temporal says so, or if it is about to be restarted. */
   RunLiveness liveness() {
     RunLiveness known = new TemporalRunLiveness(temporal, namespace);
     return (workflowId, originalRunId) ->

@@ -44,10 +44,11 @@ import java.util.function.Supplier;
  * Starts runs in Temporal and follows them. The module {@code client} builds its API on this class.
  *
  * <p>Inputs are the {@code Input} records of the workflows; an {@link IllegalArgumentException}
- * from their constructors is a usage error. For the progress in bytes, send {@code Command.Watch}
- * to the server and operation that {@link #status} returns. Thread-safe. Every method throws {@link
- * UnreachableException} if Temporal does not respond within a few seconds. Unless the method says
- * otherwise, nothing has changed in that case. Existing runs continue.
+ * from their constructors is a usage error. For the progress in bytes, send {@code
+ * Command.WatchOperation} to the server and operation that {@link #status} returns. Thread-safe.
+ * Every method throws {@link UnreachableException} if Temporal does not respond within a few
+ * seconds. Unless the method says otherwise, nothing has changed in that case. Existing runs
+ * continue.
  */
 public final class TemporalRunClient implements AutoCloseable {
   /** The only task queue of a group's workers. */

@@ -12,7 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** The state of buckets as text. */
+/** Formats the state of buckets. */
 final class BucketFormatter {
   /** {@code -o json} lists all volumes. */
   private static final int ROWS_MAX = 50;

@@ -8,7 +8,7 @@ import io.backstay.host.join.CatalogRecovery;
 import io.backstay.model.CatalogVersion;
 import java.util.List;
 
-/** The catalog's nodes and files as text. */
+/** Formats the catalog's nodes and files. */
 public final class CatalogFormatter {
 
   private CatalogFormatter() {}

@@ -12,7 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** The text of {@code repair status}. */
+/** Formats the output of {@code repair status}. */
 final class RepairFormatter {
   private RepairFormatter() {}
 

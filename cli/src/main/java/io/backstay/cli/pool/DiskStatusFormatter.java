@@ -15,7 +15,7 @@ import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
-/** The text of {@code disk status}. */
+/** Formats the output of {@code disk status}. */
 final class DiskStatusFormatter {
   private DiskStatusFormatter() {}
 

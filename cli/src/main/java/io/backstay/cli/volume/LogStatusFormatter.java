@@ -4,7 +4,7 @@ import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.status.StatusReport;
 import io.backstay.policy.DurationFormatter;
 
-/** The state of a volume's log in one line. */
+/** Formats the state of a volume's log as one line. */
 final class LogStatusFormatter {
   private LogStatusFormatter() {}
 

@@ -52,7 +52,7 @@ final class FileStreamReader implements Closeable {
     throw invalid(message.description());
   }
 
-  /** Receives up to {@code most} entries, and returns whether the directory has more. */
+  /** Receives up to {@code limit} entries, and returns whether the directory has more. */
   boolean list(DirectoryListing into, int limit)
       throws BackstayException, IOException, InterruptedException {
     for (int count = 0; ; ) {

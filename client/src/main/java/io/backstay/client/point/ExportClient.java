@@ -29,7 +29,7 @@ public final class ExportClient {
   }
 
   /**
-   * @param nbdUri empty if the export is not served; {@code trouble} says why
+   * @param nbdUri empty if the export is not served; {@code error} says why
    * @param time time of the point
    * @param host the archive's host; a Unix socket in the URI is local to that host
    * @param gapSeconds time from the point to the requested time; empty if no time was requested

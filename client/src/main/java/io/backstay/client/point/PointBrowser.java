@@ -118,7 +118,7 @@ public final class PointBrowser {
     }
   }
 
-  /** Returns up to {@code most} of the newest matching points. */
+  /** Returns up to {@code limit} of the newest matching points. */
   public List<Point> listNewest(int limit, ListPoints.Filter which)
       throws BackstayException, IOException, InterruptedException {
     List<Point> newestFirst = new ArrayList<>();

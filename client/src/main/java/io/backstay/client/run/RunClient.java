@@ -65,7 +65,7 @@ public final class RunClient {
    * Starts a run, or attaches to an active run with the same input. This method signs every
    * permission that the run needs, including permission to destroy data, so ask the user first.
    *
-   * @param input the {@code Input} record of a workflow, such as {@code FullBackup.Input}
+   * @param input the {@code Input} record of a workflow, such as {@code FullBackupWorkflow.Input}
    * @throws BackstayException {@code already-running} if an active run has this workflow id but
    *     different input
    */

@@ -48,7 +48,7 @@ public record PipelineStatus(
    * @param lagSeconds age of the oldest write that has not reached a proxy; 0 if there is none,
    *     empty if unknown
    * @param sent newest cut that has reached a proxy
-   * @param failingSince when proxies stopped accepting the log; {@code trouble} is the reason
+   * @param failingSince when proxies stopped accepting the log; {@code error} is the reason
    */
   public record StorageStage(
       String server,

@@ -225,7 +225,7 @@ public record StatusReport(
    * @param clients the connected NBD clients, apart from that device
    * @param log present whenever {@code nbdUri} is
    * @param newestRestorable newest point at the primary archive; empty if there is none, or if the
-   *     archive did not respond (see {@code trouble})
+   *     archive did not respond (see {@code problems})
    * @param upToDateAt time of the newest state that the primary archive can restore. For a logged
    *     volume, this time advances even without writes
    * @param ageSeconds age of that state

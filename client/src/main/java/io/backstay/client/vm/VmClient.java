@@ -228,7 +228,7 @@ public final class VmClient {
 
   /**
    * Checks a restore without changing anything. Show the preview's host resources and {@code
-   * whyCopy} to the user before starting the run, because starting approves them.
+   * copyReason} to the user before starting the run, because starting approves them.
    */
   public RestoreVmRequest.PreparedRestore previewRestore(RestoreVmRequest restore)
       throws BackstayException, IOException, InterruptedException {
@@ -239,7 +239,7 @@ public final class VmClient {
    * The input of a rehearsal.
    *
    * @param on the host; empty for the VM's own
-   * @see VmDrill.Input the other parameters
+   * @see VmDrillWorkflow.Input the other parameters
    */
   public VmDrillWorkflow.Input drillInput(
       String vm, Optional<String> on, String directory, String timeout)

@@ -41,7 +41,7 @@ public final class LastOutputReader {
     }
   }
 
-  /** Like {@link #read}, but only if the output is not older than {@code begun}. */
+  /** Like {@link #read}, but only if the output is not older than {@code startedAt}. */
   Optional<String> readSince(Instant startedAt, String process) {
     try {
       FileTime output = Files.getLastModifiedTime(layout.outputFile(process));

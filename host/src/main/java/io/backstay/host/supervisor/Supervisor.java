@@ -80,7 +80,7 @@ public final class Supervisor {
   }
 
   /**
-   * Runs until the process in {@code onlyWhile} exits. Returns immediately if another supervisor is
+   * Runs until the process in {@code ownerPid} exits. Returns immediately if another supervisor is
    * already running.
    */
   public void run() throws IOException, InterruptedException {

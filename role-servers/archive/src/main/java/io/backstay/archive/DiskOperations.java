@@ -36,7 +36,7 @@ final class DiskOperations {
   /** The number of runs that are remembered. Only operators can add to them. */
   private static final int RUNS_MAX = 1000;
 
-  /** An archive that has just started, or has just given up a disk, opens its pool within this. */
+  /** How long to wait for the pool to open after a start or a disk failure. */
   private static final Duration OPEN_TIMEOUT = Duration.ofSeconds(10);
 
   /** A drained disk leaves the pool within this, unless the pool cannot do without it. */

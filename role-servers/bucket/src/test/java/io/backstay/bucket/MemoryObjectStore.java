@@ -12,7 +12,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
-/** The in-memory twin of an S3 bucket with versions and enforced locks. It can inject faults. */
+/** The in-memory fake of an S3 bucket with versions and enforced locks. It can inject faults. */
 public final class MemoryObjectStore implements ObjectStore {
   /** Runs before and after each request; it may throw, as the network or a crash would. */
   public interface FaultHook {

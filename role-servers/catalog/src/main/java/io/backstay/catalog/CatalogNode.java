@@ -183,7 +183,7 @@ public final class CatalogNode implements RoleService {
       close(new Mode.Empty());
       open();
     } else if (store.isLeader() && peers.isUnfitToLead()) {
-      // Raft would keep such a leader, although it serves nobody.
+      // Raft keeps any leader that has a majority, even one that cannot serve clients.
       store.stepDown();
     } else if (isAlone(store)) {
       becomeSingle(store);

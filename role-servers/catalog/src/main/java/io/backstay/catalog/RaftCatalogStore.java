@@ -109,7 +109,7 @@ final class RaftCatalogStore implements CatalogStore {
   private static final class Request {
     private final Function<CatalogState, Decision> decide;
 
-    /** Guarded by {@code round}. Empty after the round if that has failed. */
+    /** Guarded by {@code roundLock}. Empty after the round if that has failed. */
     private Optional<Reply> reply = Optional.empty();
 
     private boolean isTaken;

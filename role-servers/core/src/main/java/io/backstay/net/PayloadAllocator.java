@@ -62,8 +62,8 @@ final class PayloadAllocator {
   }
 
   /**
-   * Takes a buffer of exactly this size. If none is available, {@code whenMore} is called once, as
-   * soon as a buffer is released. The callback must not block.
+   * Takes a buffer of exactly this size. If none is available, {@code onAvailable} is called once,
+   * as soon as a buffer is released. The callback must not block.
    *
    * @param bytes 1 to {@link Payload#BYTES_MAX}
    */

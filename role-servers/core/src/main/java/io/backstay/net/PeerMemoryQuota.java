@@ -20,7 +20,7 @@ final class PeerMemoryQuota {
 
   /**
    * Claims bytes from the member's quota. This always succeeds if the member holds no other claim.
-   * On failure, {@code whenFewer} is called once, when a retry may succeed. The callback must not
+   * On failure, {@code onReleased} is called once, when a retry may succeed. The callback must not
    * block.
    */
   boolean tryAcquire(String member, int wantedBytes, Runnable onReleased) {

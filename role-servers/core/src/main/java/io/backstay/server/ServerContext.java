@@ -130,7 +130,7 @@ public record ServerContext(
   /**
    * For large writes that must also work on a full disk, because they free space.
    *
-   * @throws NoRedundancyException if the pool could not protect new data
+   * @throws IOException {@code NoRedundancyException} if the pool could not protect new data
    */
   public void requireRedundancy() throws IOException {
     try {

@@ -92,8 +92,8 @@ public final class ServerProcess implements AutoCloseable {
   public static final String TEMPORAL_MEMBERS = "temporal-members";
 
   /**
-   * A file in a catalog node's directory with the {@link ActiveHost} in JSON. The supervisor starts
-   * and stops Temporal accordingly.
+   * A file in a catalog node's directory with the {@link io.backstay.model.ActiveHost} in JSON. The
+   * supervisor starts and stops Temporal accordingly.
    */
   public static final String ACTIVE_HOST = "active-host";
 

@@ -8,7 +8,7 @@ import io.backstay.platform.DeviceProvider;
 import io.backstay.platform.NoSpaceException;
 import java.io.IOException;
 
-/** A restore target whose disk is full. */
+/** Errors for a restore target whose disk is full. */
 public final class TargetErrors {
   private TargetErrors() {}
 

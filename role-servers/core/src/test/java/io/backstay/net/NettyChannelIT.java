@@ -10,7 +10,7 @@ import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The real network fulfils the same contract as its twin. */
+/** The real network fulfils the same contract as its fake. */
 class NettyChannelIT extends ChannelContract {
   @TempDir private Path directory;
   private final Map<Peer, NettyNetwork> networks = new HashMap<>();

@@ -23,7 +23,7 @@ public final class DiffBuilder {
   /** Non-overlapping extents, keyed by first sector. */
   private final TreeMap<Long, Extent> extents = new TreeMap<>();
 
-  /** An extent of sectors. Its data starts at byte {@code dataAt} of the pack's data. */
+  /** An extent of sectors. Its data starts at byte {@code dataOffset} of the pack's data. */
   private record Extent(long from, long end, Kind kind, ByteBuffer pack, int dataOffset) {
     Extent upTo(long sector) {
       return new Extent(from, sector, kind, pack, dataOffset);

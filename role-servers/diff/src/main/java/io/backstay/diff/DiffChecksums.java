@@ -29,7 +29,7 @@ public final class DiffChecksums {
 
   private record TableBlock(int number, ByteBuffer checksums) {}
 
-  /** Reads a block of the wdiff, as {@link BlockDevice#read} does. */
+  /** Reads a block of the wdiff, as {@link io.backstay.platform.BlockDevice#read} does. */
   public interface BlockReader {
     void read(long offset, ByteBuffer into) throws IOException;
   }

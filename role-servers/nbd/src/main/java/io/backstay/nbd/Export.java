@@ -11,7 +11,7 @@ import java.util.Optional;
  * (name, size and so on). No method blocks.
  *
  * <p>If a request can be answered immediately, the method returns {@link #DONE} or an NBD errno.
- * Otherwise, it returns {@link #DEFERRED} and calls {@code answer} exactly once, from any thread.
+ * Otherwise, it returns {@link #DEFERRED} and calls {@code callback} exactly once, from any thread.
  * Until then, the buffers belong to the export.
  */
 public interface Export {

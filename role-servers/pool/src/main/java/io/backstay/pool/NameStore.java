@@ -248,7 +248,7 @@ final class NameStore {
         handle.directory().openForAppend(JOURNAL + HexFormat.of().toHexDigits(nextJournal)).close();
         handle.directory().sync();
       });
-      // Switch first. If the label fails, it may have reached some disks, and commit tries again.
+      // Switch journals before writing the label: a failed write may still reach some disks.
       String oldJournal = journalName();
       journalId = nextJournal;
       journal = new byte[0];

@@ -29,7 +29,7 @@ final class PoolCapacity {
     return writable.size() >= disks.scheme().shardCount() ? writable : disks.present();
   }
 
-  /** How many bytes of files fit for each byte on one disk. */
+  /** Usable capacity, as a multiple of one disk's size. */
   private double disksOfData() {
     ErasureScheme scheme = disks.scheme();
     return (double) Math.max(targetDisks().size(), scheme.shardCount())
@@ -71,7 +71,7 @@ final class PoolCapacity {
             .formatted(DiskSet.paths(missing)));
   }
 
-  /** Implements {@link Directory#requireRoom}. Frees unneeded data before it refuses. */
+  /** Implements {@link Directory#requireSpace}. Frees unneeded data before it refuses. */
   void requireSpace(long bytes) throws IOException {
     disks.requireRunning();
     Optional<String> obstacle = noRedundancyReason();

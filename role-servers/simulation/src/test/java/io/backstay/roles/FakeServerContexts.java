@@ -19,7 +19,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 
-/** The parts of each server of a {@link InMemoryGroup}. Signatures are not checked. */
+/** The parts of each server of an {@link InMemoryGroup}. Signatures are not checked. */
 final class FakeServerContexts {
   private FakeServerContexts() {}
 

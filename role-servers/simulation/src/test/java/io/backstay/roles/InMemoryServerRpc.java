@@ -24,7 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** The other servers of a {@link InMemoryGroup}, called without a network. */
+/** The other servers of an {@link InMemoryGroup}, called without a network. */
 record InMemoryServerRpc(Peer self, InMemoryGroup group) implements ServerRpc {
   @Override
   public Reply call(String name, Command command) throws IOException, InterruptedException {

@@ -468,7 +468,7 @@ final class LoggedVolumeService {
    * device has all acknowledged writes, and the volume is stopped. If this fails, or if the run is
    * cancelled, the volume is served again.
    *
-   * @throws LossNotAcceptedException if acknowledged writes may be lost
+   * @throws io.backstay.storage.log.LossNotAcceptedException if acknowledged writes may be lost
    */
   void drainAndApplyLog(VolumeRecord record, RunningOperation operation)
       throws BackstayException, IOException, InterruptedException {

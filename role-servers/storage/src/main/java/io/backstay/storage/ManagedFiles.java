@@ -25,7 +25,8 @@ final class ManagedFiles {
   private static final String DELETED = "deleted-";
 
   /**
-   * Matches the names that {@link #preserveData} builds from the date, {@code born} and version.
+   * Matches the names that {@link #preserveData} builds from the date, {@code createdVersion} and
+   * version.
    */
   private static final Pattern QUARANTINE =
       Pattern.compile("(?:kept|deleted)-(\\d{4}-\\d{2}-\\d{2})((?:-\\d+)?)-(\\d+)\\.img");
@@ -76,8 +77,8 @@ final class ManagedFiles {
    * Renames the data file, so that later volumes with the same name do not use it. A file without
    * data is deleted. Idempotent.
    *
-   * @param record supplies the {@code born} value and version, which distinguish the file from
-   *     those of other volumes with the same name and from earlier data of this volume
+   * @param record supplies the {@code createdVersion} value and version, which distinguish the file
+   *     from those of other volumes with the same name and from earlier data of this volume
    * @param isDeleted whether {@link DataFilePurger} deletes the file later
    * @return path of the data; empty if there is none
    */

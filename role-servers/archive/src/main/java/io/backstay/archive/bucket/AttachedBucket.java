@@ -41,7 +41,8 @@ final class AttachedBucket {
   private static final String SERIES = "series-";
 
   /**
-   * @param acknowledged objects that were hidden before this time are no longer reported
+   * @param acknowledged objects that were overwritten or deleted before this time are no longer
+   *     reported
    * @param volumes see {@link BucketInfo#volumes}
    */
   private record State(

@@ -3,7 +3,7 @@ package io.backstay.archive.images;
 import java.util.BitSet;
 
 /**
- * The holes in one section of a {@link ImageSidecar}. If a slot is invalid, its holes are unknown,
+ * The holes in one section of an {@link ImageSidecar}. If a slot is invalid, its holes are unknown,
  * so its ranges count as damaged unless they have entries. Not thread-safe.
  */
 final class HoleMap {

@@ -32,7 +32,7 @@ public interface PointImage extends RangeSource, Closeable {
   /**
    * Reads one block of 64 KiB, for random access.
    *
-   * @param offset a multiple of {@link Payload#BLOCK_BYTES}
+   * @param offset a multiple of {@link Payload#CHECKSUM_BLOCK}
    * @param into a direct, aligned buffer with exactly one block remaining; the image's last block
    *     may be shorter
    */

@@ -2,7 +2,7 @@ package io.backstay.archive.images;
 
 import io.backstay.wire.Message.ImageChunk;
 
-/** Where a {@link ImageSidecar} keeps its maps and entries. */
+/** Where an {@link ImageSidecar} keeps its maps and entries. */
 final class SidecarFormat {
   static final long MAGIC = 0x32_53_4d_55_53_53_4b_42L;
 

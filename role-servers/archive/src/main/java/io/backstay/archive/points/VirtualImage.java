@@ -31,7 +31,7 @@ final class VirtualImage implements PointImage {
   private final Env env;
 
   /**
-   * @param image closed together with this object, as are {@code diffs} and {@code use}
+   * @param image closed together with this object, as are {@code diffs} and {@code readLease}
    */
   VirtualImage(
       StoredImage image,

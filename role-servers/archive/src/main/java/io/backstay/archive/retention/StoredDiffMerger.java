@@ -58,7 +58,7 @@ public final class StoredDiffMerger {
   }
 
   /**
-   * @param parts adjacent diffs, oldest first; they must not change until {@code use} returns
+   * @param parts adjacent diffs, oldest first; they must not change until {@code handler} returns
    */
   public <T> T merge(List<StoredDiff> parts, RunningOperation operation, ResultHandler<T> handler)
       throws BackstayException, IOException, InterruptedException {

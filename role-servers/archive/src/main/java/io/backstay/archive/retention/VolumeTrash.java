@@ -132,7 +132,7 @@ public final class VolumeTrash {
 
   /**
    * Undeletes a cleared volume's points if the record belongs to that volume. A different volume
-   * with the same name has a different {@code born} value.
+   * with the same name has a different {@code createdVersion} value.
    */
   public void undelete(SignedContent signed, VolumeRecord record) throws IOException {
     try (var _ = deleteLock.acquire()) {

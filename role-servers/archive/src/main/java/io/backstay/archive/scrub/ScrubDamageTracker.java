@@ -29,7 +29,8 @@ import org.slf4j.LoggerFactory;
 /**
  * The damage that the scrub has found. New damage is also recorded in the volume's metadata as a
  * failed verification, so that backups and recoveries take it into account ({@link
- * DamageAssessor}). Damage that is found again is not new, so it does not start another repair.
+ * io.backstay.archive.points.DamageAssessor}). Damage that is found again is not new, so it does
+ * not start another repair.
  */
 final class ScrubDamageTracker {
   private static final Logger LOG = LoggerFactory.getLogger(ScrubDamageTracker.class);

@@ -3,7 +3,7 @@ package io.backstay.storage.log;
 import io.backstay.fake.MemoryDisk;
 import io.backstay.platform.Env;
 
-/** The parts of a test volume: devices {@code /dev/data} and {@code /dev/log} of a twin. */
+/** The parts of a test volume: devices {@code /dev/data} and {@code /dev/log} of a fake. */
 public final class FakeLogContexts {
   private FakeLogContexts() {}
 
