@@ -71,7 +71,10 @@ final class PoolCapacity {
             .formatted(DiskSet.paths(missing)));
   }
 
-  /** Implements {@link Directory#requireSpace}. Frees unneeded data before it refuses. */
+  /**
+   * Implements {@link io.backstay.platform.Directory#requireSpace}. Frees unneeded data before it
+   * refuses.
+   */
   void requireSpace(long bytes) throws IOException {
     disks.requireRunning();
     Optional<String> obstacle = noRedundancyReason();

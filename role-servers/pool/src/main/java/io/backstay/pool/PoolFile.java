@@ -323,7 +323,10 @@ final class PoolFile {
       UnitBuffer.zero(pendingStripe(stripe, (int) (from % stripeBytes), (int) (to - from)));
   }
 
-  /** Implements {@link BlockDevice#nextDataOffset}, with the precision of a group of stripes. */
+  /**
+   * Implements {@link io.backstay.platform.BlockDevice#nextDataOffset}, with the precision of a
+   * group of stripes.
+   */
   long nextData(long offset) throws IOException {
     return withReadLock(() -> {
       if (striped.isEmpty()) return offset;
