@@ -114,7 +114,7 @@ public final class ActivityRpcClient {
   }
 
   /** What the server knows about a volume; empty if only the volume's ledger is left there. */
-  public static Optional<Reply.VolumeInfo> known(Reply.Volumes volumes, String volume) {
+  public static Optional<Reply.VolumeInfo> existingVolume(Reply.Volumes volumes, String volume) {
     return volumes.find(volume).filter(known -> !known.state().equals("CLEAR"));
   }
 
@@ -187,7 +187,7 @@ public final class ActivityRpcClient {
   }
 
   /** The newest available copy of the catalog. */
-  public CatalogView catalog() {
+  public CatalogView catalogView() {
     try {
       return servers.catalog();
     } catch (IOException e) {
@@ -218,10 +218,10 @@ public final class ActivityRpcClient {
    * itself. If neither has it, fails with {@code unknown-volume} and lists the known volumes.
    */
   public VolumeRecord lookUpVolume(String name) {
-    if (!Names.isQuarantined(name)) return known(name);
+    if (!Names.isQuarantined(name)) return existingVolume(name);
     try {
       return TrashEntry.findVolumeRecord(servers, name)
-          .orElseGet(() -> known(Names.originalVolume(name)).withName(name));
+          .orElseGet(() -> existingVolume(Names.nameBeforeQuarantine(name)).withName(name));
     } catch (IOException e) {
       throw unreachable(
           UnreachableException.serverOf(e).orElse("the catalog"),
@@ -233,8 +233,8 @@ public final class ActivityRpcClient {
     }
   }
 
-  private VolumeRecord known(String name) {
-    VolumeRecord known = catalog().volumes().get(name);
+  private VolumeRecord existingVolume(String name) {
+    VolumeRecord known = catalogView().volumes().get(name);
     if (known != null) return known;
     Reply.CatalogRecords records =
         call(ServerRpc.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class);

@@ -82,7 +82,7 @@ public final class ApplicationFailures {
   }
 
   /** The run that holds the volume, from a failure of type {@code already-running}. */
-  public static Optional<Reservation> holder(ApplicationFailure failure) {
+  public static Optional<Reservation> blockingReservation(ApplicationFailure failure) {
     return hasCode(failure, ErrorCode.UNREACHABLE)
         ? Optional.empty()
         : detail(failure, 1, Reservation.class);

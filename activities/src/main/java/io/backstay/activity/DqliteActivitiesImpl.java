@@ -77,7 +77,7 @@ public final class DqliteActivitiesImpl implements DqliteActivities {
       try {
         return rebuilder.prepare(clusterSpec, work);
       } finally {
-        DqliteClusterRebuilder.deleteAll(work);
+        DqliteClusterRebuilder.deleteRecursively(work);
       }
     });
   }

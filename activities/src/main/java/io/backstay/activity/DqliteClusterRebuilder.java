@@ -3,7 +3,7 @@ package io.backstay.activity;
 import io.backstay.dqlite.ClusterConfiguration;
 import io.backstay.dqlite.ClusterMember;
 import io.backstay.dqlite.ClusterRebuilder;
-import io.backstay.dqlite.NodeCopy;
+import io.backstay.dqlite.NodeDirectoryCopy;
 import io.backstay.dqlite.NodeDirectoryReader;
 import io.backstay.dqlite.NodeRole;
 import io.backstay.dqlite.RaftPosition;
@@ -122,7 +122,7 @@ final class DqliteClusterRebuilder {
   }
 
   private RecoverableState newest(List<Path> directories) throws IOException, BackstayException {
-    List<NodeCopy> copies = new ArrayList<>();
+    List<NodeDirectoryCopy> copies = new ArrayList<>();
     for (Path directory : directories) {
       copies.add(NodeDirectoryReader.read(directory));
       heartbeat.run();
@@ -232,7 +232,7 @@ final class DqliteClusterRebuilder {
               .formatted(
                   recoverableState.intactVoters().size(),
                   recoverableState.configuration().voters().size(),
-                  recoverableState.votersNeeded());
+                  recoverableState.voterCopiesNeeded());
       case SPLIT ->
           throw new IllegalStateException("a split cluster should have been refused earlier");
       case INCOMPLETE -> "acknowledged changes, because part of the log is lost on all nodes";
@@ -263,7 +263,7 @@ final class DqliteClusterRebuilder {
     }
   }
 
-  static void deleteAll(Path directory) throws IOException {
+  static void deleteRecursively(Path directory) throws IOException {
     try (Stream<Path> files = Files.walk(directory)) {
       for (Path file : files.sorted(Comparator.reverseOrder()).toList()) Files.delete(file);
     }

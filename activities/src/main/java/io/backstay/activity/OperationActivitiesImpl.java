@@ -112,7 +112,7 @@ public final class OperationActivitiesImpl implements OperationActivities {
         switch (report.state()) {
           case DONE -> {
             updateAlarm(false);
-            new BaseDamageChecker(calls, request.volume()).requireIntact(request.work());
+            new InheritedDamageChecker(calls, request.volume()).requireIntact(request.work());
             return report.result().orElseThrow();
           }
           case REFUSED ->

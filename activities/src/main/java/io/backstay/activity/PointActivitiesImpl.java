@@ -51,14 +51,14 @@ public final class PointActivitiesImpl implements PointActivities {
   private final class Watcher {
     private final AwaitedPoint point;
     private final ActivityExecutionContext context;
-    private final BaseDamageChecker base;
+    private final InheritedDamageChecker base;
     private final long startNanos = env.nanoTime();
     private OperationProgress progress;
     private long polledNanos = startNanos;
 
     Watcher(AwaitedPoint point, ActivityExecutionContext context) {
       this.point = point;
-      this.base = new BaseDamageChecker(calls, point.volume());
+      this.base = new InheritedDamageChecker(calls, point.volume());
       this.context = context;
       Instant scheduled = Instant.ofEpochMilli(context.getInfo().getScheduledTimestamp());
       this.progress =

@@ -13,7 +13,7 @@ public interface ReservationActivities {
   /**
    * @param originalRunId original run id of the requesting run
    */
-  record Request(
+  record ReservationRequest(
       String volume,
       OperationKind operation,
       String workflowId,
@@ -26,7 +26,7 @@ public interface ReservationActivities {
    * already-running}.
    */
   @ActivityMethod(name = "Reserve")
-  Reservation reserve(Request request);
+  Reservation reserve(ReservationRequest request);
 
   @ActivityMethod(name = "Release")
   void release(String volume, long epoch);

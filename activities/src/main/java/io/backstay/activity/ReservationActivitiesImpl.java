@@ -30,8 +30,8 @@ public final class ReservationActivitiesImpl implements ReservationActivities {
   }
 
   @Override
-  public Reservation reserve(Request request) {
-    if (request.operation().needsRecord()) calls.lookUpVolume(request.volume());
+  public Reservation reserve(ReservationRequest request) {
+    if (request.operation().needsVolumeRecord()) calls.lookUpVolume(request.volume());
     Optional<Long> supersedes = Optional.empty();
     for (int attempt = 1; ; attempt++) {
       Reply reply = calls.callRaw(ServerRpc.CATALOG, command(request, supersedes));
@@ -40,7 +40,8 @@ public final class ReservationActivitiesImpl implements ReservationActivities {
     }
   }
 
-  private static Command.ReserveVolume command(Request request, Optional<Long> supersedes) {
+  private static Command.ReserveVolume command(
+      ReservationRequest request, Optional<Long> supersedes) {
     return new Command.ReserveVolume(
         request.volume(),
         request.operation(),
@@ -54,7 +55,7 @@ public final class ReservationActivitiesImpl implements ReservationActivities {
    * Returns the holder if its run has finished, or is the requesting run. Fails if another run is
    * open, or on any other reply.
    */
-  private Reservation supersedeHolder(Request request, Reply reply, int attempt) {
+  private Reservation supersedeHolder(ReservationRequest request, Reply reply, int attempt) {
     if (!(reply instanceof Reply.Refused refused)) {
       throw new IllegalStateException("unexpected reply to a reservation request: " + reply);
     }

@@ -39,7 +39,7 @@ public final class ShortActivityInterceptor extends WorkerInterceptorBase {
     return new InboundInterceptor(next);
   }
 
-  static boolean shouldReport(int attempt) {
+  static boolean shouldReportAttempt(int attempt) {
     return attempt >= FIRST_REPORTED_ATTEMPT && Integer.bitCount(attempt) == 1;
   }
 
@@ -68,7 +68,7 @@ public final class ShortActivityInterceptor extends WorkerInterceptorBase {
       try {
         return super.execute(input);
       } catch (ApplicationFailure e) {
-        if (!e.isNonRetryable() && shouldReport(info.getAttempt())) reportFailure(info, e);
+        if (!e.isNonRetryable() && shouldReportAttempt(info.getAttempt())) reportFailure(info, e);
         throw e;
       } finally {
         done.signal();

@@ -180,7 +180,7 @@ public final class Backstay implements Callable<Integer> {
     // Preload classes in parallel, because loading them takes half of a short command's time.
     boolean asks = !isServer && !hasAnyOption(args, "-h", "--help", "-V", "--version");
     if (asks && hasMark(word, '*')) Env.system().fork("preload", NettyNetwork::preload);
-    if (asks && hasMark(word, '+')) Env.system().fork("preload", TemporalRunClient::preload);
+    if (asks && hasMark(word, '+')) Env.system().fork("preload", TemporalRunClient::preloadClasses);
     Path defaults = DefaultOptionsFile.path(System.getenv());
     boolean hasDefaults = !isServer && Files.exists(defaults);
     int exit =
@@ -218,8 +218,8 @@ public final class Backstay implements Callable<Integer> {
 
   static int execute(Shell shell, Path defaults, String... args) {
     try {
-      CommandLine line = commands(shell, args);
-      line.setDefaultValueProvider(DefaultOptionsFile.read(defaults, commands(shell)));
+      CommandLine line = buildCommandLine(shell, args);
+      line.setDefaultValueProvider(DefaultOptionsFile.read(defaults, buildCommandLine(shell)));
       return execute(shell, line, args);
     } catch (IOException | IllegalArgumentException e) {
       return reportFailure(shell, e, "", args);
@@ -228,7 +228,7 @@ public final class Backstay implements Callable<Integer> {
 
   static int execute(Shell shell, String... args) {
     String[] typed = helpAsOption(args);
-    return execute(shell, commands(shell, typed), typed);
+    return execute(shell, buildCommandLine(shell, typed), typed);
   }
 
   /** Rewrites {@code help volume add}, which many people type, to {@code volume add --help}. */
@@ -294,17 +294,17 @@ public final class Backstay implements Callable<Integer> {
       case "policy" -> PolicyCommands.of(shell);
       case "run" -> RunCommands.of(shell);
       case "temporal" -> TemporalCommand.of(shell);
-      case "tool" -> ToolCommands.of(shell, () -> commands(shell));
+      case "tool" -> ToolCommands.of(shell, () -> buildCommandLine(shell));
       case "dqlite" -> DqliteCommands.of(shell);
       case "server" -> ServerCommands.of(shell);
-      case "manual" -> new ManualCommand(shell, () -> commands(shell));
+      case "manual" -> new ManualCommand(shell, () -> buildCommandLine(shell));
       case "drill" -> DrillCommands.of(shell, Backstay::execute);
       case "demo" -> new DemoCommand(shell, Backstay::execute);
       default -> throw new IllegalArgumentException(word);
     };
   }
 
-  static CommandLine commands(Shell shell) {
+  static CommandLine buildCommandLine(Shell shell) {
     CommandLine all = new CommandLine(new Backstay(shell));
     for (String word : COMMAND_NAMES) all.addSubcommand(word, command(word, shell));
     return all;
@@ -314,11 +314,11 @@ public final class Backstay implements Callable<Integer> {
    * Builds only the part of the command tree that the arguments need, because building the whole
    * tree takes longer than running a short command.
    */
-  static CommandLine commands(Shell shell, String[] args) {
+  static CommandLine buildCommandLine(Shell shell, String[] args) {
     String word = firstPositional(args);
     return COMMAND_NAMES.contains(word)
         ? new CommandLine(new Backstay(shell)).addSubcommand(word, command(word, shell))
-        : commands(shell);
+        : buildCommandLine(shell);
   }
 
   private static boolean hasAnyOption(String[] args, String... options) {

@@ -213,7 +213,7 @@ class CommandLineTest {
   void helpListsEveryCommandUnderExactlyOneHeading() {
     assertThat(HelpPage.SECTIONS.stream().flatMap(section -> section.commands().stream()))
         .containsExactlyInAnyOrderElementsOf(
-            Backstay.commands(shell()).getHelp().subcommands().keySet());
+            Backstay.buildCommandLine(shell()).getHelp().subcommands().keySet());
     assertThat(execute("--help")).isZero();
     assertThat(out.toString(StandardCharsets.UTF_8))
         .containsSubsequence("\nEveryday:\n  status ", "\nData:\n  volume ", "\nTools:");
@@ -229,7 +229,7 @@ class CommandLineTest {
 
   @TestFactory
   Stream<DynamicTest> everyCommandHasADescriptionAndAnExample() {
-    return commands(Backstay.commands(shell())).stream()
+    return commands(Backstay.buildCommandLine(shell())).stream()
         .map(command ->
             DynamicTest.dynamicTest(
                 command.getCommandSpec().qualifiedName(), () -> assertExplained(command)));

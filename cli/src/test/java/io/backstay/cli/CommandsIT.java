@@ -181,7 +181,7 @@ class CommandsIT {
   void ctrlCDetachesAndTheRunContinues() throws Exception {
     // Background jobs of a shell, and their child processes, ignore Ctrl-C.
     List<String> command = new ArrayList<>(List.of("env", "--default-signal=INT"));
-    command.addAll(ProcessLauncher.fromCurrentProcess().backstay());
+    command.addAll(ProcessLauncher.fromCurrentProcess().baseCommand());
     command.addAll(List.of("backup", "full", "vol0", "--rate-limit", "2MiB/s"));
     command.addAll(List.of("--dir", group.directory().toString()));
     Path stderrFile = directory.resolve("detached.err");
@@ -470,7 +470,7 @@ class CommandsIT {
   /** Starts a run as the web UI does, without an approval. */
   private void startInTemporal(RunInput<?> input) throws Exception {
     try (GroupConnection connection = new GroupConnection(group.layout(), Env.system())) {
-      connection.runs(GroupFile.read(group.layout())).start(input);
+      connection.runClient(GroupFile.read(group.layout())).start(input);
     }
   }
 

@@ -67,7 +67,8 @@ class DocumentedCommandsTest {
     PrintStream nowhere = new PrintStream(OutputStream.nullOutputStream());
     Shell shell =
         new Shell(InputStream.nullInputStream(), nowhere, nowhere, Map.of(), Env.system());
-    CommandLine program = Backstay.commands(shell, words).setCaseInsensitiveEnumValuesAllowed(true);
+    CommandLine program =
+        Backstay.buildCommandLine(shell, words).setCaseInsensitiveEnumValuesAllowed(true);
     assertThatCode(() -> program.parseArgs(words)).as(line).doesNotThrowAnyException();
   }
 }

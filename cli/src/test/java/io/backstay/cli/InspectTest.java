@@ -163,7 +163,7 @@ class InspectTest extends OfflineCli {
     byte[] image = new byte[10 * 4096];
     LogLayout layout = LogLayout.forDevice(4096, image.length);
     SuperSector sector =
-        SuperSector.format(layout, 7, new SessionUuid(1, 2), "ours", 0, 2048).withLsids(0, 1);
+        SuperSector.forEmptyLog(layout, 7, new SessionUuid(1, 2), "ours", 0, 2048).withLsids(0, 1);
     sector.write(ByteBuffer.wrap(image).position(LogLayout.FIRST_SUPER_BYTES));
     sector.write(ByteBuffer.wrap(image).position((int) layout.secondSuperOffsetBytes()));
     PackBuilder pack = new PackBuilder(4096, 0);

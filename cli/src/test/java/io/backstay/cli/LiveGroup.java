@@ -63,7 +63,7 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
     group.variables.putAll(variables);
     List<String> up = new ArrayList<>(List.of("up", "--while"));
     up.add(Long.toString(ProcessHandle.current().pid()));
-    up.addAll(ScratchGroup.withoutGateway(more));
+    up.addAll(ScratchGroup.defaultToNoGateway(more));
     group.succeeded(group.start(up.toArray(String[]::new)).await());
     return group;
   }
@@ -230,7 +230,7 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
 
   @Override
   public void close() throws IOException, InterruptedException {
-    group().kill();
+    group().killProcess();
   }
 
   /** Suspends the supervisor during these steps, so that a killed process stays down. */

@@ -17,7 +17,7 @@ class LostOutputIT {
     List<String> line = new ArrayList<>(List.of("bash", "-c"));
     line.add("set -o pipefail; \"$@\" " + arguments);
     line.add("bash");
-    line.addAll(ProcessLauncher.fromCurrentProcess().backstay());
+    line.addAll(ProcessLauncher.fromCurrentProcess().baseCommand());
     Process process =
         new ProcessBuilder(line).redirectOutput(ProcessBuilder.Redirect.DISCARD).start();
     String err = new String(process.getErrorStream().readAllBytes(), StandardCharsets.UTF_8);

@@ -69,7 +69,7 @@ class NamedCommandsTest {
   @BeforeAll
   static void readSources() throws IOException {
     texts = ShippedText.readAll(Path.of(System.getProperty("backstay.root", "..")));
-    program = Backstay.commands(shell()).setCaseInsensitiveEnumValuesAllowed(true);
+    program = Backstay.buildCommandLine(shell()).setCaseInsensitiveEnumValuesAllowed(true);
   }
 
   private static Shell shell() {
@@ -228,7 +228,7 @@ class NamedCommandsTest {
     for (String command : commands) {
       String[] words = command.replaceFirst("^backstay ", "").split(" ");
       assertThatCode(() ->
-              Backstay.commands(shell(), words)
+              Backstay.buildCommandLine(shell(), words)
                   .setCaseInsensitiveEnumValuesAllowed(true)
                   .parseArgs(words))
           .as(command)

@@ -61,7 +61,7 @@ class OrdinaryUserIT {
               new GroupLayout(home.resolve("group")),
               ProcessLauncher.fromCurrentProcess(),
               Env.system())
-          .kill();
+          .killProcess();
     }
   }
 

@@ -167,7 +167,7 @@ class ServingCommandsIT {
 
   private RawClient connect(String volume) throws IOException {
     String uri = volume(volume).path("nbdUri").asText();
-    return RawClient.openSimple(NbdClient.exportName(uri), NbdClient.address(uri));
+    return RawClient.openSimple(NbdClient.parseExportName(uri), NbdClient.parseSocketAddress(uri));
   }
 
   /** A line of the metrics, as Prometheus reads them. */
@@ -230,7 +230,7 @@ class ServingCommandsIT {
                     .header("Authorization", "Bearer " + token));
     Await.until("the next survey", () -> api.apply("/volumes").contains("\"seen\""));
     for (Route route : ApiRoutes.ROUTES) {
-      if (route.access() != Route.Access.SEE
+      if (route.access() != Route.RequiredAccess.SEE
           || route.result().contains("/")
           || route.parameters().stream().anyMatch(Route.Parameter::required)) continue;
       JsonNode answer =

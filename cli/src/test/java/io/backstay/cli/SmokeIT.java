@@ -125,7 +125,7 @@ class SmokeIT {
   @Order(5)
   void aLostArchiveIsDiagnosedAndRecovered() throws Exception {
     logged.awaitPoint("a1", logged.pauseAndSnapshot());
-    group.loseServer("a0");
+    group.simulateServerLoss("a0");
     group.awaitFindings("a lost archive", kinds -> kinds.contains("archive-lost"));
 
     group.runChecked("recover", "run", "--yes");

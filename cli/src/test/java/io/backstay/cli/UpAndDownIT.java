@@ -61,7 +61,7 @@ class UpAndDownIT {
   @Order(1)
   @Tag("kill")
   void aLauncherKilledDuringUpDoesNotBlockTheNextUp() throws Exception {
-    List<String> command = new ArrayList<>(ProcessLauncher.fromCurrentProcess().backstay());
+    List<String> command = new ArrayList<>(ProcessLauncher.fromCurrentProcess().baseCommand());
     command.addAll(List.of("up", "--gateways", "0", "--dir", group.directory().toString()));
     command.addAll(List.of("--while", Long.toString(ProcessHandle.current().pid())));
     Process up =
@@ -69,7 +69,7 @@ class UpAndDownIT {
             .redirectErrorStream(true)
             .redirectOutput(directory.resolve("first-up.out").toFile())
             .start();
-    Path supervisor = group.layout().processFile("supervisor");
+    Path supervisor = group.layout().processIdentityFile("supervisor");
     Await.until("the supervisor is there", () -> Files.exists(supervisor) || !up.isAlive());
     up.destroyForcibly();
     up.waitFor();
@@ -84,7 +84,7 @@ class UpAndDownIT {
   @Order(1)
   @Tag("kill")
   void upRefusesWithoutATemporalServerAndSaysWhatToDo() throws Exception {
-    List<String> command = new ArrayList<>(ProcessLauncher.fromCurrentProcess().backstay());
+    List<String> command = new ArrayList<>(ProcessLauncher.fromCurrentProcess().baseCommand());
     command.addAll(List.of("up", "-o", "json", "--dir", directory.resolve("none").toString()));
     ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
     builder.environment().put("BACKSTAY_TEMPORAL", directory.resolve("no-such").toString());
@@ -165,7 +165,7 @@ class UpAndDownIT {
     Await.until("nobody believes s0", () -> state("s0").equals("UNKNOWN"));
 
     group.kill("supervisor");
-    List<String> command = new ArrayList<>(ProcessLauncher.fromCurrentProcess().backstay());
+    List<String> command = new ArrayList<>(ProcessLauncher.fromCurrentProcess().baseCommand());
     command.addAll(List.of("server", "supervise", "--dir", group.directory().toString()));
     command.addAll(List.of("--while", Long.toString(ProcessHandle.current().pid())));
     new ProcessBuilder(command)

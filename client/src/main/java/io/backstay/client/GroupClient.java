@@ -1,7 +1,7 @@
 package io.backstay.client;
 
 import io.backstay.client.connection.ClientConnection;
-import io.backstay.client.console.ConsoleClient;
+import io.backstay.client.console.AccessTokenClient;
 import io.backstay.client.file.FileClient;
 import io.backstay.client.point.ExportClient;
 import io.backstay.client.point.PointClient;
@@ -111,8 +111,8 @@ public final class GroupClient {
   }
 
   /** Tokens for the web console and the HTTP API. */
-  public ConsoleClient console() {
-    return new ConsoleClient(connection);
+  public AccessTokenClient accessTokens() {
+    return new AccessTokenClient(connection);
   }
 
   /** The nodes of the catalog. */

@@ -74,10 +74,10 @@ public final class ClusterRebuilder {
     try {
       ClusterRebuilder clusterRebuilder = new ClusterRebuilder(recoverableState, configuration);
       for (ClusterMember member : configuration.members()) {
-        Optional<NodeCopy> own =
+        Optional<NodeDirectoryCopy> own =
             recoverableState.copies().stream()
                 .filter(copy -> copy.belongsTo(member) || copy.hasAddress(member.address()))
-                .max(Comparator.comparing(NodeCopy::endPosition));
+                .max(Comparator.comparing(NodeDirectoryCopy::endPosition));
         List<String> others =
             clusterRebuilder.write(member, own, unfinished.resolve(member.address()));
         made.add(
@@ -98,7 +98,7 @@ public final class ClusterRebuilder {
     return new ClusterRebuilder(recoverableState, recoverableState.configuration()).endPosition;
   }
 
-  private List<String> write(ClusterMember member, Optional<NodeCopy> own, Path directory)
+  private List<String> write(ClusterMember member, Optional<NodeDirectoryCopy> own, Path directory)
       throws IOException {
     Files.createDirectory(directory);
     if (recoverableState.snapshot().isPresent()) {
@@ -164,7 +164,7 @@ public final class ClusterRebuilder {
     try (Stream<Path> files = Files.list(own)) {
       for (Path file : files.filter(Files::isRegularFile).toList()) {
         String name = file.getFileName().toString();
-        if (isNodeFile(name)) continue;
+        if (isOldStateFile(name)) continue;
         copy(file, directory.resolve(name));
         Files.setPosixFilePermissions(directory.resolve(name), Files.getPosixFilePermissions(file));
         copied.add(name);
@@ -174,13 +174,13 @@ public final class ClusterRebuilder {
   }
 
   /** Whether a file belongs to the old data, and must not be copied to the new directory. */
-  static boolean isNodeFile(String name) {
+  static boolean isOldStateFile(String name) {
     return NOT_COPIED.contains(name) || name.startsWith("tmp-") || DqliteFile.isNodeFile(name);
   }
 
   /** Verifies the new directory by reading it back. A node cannot start from an incomplete one. */
   private void verifyWritten(Path directory) throws IOException {
-    NodeCopy read = NodeDirectoryReader.read(directory);
+    NodeDirectoryCopy read = NodeDirectoryReader.read(directory);
     if (!read.damages().isEmpty()
         || !read.endPosition().equals(endPosition)
         || read.term() != endPosition.term())

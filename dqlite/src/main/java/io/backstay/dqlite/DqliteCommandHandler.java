@@ -19,7 +19,7 @@ public final class DqliteCommandHandler {
   public Reply handle(DqliteCommand command) throws BackstayException, IOException {
     switch (command) {
       case DqliteCommand.FindDqlite find -> {
-        NodeDirectory home = NodeDirectory.find(Path.of(find.path()), writerLookup);
+        NodeDirectory home = NodeDirectory.requireStoppedNode(Path.of(find.path()), writerLookup);
         return new Reply.DqliteFound(home.path().toString(), home.changeStamp(), home.files());
       }
       case DqliteCommand.ReadDqlite read -> {
@@ -29,15 +29,16 @@ public final class DqliteCommandHandler {
       }
       case DqliteCommand.WriteDqlite write ->
           nodeDirectory(write.path())
-              .write(write.run(), write.file(), write.offset(), write.bytes().toArray());
+              .writeRecoveredFile(
+                  write.run(), write.file(), write.offset(), write.bytes().toArray());
       case DqliteCommand.QuarantineDqlite quarantine -> {
         DqliteSwapPlan exchange = quarantine.exchange();
         DqliteSwapPlan.Node node = exchange.nodes().get(quarantine.node());
         RaftPosition end = new RaftPosition(exchange.endTerm(), exchange.endIndex());
-        nodeDirectory(node.path()).quarantine(exchange.run(), node.state(), end);
+        nodeDirectory(node.path()).quarantineOld(exchange.run(), node.state(), end);
       }
       case DqliteCommand.InstallDqlite install ->
-          nodeDirectory(install.path()).install(install.run());
+          nodeDirectory(install.path()).installRecovered(install.run());
       case DqliteCommand.RollBackDqlite rollBack ->
           nodeDirectory(rollBack.path()).rollBack(rollBack.run());
     }

@@ -20,7 +20,7 @@ record EntryRange(List<DqliteLogEntry> entries, boolean isIndexInferred) {
     if (entries.isEmpty()) throw new IllegalArgumentException("a run without entries");
   }
 
-  static List<EntryRange> of(List<DqliteLogEntry> entries, boolean isIndexInferred) {
+  static List<EntryRange> splitAtGaps(List<DqliteLogEntry> entries, boolean isIndexInferred) {
     List<EntryRange> runs = new ArrayList<>();
     int begin = 0;
     for (int end = 1; end <= entries.size(); end++) {

@@ -83,7 +83,7 @@ public final class NodeDirectory {
    *
    * @throws BackstayException if the directory is missing, or a node is running in it
    */
-  public static NodeDirectory find(Path path, WriterLookup writerLookup)
+  public static NodeDirectory requireStoppedNode(Path path, WriterLookup writerLookup)
       throws IOException, BackstayException {
     if (!Files.isDirectory(path)) throw notFound(path);
     NodeDirectory found = of(path, writerLookup);
@@ -97,7 +97,10 @@ public final class NodeDirectory {
     return found;
   }
 
-  /** Like {@link #find}, but the directory may be missing, because it may have been quarantined. */
+  /**
+   * Like {@link #requireStoppedNode}, but the directory may be missing, because it may have been
+   * quarantined.
+   */
   public static NodeDirectory of(Path path, WriterLookup writerLookup) throws IOException {
     Path target =
         Files.isSymbolicLink(path) ? path.resolveSibling(Files.readSymbolicLink(path)) : path;
@@ -202,7 +205,7 @@ public final class NodeDirectory {
   public byte[] read(String file, long offset, int bytesMax) throws IOException {
     try (FileChannel in =
         FileChannel.open(
-            home.resolve(DqliteFile.checkName(file)),
+            home.resolve(DqliteFile.requireValidName(file)),
             StandardOpenOption.READ,
             LinkOption.NOFOLLOW_LINKS)) {
       ByteBuffer part =
@@ -217,11 +220,11 @@ public final class NodeDirectory {
 
   /**
    * Writes a part of a file to the new directory. The first part replaces an existing file. {@link
-   * #quarantine} makes the files durable.
+   * #quarantineOld} makes the files durable.
    */
-  public void write(String run, String file, long offset, byte[] part)
+  public void writeRecoveredFile(String run, String file, long offset, byte[] part)
       throws IOException, BackstayException {
-    String name = DqliteFile.checkName(file);
+    String name = DqliteFile.requireValidName(file);
     // The step is not approved yet, so require a real node directory next to the new one.
     boolean isNode = Files.isDirectory(home) && !files().isEmpty();
     if (!isNode && !Files.exists(oldPath(run))) throw notFound(home);
@@ -287,7 +290,7 @@ public final class NodeDirectory {
    * @param state the old directory's state when it was read
    * @param end the end of the log in the new directory
    */
-  public void quarantine(String run, String state, RaftPosition end)
+  public void quarantineOld(String run, String state, RaftPosition end)
       throws IOException, BackstayException {
     if (Files.exists(oldPath(run))) return;
     requireNoLink(recoveredPath(run));
@@ -297,7 +300,7 @@ public final class NodeDirectory {
           .exception("the node has run since its files were read")
           .found("changed files in " + home)
           .next("stop the application on every host in the cluster, then rerun the command");
-    NodeCopy made = NodeDirectoryReader.read(recoveredPath(run));
+    NodeDirectoryCopy made = NodeDirectoryReader.read(recoveredPath(run));
     if (!made.damages().isEmpty() || !made.endPosition().equals(end))
       throw ErrorCode.CORRUPT
           .exception("the new directory differs from what was sent")
@@ -321,7 +324,7 @@ public final class NodeDirectory {
     List<Path> own = all(home);
     for (Path file : own) {
       Path target = made.resolve(file.getFileName());
-      if (!ClusterRebuilder.isNodeFile(file.getFileName().toString()))
+      if (!ClusterRebuilder.isOldStateFile(file.getFileName().toString()))
         Files.copy(
             file, target, StandardCopyOption.REPLACE_EXISTING, StandardCopyOption.COPY_ATTRIBUTES);
     }
@@ -348,7 +351,7 @@ public final class NodeDirectory {
   }
 
   /** Renames the new directory to the old directory's original name. */
-  public void install(String run) throws IOException, BackstayException {
+  public void installRecovered(String run) throws IOException, BackstayException {
     Path made = recoveredPath(run);
     if (!Files.exists(oldPath(run)))
       throw ErrorCode.WRONG_STATE
@@ -364,7 +367,10 @@ public final class NodeDirectory {
     sync(home.getParent());
   }
 
-  /** Restores the old directory, and deletes the new one. Does nothing after {@link #install}. */
+  /**
+   * Restores the old directory, and deletes the new one. Does nothing after {@link
+   * #installRecovered}.
+   */
   public void rollBack(String run) throws IOException {
     if (Files.exists(oldPath(run)) && !Files.exists(home)) Files.move(oldPath(run), home);
     Path made = recoveredPath(run);

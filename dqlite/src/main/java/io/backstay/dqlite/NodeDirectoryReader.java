@@ -49,12 +49,12 @@ public final class NodeDirectoryReader {
   /**
    * @throws DamagedFileException if the directory contains no node files
    */
-  public static NodeCopy read(Path directory) throws IOException {
+  public static NodeDirectoryCopy read(Path directory) throws IOException {
     if (!Files.isDirectory(directory)) throw new NotDirectoryException(directory.toString());
     return new NodeDirectoryReader(directory).run();
   }
 
-  private NodeCopy run() throws IOException {
+  private NodeDirectoryCopy run() throws IOException {
     List<String> names = new ArrayList<>();
     try (Stream<Path> files = Files.list(directory)) {
       files.map(file -> file.getFileName().toString()).sorted().forEach(names::add);
@@ -71,7 +71,8 @@ public final class NodeDirectoryReader {
     if (runs.isEmpty() && snapshots.isEmpty() && term == 0 && damages.isEmpty() && node.isEmpty())
       throw new DamagedFileException(
           directory + " contains no dqlite or cowsql node files (log, snapshot or metadata)");
-    return new NodeCopy(directory, node, term, runs, snapshots, storedIndex, isTailIntact, damages);
+    return new NodeDirectoryCopy(
+        directory, node, term, runs, snapshots, storedIndex, isTailIntact, damages);
   }
 
   private void addDamage(Kind kind, String file, String found, Object... arguments) {
@@ -185,13 +186,13 @@ public final class NodeDirectoryReader {
       isPositionKnown = isWhole(segment, Files.size(file));
     }
     isTailIntact &= isPositionKnown;
-    storedIndex = isPositionKnown ? Math.max(storedIndex, last) : NodeCopy.UNKNOWN;
+    storedIndex = isPositionKnown ? Math.max(storedIndex, last) : NodeDirectoryCopy.UNKNOWN;
   }
 
   /** Salvages the intact entries that follow the first damaged part of a segment. */
   private void salvage(List<DqliteLogEntry> sound, RaftSegment segment, boolean isIndexInferred) {
     int read = Math.min(segment.entries().size(), sound.size());
-    salvaged.addAll(EntryRange.of(sound.subList(read, sound.size()), isIndexInferred));
+    salvaged.addAll(EntryRange.splitAtGaps(sound.subList(read, sound.size()), isIndexInferred));
   }
 
   /** The segments that the node renamed to corrupt-*, grouped by startup and in log order. */
@@ -241,13 +242,13 @@ public final class NodeDirectoryReader {
     long lastTerm = runs.isEmpty() ? 0 : runs.getLast().entries().getLast().term();
     if (!entries.isEmpty() && entries.getFirst().index() > 0) {
       if (!reinstate(file, entries, snapshotIndex)) return;
-      storedIndex = isWhole ? Math.max(storedIndex, next - 1) : NodeCopy.UNKNOWN;
+      storedIndex = isWhole ? Math.max(storedIndex, next - 1) : NodeDirectoryCopy.UNKNOWN;
       isTailIntact = false;
     } else if (entries.isEmpty() || entries.getLast().term() >= lastTerm) {
       // Older-term entries are not needed: a later leader has resent all acknowledged ones.
-      salvaged.addAll(EntryRange.of(entries, true));
+      salvaged.addAll(EntryRange.splitAtGaps(entries, true));
       isTailIntact = false;
-      storedIndex = NodeCopy.UNKNOWN;
+      storedIndex = NodeDirectoryCopy.UNKNOWN;
     }
   }
 
@@ -282,7 +283,7 @@ public final class NodeDirectoryReader {
           instead.size(),
           first);
       isTailIntact = false;
-      storedIndex = NodeCopy.UNKNOWN;
+      storedIndex = NodeDirectoryCopy.UNKNOWN;
       return false;
     }
     long end = instead.isEmpty() ? Long.MAX_VALUE : instead.getFirst().index();
@@ -292,7 +293,7 @@ public final class NodeDirectoryReader {
       add(
           run.entries().stream().filter(entry -> entry.index() < end).toList(),
           run.isIndexInferred());
-    salvaged.addAll(EntryRange.of(entries, false));
+    salvaged.addAll(EntryRange.splitAtGaps(entries, false));
     return true;
   }
 

@@ -21,23 +21,23 @@ import java.util.stream.Collectors;
  * all later leaders.
  */
 public final class RecoverableState {
-  private final List<NodeCopy> copies;
+  private final List<NodeDirectoryCopy> copies;
   private final Optional<RaftSnapshot> snapshot;
   private final List<DqliteLogEntry> entries;
   private final ClusterConfiguration configuration;
-  private final Optional<NodeCopy> unusableCopy;
+  private final Optional<NodeDirectoryCopy> unusableCopy;
 
   private RecoverableState(
-      List<NodeCopy> copies,
+      List<NodeDirectoryCopy> copies,
       Optional<RaftSnapshot> snapshot,
       List<DqliteLogEntry> entries,
-      Optional<NodeCopy> unusableCopy)
+      Optional<NodeDirectoryCopy> unusableCopy)
       throws IOException {
     this.snapshot = snapshot;
     this.entries = entries;
     this.unusableCopy = unusableCopy;
     this.configuration = lastConfiguration();
-    this.copies = copies.stream().map(copy -> copy.identifiedBy(configuration)).toList();
+    this.copies = copies.stream().map(copy -> copy.withIdentityFrom(configuration)).toList();
   }
 
   /** Whether this state contains every change that the cluster acknowledged. */
@@ -58,7 +58,8 @@ public final class RecoverableState {
     SPLIT
   }
 
-  private record LogEnd(NodeCopy copy, Optional<EntryRange> run, Optional<RaftSnapshot> snapshot) {
+  private record LogEnd(
+      NodeDirectoryCopy copy, Optional<EntryRange> run, Optional<RaftSnapshot> snapshot) {
     RaftPosition position() {
       return run.map(log -> new RaftPosition(log.entries().getLast().term(), log.lastIndex()))
           .orElseGet(() -> new RaftPosition(snapshot.orElseThrow().term(), snapshot.get().index()));
@@ -66,17 +67,18 @@ public final class RecoverableState {
   }
 
   /** Empty if no copy has a usable state. */
-  public static Optional<RecoverableState> assemble(List<NodeCopy> copies) throws IOException {
-    List<NodeCopy> aligned = SegmentAligner.align(copies);
+  public static Optional<RecoverableState> assemble(List<NodeDirectoryCopy> copies)
+      throws IOException {
+    List<NodeDirectoryCopy> aligned = OpenSegmentReindexer.reindex(copies);
     List<LogEnd> ends = new ArrayList<>();
-    for (NodeCopy copy : aligned) {
+    for (NodeDirectoryCopy copy : aligned) {
       for (EntryRange run : copy.ranges())
         ends.add(new LogEnd(copy, Optional.of(run), Optional.empty()));
       for (RaftSnapshot snapshot : copy.snapshots())
         ends.add(new LogEnd(copy, Optional.empty(), Optional.of(snapshot)));
     }
     ends.sort(Comparator.comparing(LogEnd::position).reversed());
-    Optional<NodeCopy> unusableCopy = Optional.empty();
+    Optional<NodeDirectoryCopy> unusableCopy = Optional.empty();
     for (LogEnd end : ends) {
       if (end.snapshot().isPresent())
         return Optional.of(
@@ -96,7 +98,8 @@ public final class RecoverableState {
 
   /** Prepends earlier entries to the run until a snapshot or the very first entry is reached. */
   private static Optional<RecoverableState> complete(
-      List<NodeCopy> copies, EntryRange end, Optional<NodeCopy> unusableCopy) throws IOException {
+      List<NodeDirectoryCopy> copies, EntryRange end, Optional<NodeDirectoryCopy> unusableCopy)
+      throws IOException {
     EntryRange run = end;
     while (true) {
       EntryRange log = run;
@@ -112,7 +115,7 @@ public final class RecoverableState {
             new RecoverableState(copies, Optional.empty(), log.entries(), unusableCopy));
       Optional<EntryRange> earlier =
           copies.stream()
-              .map(NodeCopy::ranges)
+              .map(NodeDirectoryCopy::ranges)
               .flatMap(Collection::stream)
               .filter(other -> isBefore(other, log))
               .min(Comparator.comparingLong(EntryRange::firstIndex));
@@ -126,7 +129,7 @@ public final class RecoverableState {
    * pages in another node's snapshot. Ties go to the newest snapshot.
    */
   private static Optional<RaftSnapshot> bestSnapshot(
-      List<NodeCopy> copies, Predicate<RaftSnapshot> fits) {
+      List<NodeDirectoryCopy> copies, Predicate<RaftSnapshot> fits) {
     List<RaftSnapshot> all = copies.stream().flatMap(copy -> copy.snapshots().stream()).toList();
     return all.stream()
         .filter(fits)
@@ -193,17 +196,17 @@ public final class RecoverableState {
   }
 
   /** All copies, annotated with any damage found by comparing them. */
-  public List<NodeCopy> copies() {
+  public List<NodeDirectoryCopy> copies() {
     return copies;
   }
 
   /** The copies whose logs end exactly at this state. */
-  public List<NodeCopy> newestCopies() {
+  public List<NodeDirectoryCopy> newestCopies() {
     return copies.stream().filter(copy -> copy.endPosition().equals(position())).toList();
   }
 
   /** A copy whose newest entries are unusable, because no copy has the entries before them. */
-  public Optional<NodeCopy> unusableCopy() {
+  public Optional<NodeDirectoryCopy> unusableCopy() {
     return unusableCopy;
   }
 
@@ -215,7 +218,7 @@ public final class RecoverableState {
   }
 
   /** Present if the copies come from two different clusters. */
-  public Optional<SplitCluster> split() {
+  public Optional<SplitCluster> detectSplitCluster() {
     return SplitCluster.detect(copies);
   }
 
@@ -225,7 +228,7 @@ public final class RecoverableState {
    * @throws BackstayException if an operator has to choose one of two clusters
    */
   public RecoverableState requireOneCluster() throws BackstayException {
-    Optional<SplitCluster> split = split();
+    Optional<SplitCluster> split = detectSplitCluster();
     if (split.isEmpty()) return this;
     throw ErrorCode.WRONG_STATE
         .exception("these nodes belong to two different clusters")
@@ -235,7 +238,7 @@ public final class RecoverableState {
         .next("specify only the nodes of the cluster that you want to keep");
   }
 
-  private static String names(List<NodeCopy> copies) {
+  private static String names(List<NodeDirectoryCopy> copies) {
     return copies.stream()
         .map(copy ->
             copy.node().map(ClusterMember::address).orElseGet(() -> copy.directory().toString()))
@@ -243,7 +246,7 @@ public final class RecoverableState {
   }
 
   /** Number of complete voter copies needed to guarantee that no acknowledged change is missing. */
-  public int votersNeeded() {
+  public int voterCopiesNeeded() {
     int voters = configuration.voters().size();
     return voters - voters / 2;
   }
@@ -255,16 +258,17 @@ public final class RecoverableState {
         .toList();
   }
 
-  private boolean isCovered(NodeCopy copy) {
+  private boolean isCovered(NodeDirectoryCopy copy) {
     if (copy.endPosition().isNewerThan(position())) return false;
     boolean isOlder = copy.storedIndex() <= position().index() && copy.term() <= position().term();
     return copy.isTailIntact() || isOlder;
   }
 
   public Completeness completeness() {
-    if (split().isPresent()) return Completeness.SPLIT;
+    if (detectSplitCluster().isPresent()) return Completeness.SPLIT;
     int whole = intactVoters().size();
-    if (whole >= votersNeeded()) return whole > 1 ? Completeness.ALL : Completeness.UNCONFIRMED;
+    if (whole >= voterCopiesNeeded())
+      return whole > 1 ? Completeness.ALL : Completeness.UNCONFIRMED;
     long hadMore =
         configuration.voters().stream()
             .filter(voter ->

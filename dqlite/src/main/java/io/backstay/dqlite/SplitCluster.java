@@ -15,11 +15,12 @@ import java.util.Optional;
  * @param recovered copies that contain this entry
  * @param old copies that have another entry at this index and further entries after it
  */
-public record SplitCluster(long index, List<NodeCopy> recovered, List<NodeCopy> old) {
+public record SplitCluster(
+    long index, List<NodeDirectoryCopy> recovered, List<NodeDirectoryCopy> old) {
   /** The last entry that {@link ClusterRebuilder} writes, and the one before it. */
   private record RecoveryMarker(DqliteLogEntry entry, RaftPosition before) {}
 
-  static Optional<SplitCluster> detect(List<NodeCopy> copies) {
+  static Optional<SplitCluster> detect(List<NodeDirectoryCopy> copies) {
     return afterRecovery(copies).or(() -> unrelated(copies));
   }
 
@@ -27,11 +28,11 @@ public record SplitCluster(long index, List<NodeCopy> recovered, List<NodeCopy> 
    * Within one cluster, index and term identify an entry. A cluster recreated from scratch has the
    * original's addresses and perhaps its ids, but breaks this rule.
    */
-  private static Optional<SplitCluster> unrelated(List<NodeCopy> copies) {
-    for (NodeCopy copy : copies)
+  private static Optional<SplitCluster> unrelated(List<NodeDirectoryCopy> copies) {
+    for (NodeDirectoryCopy copy : copies)
       for (EntryRange run : copy.ranges())
         for (DqliteLogEntry entry : run.entries()) {
-          List<NodeCopy> others =
+          List<NodeDirectoryCopy> others =
               copies.stream()
                   .filter(other ->
                       !other.directory().equals(copy.directory()) && contradicts(other, entry))
@@ -46,13 +47,13 @@ public record SplitCluster(long index, List<NodeCopy> recovered, List<NodeCopy> 
     return Optional.empty();
   }
 
-  private static boolean contradicts(NodeCopy copy, DqliteLogEntry entry) {
+  private static boolean contradicts(NodeDirectoryCopy copy, DqliteLogEntry entry) {
     return entryAt(copy, entry.index())
         .filter(other -> other.term() == entry.term() && !other.isSameAs(entry))
         .isPresent();
   }
 
-  private static Optional<SplitCluster> afterRecovery(List<NodeCopy> copies) {
+  private static Optional<SplitCluster> afterRecovery(List<NodeDirectoryCopy> copies) {
     return copies.stream()
         .flatMap(copy -> mark(copy).stream())
         .max(Comparator.comparingLong(mark -> mark.entry.term()))
@@ -64,7 +65,7 @@ public record SplitCluster(long index, List<NodeCopy> recovered, List<NodeCopy> 
         .filter(split -> !split.old.isEmpty());
   }
 
-  private static Optional<RecoveryMarker> mark(NodeCopy copy) {
+  private static Optional<RecoveryMarker> mark(NodeDirectoryCopy copy) {
     return copy.ranges().stream()
         .map(EntryRange::entries)
         .flatMap(Collection::stream)
@@ -75,7 +76,7 @@ public record SplitCluster(long index, List<NodeCopy> recovered, List<NodeCopy> 
         .reduce((_, last) -> last);
   }
 
-  private static Optional<RaftPosition> before(NodeCopy copy, long index) {
+  private static Optional<RaftPosition> before(NodeDirectoryCopy copy, long index) {
     return entryAt(copy, index - 1)
         .map(entry -> new RaftPosition(entry.term(), entry.index()))
         .or(() ->
@@ -85,16 +86,16 @@ public record SplitCluster(long index, List<NodeCopy> recovered, List<NodeCopy> 
                 .findFirst());
   }
 
-  private static Optional<DqliteLogEntry> entryAt(NodeCopy copy, long index) {
+  private static Optional<DqliteLogEntry> entryAt(NodeDirectoryCopy copy, long index) {
     return copy.ranges().stream().flatMap(run -> run.entryAt(index).stream()).findFirst();
   }
 
-  private static boolean has(NodeCopy copy, RecoveryMarker mark) {
+  private static boolean has(NodeDirectoryCopy copy, RecoveryMarker mark) {
     return entryAt(copy, mark.entry.index()).filter(mark.entry::isSameAs).isPresent();
   }
 
   /** Ignores a log that was already out of date when the cluster was recovered. */
-  private static boolean hasAdvanced(NodeCopy copy, RecoveryMarker mark) {
+  private static boolean hasAdvanced(NodeDirectoryCopy copy, RecoveryMarker mark) {
     return entryAt(copy, mark.entry.index())
             .filter(entry -> !entry.isSameAs(mark.entry))
             .isPresent()

@@ -37,7 +37,7 @@ class ClusterRebuilderTest {
     assertThat(made.getFirst().otherFiles()).containsExactly("cluster.crt");
     assertThat(made.getLast().hadCopy()).isFalse();
     for (ClusterRebuilder.RebuiltNode node : made) {
-      NodeCopy copy = NodeDirectoryReader.read(node.directory());
+      NodeDirectoryCopy copy = NodeDirectoryReader.read(node.directory());
       assertThat(copy.node()).contains(node.node());
       assertThat(copy.endPosition())
           .isEqualTo(new RaftPosition(7 + ClusterRebuilder.TERMS_AHEAD, 10));

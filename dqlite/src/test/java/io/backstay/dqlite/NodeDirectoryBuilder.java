@@ -146,7 +146,7 @@ final class NodeDirectoryBuilder {
     return directory;
   }
 
-  NodeCopy read() {
+  NodeDirectoryCopy read() {
     try {
       return NodeDirectoryReader.read(directory);
     } catch (IOException e) {

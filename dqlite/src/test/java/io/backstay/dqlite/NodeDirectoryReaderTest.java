@@ -20,7 +20,7 @@ class NodeDirectoryReaderTest {
 
   @Test
   void theFilesOfARealNodeAreRead() throws Exception {
-    NodeCopy copy = NodeDirectoryReader.read(real());
+    NodeDirectoryCopy copy = NodeDirectoryReader.read(real());
     assertThat(copy.damages()).isEmpty();
     assertThat(copy.term()).isOne();
     assertThat(copy.endPosition()).isEqualTo(new RaftPosition(1, 1024));

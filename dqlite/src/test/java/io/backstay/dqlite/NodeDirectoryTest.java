@@ -44,7 +44,7 @@ class NodeDirectoryTest {
       for (int at = 0; at < content.length; at += 100) {
         byte[] part = new byte[Math.min(100, content.length - at)];
         System.arraycopy(content, at, part, 0, part.length);
-        home(node.directory()).write(RUN, name, at, part);
+        home(node.directory()).writeRecoveredFile(RUN, name, at, part);
       }
     }
     return ClusterRebuilder.endPosition(recoverableState);
@@ -59,9 +59,9 @@ class NodeDirectoryTest {
     RaftPosition end = send(node);
     NodeDirectory home = home(node.directory());
     String state = home.changeStamp();
-    for (int i = 0; i < 2; i++) home.quarantine(RUN, state, end);
+    for (int i = 0; i < 2; i++) home.quarantineOld(RUN, state, end);
     assertThat(node.directory()).doesNotExist();
-    for (int i = 0; i < 2; i++) home.install(RUN);
+    for (int i = 0; i < 2; i++) home.installRecovered(RUN);
     home.rollBack(RUN);
     assertThat(NodeDirectoryReader.read(node.directory()).endPosition()).isEqualTo(end);
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(key)))
@@ -76,7 +76,7 @@ class NodeDirectoryTest {
     RaftPosition end = send(node);
     NodeDirectory home = home(node.directory());
     String state = home.changeStamp();
-    home.quarantine(RUN, state, end);
+    home.quarantineOld(RUN, state, end);
     for (int i = 0; i < 2; i++) home.rollBack(RUN);
     assertThat(home.changeStamp()).isEqualTo(state);
     assertThat(directory.toFile().list()).containsExactlyInAnyOrder("node1", "ready");
@@ -88,7 +88,7 @@ class NodeDirectoryTest {
     RaftPosition end = send(node);
     String state = home(node.directory()).changeStamp();
     node.openSegment(1, 10, 2);
-    assertThatThrownBy(() -> home(node.directory()).quarantine(RUN, state, end))
+    assertThatThrownBy(() -> home(node.directory()).quarantineOld(RUN, state, end))
         .isInstanceOf(BackstayException.class)
         .hasMessageContaining("has run since");
     assertThat(node.read().endPosition()).isEqualTo(new RaftPosition(2, 10));
@@ -99,8 +99,8 @@ class NodeDirectoryTest {
     NodeDirectoryBuilder node = node();
     RaftPosition end = send(node);
     NodeDirectory home = home(node.directory());
-    home.write(RUN, "%016d-%016d".formatted(end.index(), end.index()), 0, new byte[8]);
-    assertThatThrownBy(() -> home.quarantine(RUN, home.changeStamp(), end))
+    home.writeRecoveredFile(RUN, "%016d-%016d".formatted(end.index(), end.index()), 0, new byte[8]);
+    assertThatThrownBy(() -> home.quarantineOld(RUN, home.changeStamp(), end))
         .hasMessageContaining("differs from what was sent");
     assertThat(node.directory()).exists();
   }
@@ -116,8 +116,8 @@ class NodeDirectoryTest {
   @Test
   void theDirectoryOfARunningNodeIsRefused() {
     NodeDirectoryBuilder node = node();
-    assertThatThrownBy(
-            () -> NodeDirectory.find(node.directory(), _ -> Optional.of("process 7 (lxd)")))
+    assertThatThrownBy(() ->
+            NodeDirectory.requireStoppedNode(node.directory(), _ -> Optional.of("process 7 (lxd)")))
         .isInstanceOf(BackstayException.class)
         .hasMessageContaining("is still running");
   }
@@ -128,11 +128,11 @@ class NodeDirectoryTest {
     NodeDirectoryBuilder node = node();
     RaftPosition end = send(node);
     NodeDirectory home = home(node.directory());
-    home.quarantine(RUN, home.changeStamp(), end);
+    home.quarantineOld(RUN, home.changeStamp(), end);
     Files.createDirectory(node.directory());
-    assertThatThrownBy(() -> home.install(RUN)).hasMessageContaining("started too early");
+    assertThatThrownBy(() -> home.installRecovered(RUN)).hasMessageContaining("started too early");
     Files.delete(node.directory());
-    home.install(RUN);
+    home.installRecovered(RUN);
     assertThat(NodeDirectoryReader.read(node.directory()).endPosition()).isEqualTo(end);
   }
 
@@ -141,8 +141,9 @@ class NodeDirectoryTest {
     NodeDirectoryBuilder node = node();
     RaftPosition end = send(node);
     NodeDirectory home = home(node.directory());
-    home.quarantine(RUN, home.changeStamp(), end);
-    assertThatThrownBy(() -> NodeDirectory.find(node.directory(), _ -> Optional.empty()))
+    home.quarantineOld(RUN, home.changeStamp(), end);
+    assertThatThrownBy(
+            () -> NodeDirectory.requireStoppedNode(node.directory(), _ -> Optional.empty()))
         .satisfies(
             e -> assertThat(((BackstayException) e).error().next()).contains("node1.old-" + RUN));
   }
@@ -152,9 +153,9 @@ class NodeDirectoryTest {
   void theDirectoryBehindALinkIsExchangedInsteadOfTheLink() throws Exception {
     NodeDirectoryBuilder node = node();
     Path link = Files.createSymbolicLink(directory.resolve("current"), Path.of("node1"));
-    NodeDirectory found = NodeDirectory.find(link, _ -> Optional.empty());
+    NodeDirectory found = NodeDirectory.requireStoppedNode(link, _ -> Optional.empty());
     assertThat(found.path()).isEqualTo(node.directory().toRealPath());
-    found.quarantine(RUN, found.changeStamp(), send(node));
+    found.quarantineOld(RUN, found.changeStamp(), send(node));
     assertThat(home(link).path()).isEqualTo(found.path());
   }
 
@@ -164,7 +165,7 @@ class NodeDirectoryTest {
     NodeDirectory home = home(node().directory());
     Path elsewhere = Files.createDirectory(directory.resolve("elsewhere"));
     Files.createSymbolicLink(Path.of(home.path() + ".recovered-" + RUN), elsewhere);
-    assertThatThrownBy(() -> home.write(RUN, "metadata1", 0, new byte[1]))
+    assertThatThrownBy(() -> home.writeRecoveredFile(RUN, "metadata1", 0, new byte[1]))
         .hasMessageContaining("a link where the new directory should be");
     assertThat(elsewhere).isEmptyDirectory();
   }
@@ -174,13 +175,15 @@ class NodeDirectoryTest {
   void aDirectoryThatAnotherUserCouldExchangeIsRefused() throws Exception {
     NodeDirectoryBuilder node = node();
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xrwx"));
-    assertThatThrownBy(() -> NodeDirectory.find(node.directory(), _ -> Optional.empty()))
+    assertThatThrownBy(
+            () -> NodeDirectory.requireStoppedNode(node.directory(), _ -> Optional.empty()))
         .isInstanceOf(BackstayException.class)
         .hasMessageContaining("another user could replace");
-    assertThatThrownBy(() -> home(node.directory()).write(RUN, "metadata1", 0, new byte[1]))
+    assertThatThrownBy(
+            () -> home(node.directory()).writeRecoveredFile(RUN, "metadata1", 0, new byte[1]))
         .hasMessageContaining("another user could replace");
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
-    NodeDirectory.find(node.directory(), _ -> Optional.empty());
+    NodeDirectory.requireStoppedNode(node.directory(), _ -> Optional.empty());
   }
 
   @Test

@@ -52,7 +52,7 @@ class RandomClusterIT {
     for (int i = 0; i < count; i++) nodes.add(new Node());
     List<Long> acknowledged = run(random, nodes);
 
-    List<NodeCopy> copies = new ArrayList<>();
+    List<NodeDirectoryCopy> copies = new ArrayList<>();
     for (int i = 0; i < count; i++) {
       if (random.nextInt(4) == 0) continue;
       NodeDirectoryBuilder files = files(random, parent, i + 1, nodes.get(i), count);

@@ -43,7 +43,7 @@ class RecoverableStateIT {
     two.closedSegment(1, 10, 1).closedSegment(11, 12, 2);
     assertThat(newest(one, two).position()).isEqualTo(new RaftPosition(2, 12));
     assertThat(newest(one, two).newestCopies())
-        .extracting(NodeCopy::directory)
+        .extracting(NodeDirectoryCopy::directory)
         .containsExactly(two.directory());
   }
 
@@ -57,16 +57,19 @@ class RecoverableStateIT {
             .getFirst()
             .directory();
     one.closedSegment(1, 20, 1);
-    NodeCopy recovered = NodeDirectoryReader.read(made);
-    assertThat(RecoverableState.assemble(List.of(one.read(), recovered)).orElseThrow().split())
+    NodeDirectoryCopy recovered = NodeDirectoryReader.read(made);
+    assertThat(
+            RecoverableState.assemble(List.of(one.read(), recovered))
+                .orElseThrow()
+                .detectSplitCluster())
         .isEmpty();
     one.closedSegment(21, 90, 5000);
     two.closedSegment(1, 15, 1);
     RecoverableState recoverableState =
         RecoverableState.assemble(List.of(one.read(), two.read(), recovered)).orElseThrow();
     assertThat(recoverableState.completeness()).isEqualTo(Completeness.SPLIT);
-    assertThat(recoverableState.split().orElseThrow().old())
-        .extracting(NodeCopy::directory)
+    assertThat(recoverableState.detectSplitCluster().orElseThrow().old())
+        .extracting(NodeDirectoryCopy::directory)
         .containsExactly(one.directory());
     assertThatThrownBy(recoverableState::requireOneCluster)
         .hasMessageContaining("two different clusters");
@@ -84,7 +87,7 @@ class RecoverableStateIT {
     RecoverableState recoverableState = newest(one, two, three);
 
     assertThat(recoverableState.completeness()).isEqualTo(Completeness.SPLIT);
-    assertThat(recoverableState.split().orElseThrow().index()).isEqualTo(11);
+    assertThat(recoverableState.detectSplitCluster().orElseThrow().index()).isEqualTo(11);
     assertThatThrownBy(recoverableState::requireOneCluster)
         .hasMessageContaining("two different clusters");
   }

@@ -7,13 +7,13 @@ import io.backstay.gateway.api.ApiRoutes;
 import io.backstay.gateway.auth.Authenticator;
 import io.backstay.gateway.http.ApiCall;
 import io.backstay.gateway.http.WebServer;
-import io.backstay.gateway.survey.GatewayConnection;
+import io.backstay.gateway.survey.GatewayGroupConnection;
 import io.backstay.gateway.survey.HostReportCache;
 import io.backstay.gateway.survey.SurveyPoller;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
+import io.backstay.model.ConsoleEndpoint;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.WebAddress;
 import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
@@ -33,8 +33,8 @@ import java.security.KeyPair;
  * page.
  */
 public final class Gateway implements AutoCloseable {
-  private final WebAddress address;
-  private final GatewayConnection connection;
+  private final ConsoleEndpoint address;
+  private final GatewayGroupConnection connection;
   private final HostReportCache reports;
   private final Authenticator authenticator;
   private final SurveyPoller surveyPoller;
@@ -47,7 +47,7 @@ public final class Gateway implements AutoCloseable {
   public record Context(
       String group,
       String catalogAddress,
-      WebAddress address,
+      ConsoleEndpoint address,
       ServerRpc servers,
       SignatureVerifier authority,
       KeyPair key,
@@ -58,7 +58,8 @@ public final class Gateway implements AutoCloseable {
     Env env = context.env();
     this.address = context.address();
     this.connection =
-        new GatewayConnection(context.group(), context.catalogAddress(), context.servers(), env);
+        new GatewayGroupConnection(
+            context.group(), context.catalogAddress(), context.servers(), env);
     this.reports = new HostReportCache(connection);
     this.authenticator =
         new Authenticator(
@@ -85,7 +86,7 @@ public final class Gateway implements AutoCloseable {
     connection.awaitFirstView();
     web.start();
     surveyPoller.start();
-    authenticator.start();
+    authenticator.startCatalogRetries();
   }
 
   /** Answers a command from the group. The caller has checked the sender's role. */
@@ -93,7 +94,7 @@ public final class Gateway implements AutoCloseable {
       throws BackstayException, IOException, InterruptedException {
     return switch (command) {
       case Command.PrepareLogin(Bytes certificate) -> {
-        authenticator.registerCertificate(certificate);
+        authenticator.registerLinkSigner(certificate);
         surveyPoller.wake();
         yield new Reply.ConsoleUrl(address.origin());
       }

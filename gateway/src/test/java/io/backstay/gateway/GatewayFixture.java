@@ -8,13 +8,13 @@ import io.backstay.authority.Signer;
 import io.backstay.catalog.CatalogService;
 import io.backstay.catalog.CatalogSigner;
 import io.backstay.client.connection.ClientConnection;
-import io.backstay.client.console.ConsoleClient;
+import io.backstay.client.console.AccessTokenClient;
 import io.backstay.fake.MemoryDisk;
 import io.backstay.model.BackstayException;
+import io.backstay.model.ConsoleEndpoint;
 import io.backstay.model.RevocationList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.WebAddress;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
 import io.backstay.platform.Env;
@@ -109,8 +109,8 @@ public final class GatewayFixture implements ClientConnection, ServerRpc, AutoCl
               new ServerRecord(name, Role.GATEWAY, "h1", "h1:2", "")
                   .withKey(PeerUri.keyHash(key.getPublic())),
               0));
-      WebAddress address =
-          new WebAddress(
+      ConsoleEndpoint address =
+          new ConsoleEndpoint(
               "127.0.0.1:0", Optional.of("https://backup.example.org"), Optional.empty());
       gateways.put(
           name,
@@ -141,8 +141,8 @@ public final class GatewayFixture implements ClientConnection, ServerRpc, AutoCl
     return gateways.get(name);
   }
 
-  public ConsoleClient console() {
-    return new ConsoleClient(this);
+  public AccessTokenClient console() {
+    return new AccessTokenClient(this);
   }
 
   /** An HTTP response. */
@@ -259,7 +259,7 @@ public final class GatewayFixture implements ClientConnection, ServerRpc, AutoCl
   }
 
   @Override
-  public String catalogName() {
+  public String firstCatalogNodeName() {
     return "c0";
   }
 

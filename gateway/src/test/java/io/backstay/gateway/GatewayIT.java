@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.authority.PeerUri;
-import io.backstay.client.console.ConsoleClient;
+import io.backstay.client.console.AccessTokenClient;
 import io.backstay.client.console.TokenCodec;
 import io.backstay.client.server.ServerClient;
-import io.backstay.client.status.HostInfo;
+import io.backstay.client.status.HostInspection;
 import io.backstay.client.status.HostReport;
 import io.backstay.fake.Await;
 import io.backstay.gateway.GatewayFixture.HttpResult;
@@ -78,8 +78,8 @@ class GatewayIT {
     group.close();
   }
 
-  private static ConsoleClient.TokenRequest tokenRequest(String volumes, Right... rights) {
-    return new ConsoleClient.TokenRequest("bob", Set.of(rights), volumes, Optional.empty());
+  private static AccessTokenClient.TokenRequest tokenRequest(String volumes, Right... rights) {
+    return new AccessTokenClient.TokenRequest("bob", Set.of(rights), volumes, Optional.empty());
   }
 
   private String link() throws Exception {
@@ -206,7 +206,7 @@ class GatewayIT {
     TokenCodec.BearerToken real = TokenCodec.BearerToken.parse(signIn("g0"));
     TokenCodec.BearerToken other = TokenCodec.BearerToken.parse(signIn("g0"));
 
-    for (var receipt : List.of(Optional.<TokenCodec.ExchangeReceipt>empty(), other.receipt()))
+    for (var receipt : List.of(Optional.<TokenCodec.LinkExchangeReceipt>empty(), other.receipt()))
       assertThat(
               session("g0", new TokenCodec.BearerToken(real.signedToken(), receipt).encode())
                   .error())
@@ -294,7 +294,7 @@ class GatewayIT {
     String form = "Content-Type: application/x-www-form-urlencoded";
 
     for (Route route : ApiRoutes.ROUTES) {
-      if (route.access() == Route.Access.ANONYMOUS) continue;
+      if (route.access() == Route.RequiredAccess.ANONYMOUS) continue;
       String line = route.method() + " " + Route.PREFIX + route.path().replace("{volume}", "vol0");
       assertThat(group.send("g0", line, "", form).status()).as(line).isEqualTo(401);
       if (route.access().right().isPresent())
@@ -315,7 +315,7 @@ class GatewayIT {
             .isEqualTo(403);
     }
     assertThat(ApiRoutes.ROUTES)
-        .filteredOn(route -> route.access() == Route.Access.ANONYMOUS)
+        .filteredOn(route -> route.access() == Route.RequiredAccess.ANONYMOUS)
         .extracting(Route::path)
         .containsExactly("/session");
     assertThat(get("g0", "/api/v1/overview", others).json().path("servers")).isEmpty();
@@ -335,7 +335,8 @@ class GatewayIT {
   @Test
   void signingOutAndRevokingEndATokenAtAllGateways() throws Exception {
     String signedOut = signIn("g0");
-    ConsoleClient.IssuedToken revoked = group.console().issueToken(tokenRequest("*", Right.SEE));
+    AccessTokenClient.IssuedToken revoked =
+        group.console().issueToken(tokenRequest("*", Right.SEE));
     String kept = signIn("g0");
 
     assertThat(
@@ -535,8 +536,8 @@ class GatewayIT {
 
   private Reply report(String sender, Role role, String node, String directory) throws Exception {
     // The gateway must be able to decode a report in which boolean fields are false.
-    HostInfo.LocalProcess process =
-        new HostInfo.LocalProcess(
+    HostInspection.LocalProcess process =
+        new HostInspection.LocalProcess(
             Optional.of(7L),
             false,
             false,
@@ -545,8 +546,8 @@ class GatewayIT {
             "a0.log",
             Optional.empty(),
             Optional.empty());
-    HostInfo info =
-        new HostInfo(
+    HostInspection info =
+        new HostInspection(
             Map.of("a0", process),
             0,
             Map.of(),

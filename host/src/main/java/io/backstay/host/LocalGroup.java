@@ -4,12 +4,12 @@ import io.backstay.client.GroupClient;
 import io.backstay.client.connection.NoOperatorKeyException;
 import io.backstay.client.connection.VolumeLookup;
 import io.backstay.client.status.Diagnosis;
-import io.backstay.client.status.HostInfo;
+import io.backstay.client.status.HostInspection;
 import io.backstay.device.DirectoryOwnerCheck;
 import io.backstay.host.bucket.BucketAdmin;
 import io.backstay.host.bucket.BucketSettingsStore;
 import io.backstay.host.connection.GroupConnection;
-import io.backstay.host.connection.LostServers;
+import io.backstay.host.connection.LostServerDirectories;
 import io.backstay.host.failure.SimulatedFailureStore;
 import io.backstay.host.group.DamagedGroupException;
 import io.backstay.host.group.GroupFile;
@@ -104,18 +104,18 @@ public final class LocalGroup implements Closeable {
    * @return the archive to read from; null to choose as a restore does
    * @throws UnreachableException if this host has neither an operator key nor such an archive
    */
-  public String prepareReading(String volume, String named)
+  public String prepareArchiveAccess(String volume, String named)
       throws BackstayException, IOException, InterruptedException {
     GroupFile file = requireRunning();
-    if (file.isFirstHost() || connection().operator().exist()) return named;
+    if (file.isFirstHost() || connection().operatorCredentials().exist()) return named;
     Optional<String> archive =
-        VolumeLookup.find(connection().servers(file), volume).allArchives().stream()
-            .filter(copy -> file.hasServer(copy) && (named == null || named.equals(copy)))
+        VolumeLookup.require(connection().serverRpc(file), volume).allArchives().stream()
+            .filter(copy -> file.hasLocalServer(copy) && (named == null || named.equals(copy)))
             .findFirst();
     if (archive.isEmpty())
       throw new UnreachableException(
           "this host has no operator key",
-          new NoOperatorKeyException(file.firstCatalogNode().addressHost()));
+          new NoOperatorKeyException(file.firstHostNode().addressHost()));
     synchronized (this) {
       connection.close();
       connection = new GroupConnection(layout, env, archive);
@@ -149,9 +149,9 @@ public final class LocalGroup implements Closeable {
     List<String> broken = files.brokenFiles();
     if (GroupFilesChecker.blocksCommands(broken))
       return Diagnosis.ofSingleProblem(
-          env.now(), HostInfo.damagedFilesProblem(layout.directory().toString(), broken));
+          env.now(), HostInspection.damagedFilesProblem(layout.directory().toString(), broken));
     GroupFile file = readGroupFile();
-    boolean isLost = !LostServers.find(layout, file).names().isEmpty();
+    boolean isLost = !LostServerDirectories.find(layout, file).names().isEmpty();
     if (!isLost && isStopped(file)) return Diagnosis.ofStoppedGroup(env.now(), file.group());
     // A repair may have replaced keys and addresses since the last call.
     try (GroupConnection fresh = new GroupConnection(layout, env)) {
@@ -185,11 +185,12 @@ public final class LocalGroup implements Closeable {
       throws IOException, InterruptedException, BackstayException {
     if (!KitSourceFile.isIntact(layout.groupFile())) return;
     GroupFile file = readGroupFile();
-    String catalog = file.firstCatalogNode().name();
+    String catalog = file.firstHostNode().name();
     boolean runs = controller.findProcess(catalog).isPresent();
     if (new CatalogLossHandler(layout, file).usesRaft()) return; // A leader brings it up to date.
-    if (file.hosts().isEmpty() || !file.hasServer(catalog) || (runs && !replaced.contains(catalog)))
-      return;
+    if (file.hosts().isEmpty()
+        || !file.hasLocalServer(catalog)
+        || (runs && !replaced.contains(catalog))) return;
     try {
       new CatalogCopyFetcher(env).fetch(layout);
     } catch (IOException e) {
@@ -200,7 +201,7 @@ public final class LocalGroup implements Closeable {
         && new CatalogLossHandler(layout, file)
             .checkFiles()
             .filter(CatalogLossHandler.Loss::isStale)
-            .isPresent()) controller.kill(catalog);
+            .isPresent()) controller.killProcess(catalog);
   }
 
   /** A running server may still be serving clients from open files that are already deleted. */
@@ -246,7 +247,7 @@ public final class LocalGroup implements Closeable {
               "run the command on the server's host; 'backstay server list' shows which"
                   + " host that is");
     new ServerDirectoryCheck(layout, lost)
-        .replaceLost()
+        .replaceLostWithEmpty()
         .ifPresent(quarantined ->
             onProgress.accept(
                 " the directory of %s contained another server's files; they were moved to %s"
@@ -261,8 +262,8 @@ public final class LocalGroup implements Closeable {
   public List<String> removeServer(String server, Consumer<String> onProgress)
       throws BackstayException, IOException, InterruptedException {
     GroupFile file = requireRunning();
-    ServerRpc servers = connection().servers(file);
-    if (servers.catalog().server(server).isEmpty() && !file.hasServer(server))
+    ServerRpc servers = connection().serverRpc(file);
+    if (servers.catalog().server(server).isEmpty() && !file.hasLocalServer(server))
       throw ErrorCode.UNKNOWN_SERVER
           .exception("there is no server '%s'".formatted(server))
           .next("to see the group's servers: backstay status");
@@ -276,14 +277,17 @@ public final class LocalGroup implements Closeable {
     GroupFile file = readGroupFile();
     try (TemporalValidator check =
         new TemporalValidator(
-            access, namespace, file.group(), OperatorCredentials.ofMember(layout, file).ca())) {
+            access,
+            namespace,
+            file.group(),
+            OperatorCredentials.forTemporalClient(layout, file).ca())) {
       return check.run();
     }
   }
 
   /** Ends all simulated failures, and waits long enough for the servers to notice. */
   public void endSimulatedFailures() throws IOException, InterruptedException {
-    layout.simulatedFailures().clear();
+    layout.simulatedFailureStore().clear();
     env.sleep(SimulatedFailureStore.POLL_INTERVAL.multipliedBy(2));
   }
 
@@ -356,7 +360,7 @@ public final class LocalGroup implements Closeable {
   public boolean isStopped(GroupFile file) {
     return !file.isOperatorHost()
         && !controller.isRunning(file)
-        && !GroupConnection.isListening(file.firstCatalogNode().address());
+        && !GroupConnection.isListening(file.firstHostNode().address());
   }
 
   /** Whether this is another host, and the first host's catalog node does not answer. */
@@ -364,7 +368,7 @@ public final class LocalGroup implements Closeable {
     GroupFile file = readGroupFile();
     if (file.isFirstHost()) return false;
     try {
-      connection().requireReachable(file, file.firstCatalogNode());
+      connection().requireReachable(file, file.firstHostNode());
       return false;
     } catch (UnreachableException e) {
       return true;
@@ -390,14 +394,14 @@ public final class LocalGroup implements Closeable {
   }
 
   /** Adds, changes and removes buckets. Only the first host can do that. */
-  public BucketAdmin buckets() throws BackstayException, IOException {
+  public BucketAdmin bucketAdmin() throws BackstayException, IOException {
     GroupFile file = requireRunning();
     if (file.isFirstHost() && Files.isDirectory(layout.caDirectory()))
-      return new BucketAdmin(layout, connection().servers(file), env);
+      return new BucketAdmin(layout, connection().serverRpc(file), env);
     throw ErrorCode.WRONG_STATE
         .exception(
             "a bucket's key belongs in the recovery kit, which only the first host can write")
-        .next("run this command on " + file.firstCatalogNode().addressHost());
+        .next("run this command on " + file.firstHostNode().addressHost());
   }
 
   /**
@@ -409,7 +413,7 @@ public final class LocalGroup implements Closeable {
   public boolean distributeBucketSettings()
       throws BackstayException, IOException, InterruptedException {
     if (!new BucketSettingsStore(layout).hasBuckets() || isStopped(readGroupFile())) return false;
-    new BucketAdmin(layout, connection().servers(readGroupFile()), env).distributeSettings();
+    new BucketAdmin(layout, connection().serverRpc(readGroupFile()), env).distributeSettings();
     return true;
   }
 }

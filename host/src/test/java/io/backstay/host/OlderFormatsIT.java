@@ -3,7 +3,7 @@ package io.backstay.host;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.host.connection.LostServers;
+import io.backstay.host.connection.LostServerDirectories;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupOptions;
@@ -54,7 +54,7 @@ class OlderFormatsIT {
 
     assertThatThrownBy(new ServerDirectoryCheck(layout, server)::claim)
         .hasMessageContaining(REFUSED);
-    assertThat(LostServers.find(layout, file).names()).isEmpty();
+    assertThat(LostServerDirectories.find(layout, file).names()).isEmpty();
     try (LocalGroup group = LocalGroup.of(directory)) {
       assertThatThrownBy(() -> group.up(GroupOptions.DEFAULT, List.of(server), _ -> {}))
           .hasMessageContaining(REFUSED);

@@ -39,12 +39,12 @@ final class DeviceIdResolver {
     Path real = sys.toRealPath();
     Optional<Path> file = DeviceStackResolver.backingFile(real);
     if (file.isPresent()) {
-      String offset = DeviceStackResolver.text(real.resolve("loop/offset"));
+      String offset = DeviceStackResolver.readText(real.resolve("loop/offset"));
       return "loop device over %s from byte %s".formatted(ofFile(file.get().toRealPath()), offset);
     }
     if (Files.exists(real.resolve("partition"))) {
-      String disk = ofDevice(DeviceStackResolver.text(real.resolveSibling("dev")));
-      String start = DeviceStackResolver.text(real.resolve("start"));
+      String disk = ofDevice(DeviceStackResolver.readText(real.resolveSibling("dev")));
+      String start = DeviceStackResolver.readText(real.resolve("start"));
       return disk.isEmpty() ? "" : "partition from sector %s of %s".formatted(start, disk);
     }
     return hardwareId(real).map(id -> "disk " + id.value()).orElse("");
@@ -61,7 +61,7 @@ final class DeviceIdResolver {
   static Optional<HardwareId> hardwareId(Path disk) throws IOException {
     for (String attribute : OWN) {
       Path file = disk.resolve(attribute);
-      String value = Files.isReadable(file) ? DeviceStackResolver.text(file) : "";
+      String value = Files.isReadable(file) ? DeviceStackResolver.readText(file) : "";
       if (!value.isEmpty()) return Optional.of(new HardwareId(attribute, value));
     }
     return Optional.empty();

@@ -73,9 +73,9 @@ final class DeviceStackResolver {
     Path real = sys.toRealPath();
     if (isAttachedVolume(real)) bytes.add(DeviceStack.ATTACHED);
     if (Files.exists(real.resolve("partition")))
-      addDevice(bytes, containers, text(real.resolveSibling("dev")), layer + 1);
-    for (Path slave : list(real.resolve("slaves")))
-      addDevice(bytes, containers, text(slave.resolve("dev")), layer + 1);
+      addDevice(bytes, containers, readText(real.resolveSibling("dev")), layer + 1);
+    for (Path slave : listDirectory(real.resolve("slaves")))
+      addDevice(bytes, containers, readText(slave.resolve("dev")), layer + 1);
     Optional<Path> file = backingFile(real);
     if (file.isPresent()) addTo(bytes, containers, file.get().toRealPath(), layer + 1);
   }
@@ -89,15 +89,16 @@ final class DeviceStackResolver {
     Path sys = DEVICES.resolve(device);
     if (!Files.exists(sys)) return disks;
     Path real = sys.toRealPath();
-    if (Files.exists(real.resolve("partition"))) return disksOf(text(real.resolveSibling("dev")));
-    for (Path slave : list(real.resolve("slaves")))
-      disks.addAll(disksOf(text(slave.resolve("dev"))));
+    if (Files.exists(real.resolve("partition")))
+      return disksOf(readText(real.resolveSibling("dev")));
+    for (Path slave : listDirectory(real.resolve("slaves")))
+      disks.addAll(disksOf(readText(slave.resolve("dev"))));
     if (disks.isEmpty()) disks.add(real.getFileName().toString());
     return disks;
   }
 
   private static boolean isAttachedVolume(Path sys) {
-    return new KernelDisk(sys.getFileName().toString()).backend().isPresent();
+    return new KernelDisk(sys.getFileName().toString()).attachmentId().isPresent();
   }
 
   /**
@@ -107,7 +108,7 @@ final class DeviceStackResolver {
   static Optional<Path> backingFile(Path sys) throws IOException {
     Path file = sys.resolve("loop/backing_file");
     if (!Files.isReadable(file) || isAttachedVolume(sys)) return Optional.empty();
-    return Optional.of(Path.of(text(file))).filter(Files::exists);
+    return Optional.of(Path.of(readText(file))).filter(Files::exists);
   }
 
   /** Uses the mount table if the file system has a device number of its own, as btrfs does. */
@@ -136,10 +137,11 @@ final class DeviceStackResolver {
     Path sys = DEVICES.resolve(device);
     if (!Files.exists(sys)) return Optional.empty();
     Path real = sys.toRealPath();
-    List<Path> above = new ArrayList<>(list(real.resolve("holders")));
-    for (Path path : list(real)) if (Files.exists(path.resolve("partition"))) above.add(path);
+    List<Path> above = new ArrayList<>(listDirectory(real.resolve("holders")));
+    for (Path path : listDirectory(real))
+      if (Files.exists(path.resolve("partition"))) above.add(path);
     for (Path holder : above) {
-      Optional<String> found = userOf(text(holder.resolve("dev")));
+      Optional<String> found = userOf(readText(holder.resolve("dev")));
       if (found.isPresent())
         return Optional.of("in use: its part " + deviceName(holder) + " is " + found.get());
       if (!Files.exists(holder.resolve("partition")))
@@ -155,13 +157,13 @@ final class DeviceStackResolver {
   }
 
   private static Optional<String> loopDeviceOf(KernelFileId file) throws IOException {
-    for (Path device : list(Path.of("/sys/block"))) {
+    for (Path device : listDirectory(Path.of("/sys/block"))) {
       if (!device.getFileName().toString().startsWith("loop")) continue;
       Optional<Path> backing = backingFile(device);
       if (backing.isEmpty() || !KernelFileId.of(backing.get()).inode().equals(file.inode()))
         continue;
       String user =
-          userOf(text(device.resolve("dev"))).map(value -> ", which is " + value).orElse("");
+          userOf(readText(device.resolve("dev"))).map(value -> ", which is " + value).orElse("");
       return Optional.of("attached as /dev/" + device.getFileName() + user);
     }
     return Optional.empty();
@@ -177,10 +179,10 @@ final class DeviceStackResolver {
   /** The device-mapper name if there is one, such as "vg0-data" instead of "dm-3". */
   static String deviceName(Path sys) throws IOException {
     Path mapped = sys.resolve("dm/name");
-    return Files.isReadable(mapped) ? text(mapped) : sys.getFileName().toString();
+    return Files.isReadable(mapped) ? readText(mapped) : sys.getFileName().toString();
   }
 
-  static List<Path> list(Path directory) throws IOException {
+  static List<Path> listDirectory(Path directory) throws IOException {
     if (!Files.isDirectory(directory)) return List.of();
     try (DirectoryStream<Path> entries = Files.newDirectoryStream(directory)) {
       List<Path> all = new ArrayList<>();
@@ -190,7 +192,7 @@ final class DeviceStackResolver {
     }
   }
 
-  static String text(Path path) throws IOException {
+  static String readText(Path path) throws IOException {
     return Files.readString(path).strip();
   }
 }

@@ -40,7 +40,7 @@ public final class DeviceUseScanner {
 
   /** Matches mounts by device number or by path, because Btrfs reports a synthetic number. */
   private List<Path> mountPoints(Path part) throws IOException {
-    String number = DeviceStackResolver.text(part.resolve("dev"));
+    String number = DeviceStackResolver.readText(part.resolve("dev"));
     return mounts.stream()
         .filter(mount -> mount.device().equals(number) || mount.source().equals(node(part)))
         .map(mount -> Path.of(mount.mountPoint()))
@@ -55,7 +55,7 @@ public final class DeviceUseScanner {
       points.forEach(point -> users.add("mounted at " + point));
       if (points.isEmpty() && hasFileSystem(part))
         users.add("mounted in a container, or still busy after a lazy unmount");
-      for (Path holder : DeviceStackResolver.list(part.resolve("holders")))
+      for (Path holder : DeviceStackResolver.listDirectory(part.resolve("holders")))
         users.add("used by " + DeviceStackResolver.deviceName(holder));
     }
     if (!users.isEmpty()) return users;
@@ -77,7 +77,7 @@ public final class DeviceUseScanner {
 
   /** ext4, XFS and others list their devices in /sys/fs, whichever namespace has the mount. */
   private static boolean hasFileSystem(Path part) throws IOException {
-    return DeviceStackResolver.list(Path.of("/sys/fs")).stream()
+    return DeviceStackResolver.listDirectory(Path.of("/sys/fs")).stream()
         .anyMatch(
             type -> !type.endsWith("cgroup") && Files.exists(type.resolve(part.getFileName())));
   }
@@ -89,7 +89,7 @@ public final class DeviceUseScanner {
   private Map<String, Set<Path>> openers() throws IOException {
     if (openers.isPresent()) return openers.get();
     Map<String, Set<Path>> found = new HashMap<>();
-    for (Path process : DeviceStackResolver.list(Path.of("/proc")))
+    for (Path process : DeviceStackResolver.listDirectory(Path.of("/proc")))
       if (Character.isDigit(process.getFileName().toString().charAt(0)))
         for (String path : openPaths(process))
           found.computeIfAbsent(path, _ -> new TreeSet<>()).add(process);
@@ -100,7 +100,7 @@ public final class DeviceUseScanner {
   private static List<String> openPaths(Path process) {
     List<Path> links = new ArrayList<>(List.of(process.resolve("cwd")));
     try {
-      links.addAll(DeviceStackResolver.list(process.resolve("fd")));
+      links.addAll(DeviceStackResolver.listDirectory(process.resolve("fd")));
     } catch (IOException | DirectoryIteratorException e) {
       return List.of(); // The process has exited.
     }
@@ -121,7 +121,7 @@ public final class DeviceUseScanner {
     List<String> names = new ArrayList<>();
     for (Path process : processes) {
       try {
-        String name = DeviceStackResolver.text(process.resolve("comm"));
+        String name = DeviceStackResolver.readText(process.resolve("comm"));
         if (!Set.of("systemd-udevd", "(udev-worker)").contains(name))
           names.add("%s (pid %s)".formatted(name, process.getFileName()));
       } catch (IOException e) {

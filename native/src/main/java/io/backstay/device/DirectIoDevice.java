@@ -44,25 +44,25 @@ final class DirectIoDevice implements BlockDevice {
    */
   private static final int CACHED_WRITE_BYTES_MAX = 32 << 10;
 
-  enum Access {
+  enum OpenMode {
     READ_ONLY,
     WRITABLE
   }
 
   private final LinuxFile file;
-  private final Access access;
+  private final OpenMode openMode;
   private final AtomicLong sizeBytes;
   private final int alignmentBytes;
   private final InterruptSafeChannel channel;
 
   private DirectIoDevice(
       LinuxFile file,
-      Access access,
+      OpenMode openMode,
       long sizeBytes,
       int alignmentBytes,
       InterruptSafeChannel channel) {
     this.file = file;
-    this.access = access;
+    this.openMode = openMode;
     this.sizeBytes = new AtomicLong(sizeBytes);
     this.alignmentBytes = alignmentBytes;
     this.channel = channel;
@@ -71,25 +71,25 @@ final class DirectIoDevice implements BlockDevice {
   /**
    * Takes ownership of the file. It is closed with the device, or immediately if this call fails.
    */
-  static DirectIoDevice wrap(LinuxFile file, FileKind kind, Access access) throws IOException {
-    return wrap(file, kind, access, CacheMode.DIRECT);
+  static DirectIoDevice wrap(LinuxFile file, FileKind kind, OpenMode openMode) throws IOException {
+    return wrap(file, kind, openMode, CacheMode.DIRECT);
   }
 
-  static DirectIoDevice wrap(LinuxFile file, FileKind kind, Access access, CacheMode caching)
+  static DirectIoDevice wrap(LinuxFile file, FileKind kind, OpenMode openMode, CacheMode caching)
       throws IOException {
     try {
       long sizeBytes = file.sizeBytes();
       int alignment = caching == CacheMode.CACHED ? 1 : alignment(file, kind);
       if (alignment > 1) {
         try {
-          InterruptSafeChannel direct = channel(file, access, directOption());
-          return new DirectIoDevice(file, access, sizeBytes, alignment, direct);
+          InterruptSafeChannel direct = channel(file, openMode, directOption());
+          return new DirectIoDevice(file, openMode, sizeBytes, alignment, direct);
         } catch (FileSystemException | UnsupportedOperationException e) {
           // Assume that the file system does not support direct IO. Any other error will recur in
           // the next call.
         }
       }
-      return new DirectIoDevice(file, access, sizeBytes, 1, channel(file, access));
+      return new DirectIoDevice(file, openMode, sizeBytes, 1, channel(file, openMode));
     } catch (IOException | RuntimeException e) {
       file.close();
       throw e;
@@ -258,7 +258,7 @@ final class DirectIoDevice implements BlockDevice {
   }
 
   private void requireWritable() {
-    if (access == Access.READ_ONLY)
+    if (openMode == OpenMode.READ_ONLY)
       throw new IllegalStateException(file.path() + " was opened read-only");
   }
 
@@ -285,11 +285,11 @@ final class DirectIoDevice implements BlockDevice {
     throw new UnsupportedOperationException("this JDK lacks ExtendedOpenOption.DIRECT");
   }
 
-  private static InterruptSafeChannel channel(LinuxFile file, Access access, OpenOption... more)
+  private static InterruptSafeChannel channel(LinuxFile file, OpenMode openMode, OpenOption... more)
       throws IOException {
     List<OpenOption> options = new ArrayList<>(List.of(more));
     options.add(StandardOpenOption.READ);
-    if (access == Access.WRITABLE) options.add(StandardOpenOption.WRITE);
+    if (openMode == OpenMode.WRITABLE) options.add(StandardOpenOption.WRITE);
     Path path = Path.of(file.pathOfDescriptor());
     return new InterruptSafeChannel(
         file.path(), () -> FileChannel.open(path, options.toArray(OpenOption[]::new)));

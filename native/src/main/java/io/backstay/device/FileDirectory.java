@@ -1,6 +1,6 @@
 package io.backstay.device;
 
-import io.backstay.device.DirectIoDevice.Access;
+import io.backstay.device.DirectIoDevice.OpenMode;
 import io.backstay.platform.AppendFile;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.Directory;
@@ -180,12 +180,12 @@ public final class FileDirectory implements Directory {
       file.close();
       throw e;
     }
-    return DirectIoDevice.wrap(file, FileKind.FILE, Access.WRITABLE);
+    return DirectIoDevice.wrap(file, FileKind.FILE, OpenMode.WRITABLE);
   }
 
   @Override
   public BlockDevice openDevice(String name) throws IOException {
-    return DirectIoDevice.wrap(openFile(name, Syscalls.O_RDWR), FileKind.FILE, Access.WRITABLE);
+    return DirectIoDevice.wrap(openFile(name, Syscalls.O_RDWR), FileKind.FILE, OpenMode.WRITABLE);
   }
 
   @Override
@@ -274,7 +274,7 @@ public final class FileDirectory implements Directory {
   }
 
   private static IOException translateNoSpace(FileSystemException e) {
-    return LinuxFile.isNoSpace(e) ? new NoSpaceException(e.getMessage(), e) : e;
+    return LinuxFile.isNoSpaceError(e) ? new NoSpaceException(e.getMessage(), e) : e;
   }
 
   private static void delete(Path at) throws IOException {

@@ -22,7 +22,7 @@ final class InterruptSafeChannel implements Closeable {
     FileChannel open() throws IOException;
   }
 
-  private interface Operation {
+  private interface ChannelAction {
     int apply(FileChannel channel) throws IOException;
   }
 
@@ -61,13 +61,13 @@ final class InterruptSafeChannel implements Closeable {
     channel.close();
   }
 
-  private int runWithReopen(Operation operation) throws IOException {
+  private int runWithReopen(ChannelAction channelAction) throws IOException {
     boolean interrupted = Thread.interrupted();
     try {
       for (int i = 0; i < RETRIES_MAX; i++) {
         FileChannel current = channel;
         try {
-          return operation.apply(current);
+          return channelAction.apply(current);
         } catch (ClosedByInterruptException e) {
           interrupted = true;
           Thread.interrupted();
@@ -91,7 +91,7 @@ final class InterruptSafeChannel implements Closeable {
     String message =
         "cannot %s %d bytes at offset %d of %s: %s"
             .formatted(attempted, bytes, offset, path, cause.getMessage());
-    return LinuxFile.isNoSpace(cause)
+    return LinuxFile.isNoSpaceError(cause)
         ? new NoSpaceException(message, cause)
         : new IOException(message, cause);
   }

@@ -83,7 +83,8 @@ public final class IsalErasureCode implements ErasureCode {
   }
 
   @Override
-  public void compute(ByteBuffer[] shards, int[] sources, int[] targets, int offset, int length) {
+  public void computeShards(
+      ByteBuffer[] shards, int[] sources, int[] targets, int offset, int length) {
     if (sources.length != data)
       throw new IllegalArgumentException(
           "%d sources are needed, not %s".formatted(data, Arrays.toString(sources)));

@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
  * @param name such as "nbd0"
  */
 public record KernelDisk(String name) {
-  /** The {@link #backend} of every attached volume begins with this. */
+  /** The {@link #attachmentId} of every attached volume begins with this. */
   public static final String BACKEND_PREFIX = "backstay:";
 
   private static final Path DISKS = Path.of("/sys/block");
@@ -25,7 +25,7 @@ public record KernelDisk(String name) {
   private static final List<Integer> COMPLETED_COLUMNS = List.of(0, 4, 11, 15);
 
   public static List<KernelDisk> all() throws IOException {
-    return DeviceStackResolver.list(DISKS).stream()
+    return DeviceStackResolver.listDirectory(DISKS).stream()
         .map(directory -> new KernelDisk(directory.getFileName().toString()))
         .toList();
   }
@@ -42,7 +42,7 @@ public record KernelDisk(String name) {
    * An NBD device's backend identifier, or the name of a loop device's file, if it marks the device
    * as an attached volume.
    */
-  public Optional<String> backend() {
+  public Optional<String> attachmentId() {
     try {
       String value = read(isLoop() ? "loop/backing_file" : "backend");
       return Optional.of(value.substring(value.lastIndexOf('/') + 1))
@@ -78,7 +78,7 @@ public record KernelDisk(String name) {
   /** The directories in /sys of the disk and of its partitions. */
   List<Path> sysfsDirectories() throws IOException {
     List<Path> parts = new ArrayList<>(List.of(DISKS.resolve(name)));
-    for (Path entry : DeviceStackResolver.list(DISKS.resolve(name)))
+    for (Path entry : DeviceStackResolver.listDirectory(DISKS.resolve(name)))
       if (Files.exists(entry.resolve("partition"))) parts.add(entry);
     return parts;
   }
@@ -88,6 +88,6 @@ public record KernelDisk(String name) {
   }
 
   private String read(String attribute) throws IOException {
-    return DeviceStackResolver.text(DISKS.resolve(name).resolve(attribute));
+    return DeviceStackResolver.readText(DISKS.resolve(name).resolve(attribute));
   }
 }

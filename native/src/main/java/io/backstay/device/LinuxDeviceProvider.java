@@ -1,14 +1,14 @@
 package io.backstay.device;
 
-import io.backstay.device.DirectIoDevice.Access;
+import io.backstay.device.DirectIoDevice.OpenMode;
 import io.backstay.platform.BlankDeviceProbe;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.ChangeStamp;
+import io.backstay.platform.DeviceInUseException;
 import io.backstay.platform.DeviceInfo;
 import io.backstay.platform.DeviceProvider;
 import io.backstay.platform.DeviceStack;
 import io.backstay.platform.Env;
-import io.backstay.platform.InUseException;
 import io.backstay.platform.UnusablePathException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -63,7 +63,7 @@ public final class LinuxDeviceProvider implements DeviceProvider {
   @Override
   public BlockDevice openReadOnly(String path) throws IOException {
     LinuxFile file = LinuxFile.open(absolute(path).toString(), Syscalls.O_RDONLY);
-    return DirectIoDevice.wrap(file, kind(file), Access.READ_ONLY);
+    return DirectIoDevice.wrap(file, kind(file), OpenMode.READ_ONLY);
   }
 
   @Override
@@ -71,7 +71,7 @@ public final class LinuxDeviceProvider implements DeviceProvider {
     Path at = SafeLinkResolver.resolve(absolute(path));
     requireUnattached(at);
     LinuxFile file = openUnclaimed(at);
-    return DirectIoDevice.wrap(file, kind(file), Access.WRITABLE);
+    return DirectIoDevice.wrap(file, kind(file), OpenMode.WRITABLE);
   }
 
   @Override
@@ -103,7 +103,7 @@ public final class LinuxDeviceProvider implements DeviceProvider {
       file.close();
       throw e;
     }
-    return DirectIoDevice.wrap(file, kind, Access.WRITABLE, caching);
+    return DirectIoDevice.wrap(file, kind, OpenMode.WRITABLE, caching);
   }
 
   /**
@@ -122,7 +122,7 @@ public final class LinuxDeviceProvider implements DeviceProvider {
     Optional<String> user =
         isBlockDevice(at.toString()) ? Optional.empty() : DeviceStackResolver.userOf(at);
     if (user.isPresent())
-      throw new InUseException("cannot write to " + at + ": it is " + user.get());
+      throw new DeviceInUseException("cannot write to " + at + ": it is " + user.get());
   }
 
   private static LinuxFile openUnclaimed(Path at) throws IOException {
@@ -130,8 +130,8 @@ public final class LinuxDeviceProvider implements DeviceProvider {
       // For a block device, O_EXCL without O_CREAT fails if another program has claimed the device.
       int claim = isBlockDevice(at.toString()) ? Syscalls.O_EXCL : 0;
       return LinuxFile.openToWrite(at, Syscalls.O_RDWR | claim);
-    } catch (InUseException e) {
-      throw new InUseException(
+    } catch (DeviceInUseException e) {
+      throw new DeviceInUseException(
           "cannot write to %s: it is %s"
               .formatted(at, DeviceStackResolver.userOf(at).orElse("open in another process")));
     }
@@ -149,7 +149,7 @@ public final class LinuxDeviceProvider implements DeviceProvider {
       file.close();
       throw e;
     }
-    return DirectIoDevice.wrap(file, FileKind.FILE, Access.WRITABLE);
+    return DirectIoDevice.wrap(file, FileKind.FILE, OpenMode.WRITABLE);
   }
 
   @Override
@@ -160,7 +160,7 @@ public final class LinuxDeviceProvider implements DeviceProvider {
       Optional<LinuxFile> clone = openUnnamed(at);
       if (clone.isEmpty()) return Optional.empty();
       if (clone.get().reflinkFrom(source))
-        return Optional.of(DirectIoDevice.wrap(clone.get(), FileKind.FILE, Access.READ_ONLY));
+        return Optional.of(DirectIoDevice.wrap(clone.get(), FileKind.FILE, OpenMode.READ_ONLY));
       clone.get().close();
       return Optional.empty();
     }
@@ -305,7 +305,8 @@ public final class LinuxDeviceProvider implements DeviceProvider {
       if (Files.isDirectory(parent)) return Path.of(path);
       throw new UnusablePathException("%s: %s is not a directory".formatted(path, parent), e);
     } catch (FileSystemException e) {
-      if (LinuxFile.isUnusable(e)) throw new UnusablePathException(path + ": " + e.getReason(), e);
+      if (LinuxFile.isUnusablePathError(e))
+        throw new UnusablePathException(path + ": " + e.getReason(), e);
       return Path.of(path);
     } catch (InvalidPathException e) {
       throw new UnusablePathException("'" + path + "' is not a path", e);

@@ -1,6 +1,6 @@
 package io.backstay.device;
 
-import io.backstay.platform.InUseException;
+import io.backstay.platform.DeviceInUseException;
 import io.backstay.platform.NoSpaceException;
 import io.backstay.platform.UnusablePathException;
 import java.io.Closeable;
@@ -124,14 +124,14 @@ final class LinuxFile implements Closeable {
   }
 
   /** Whether the JDK's exception means a full disk. The exception has a message but no errno. */
-  static boolean isNoSpace(IOException e) {
+  static boolean isNoSpaceError(IOException e) {
     String text = e instanceof FileSystemException f ? f.getReason() : e.getMessage();
     return Syscalls.errorText(Syscalls.ENOSPC).equals(text)
         || Syscalls.errorText(Syscalls.EDQUOT).equals(text);
   }
 
   /** Whether the JDK's exception means that the path can never be used. */
-  static boolean isUnusable(FileSystemException e) {
+  static boolean isUnusablePathError(FileSystemException e) {
     // Match by prefix, because the message for ELOOP is longer.
     String reason = String.valueOf(e.getReason());
     return UNUSABLE.stream().anyMatch(errno -> reason.startsWith(Syscalls.errorText(errno)));
@@ -154,7 +154,7 @@ final class LinuxFile implements Closeable {
   /** Whether the file belongs to the user of this process and has only one hard link. */
   boolean isExclusivelyOwned() throws IOException {
     Map<String, Object> found = Files.readAttributes(Path.of(pathOfDescriptor()), "unix:uid,nlink");
-    return (int) found.get("uid") == SafeLinkResolver.user() && (int) found.get("nlink") == 1;
+    return (int) found.get("uid") == SafeLinkResolver.currentUid() && (int) found.get("nlink") == 1;
   }
 
   long sizeBytes() throws IOException {
@@ -186,7 +186,7 @@ final class LinuxFile implements Closeable {
 
   /** Logical sector size. Only for a block device. */
   long sectorBytes() throws IOException {
-    return call("find the sector size of", () -> Syscalls.ioctlInt(fd, Syscalls.BLKSSZGET));
+    return call("find the sector size of", () -> Syscalls.ioctlReadInt(fd, Syscalls.BLKSSZGET));
   }
 
   /**
@@ -292,7 +292,7 @@ final class LinuxFile implements Closeable {
     source.closing.readLock().lock();
     try {
       if (source.closed) throw new IOException("cannot clone " + source.path + ": it is closed");
-      return callUnchecked(() -> Syscalls.ioctlNumber(fd, Syscalls.FICLONE, source.fd)) == 0;
+      return callUnchecked(() -> Syscalls.ioctlWithValue(fd, Syscalls.FICLONE, source.fd)) == 0;
     } finally {
       source.closing.readLock().unlock();
     }
@@ -405,7 +405,7 @@ final class LinuxFile implements Closeable {
       case Syscalls.ENOSPC, Syscalls.EDQUOT ->
           new NoSpaceException("cannot %s %s: %s".formatted(attempted, path, cause));
       case Syscalls.EBUSY ->
-          new InUseException("cannot %s %s: %s".formatted(attempted, path, cause));
+          new DeviceInUseException("cannot %s %s: %s".formatted(attempted, path, cause));
       default -> {
         String message = "cannot %s %s: %s".formatted(attempted, path, cause);
         yield UNUSABLE.contains(errno)

@@ -56,7 +56,7 @@ public final class LinuxPoolMounts implements PoolMounts {
     if (DeviceStackResolver.resolve(point).isOnAttachedVolume())
       throw new UnusablePathException(
           path + " is on an attached volume, which cannot hold backups");
-    for (Path entry : DeviceStackResolver.list(point))
+    for (Path entry : DeviceStackResolver.listDirectory(point))
       if (!entry.endsWith("lost+found") && !isEmptyPoolDirectory(entry))
         throw new UnusablePathException(
             "%s is not blank: it contains %s".formatted(path, entry.getFileName()));
@@ -86,7 +86,7 @@ public final class LinuxPoolMounts implements PoolMounts {
     return entry.endsWith(DIRECTORY)
         && Files.isDirectory(entry, LinkOption.NOFOLLOW_LINKS)
         && Files.getOwner(entry).equals(Files.getOwner(Path.of("/proc/self")))
-        && DeviceStackResolver.list(entry).isEmpty();
+        && DeviceStackResolver.listDirectory(entry).isEmpty();
   }
 
   @Override

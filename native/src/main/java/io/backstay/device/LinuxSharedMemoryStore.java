@@ -65,7 +65,7 @@ public final class LinuxSharedMemoryStore implements SharedMemoryStore {
   private static boolean isOurs(Path at) throws IOException {
     return Files.isRegularFile(at, LinkOption.NOFOLLOW_LINKS)
         && (int) Files.getAttribute(at, "unix:uid", LinkOption.NOFOLLOW_LINKS)
-            == SafeLinkResolver.user();
+            == SafeLinkResolver.currentUid();
   }
 
   @Override

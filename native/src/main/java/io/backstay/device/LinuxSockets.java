@@ -12,7 +12,7 @@ public final class LinuxSockets {
    * @param fd descriptor of a stream socket that stays open during the call
    */
   public static int unreadBytes(int fd) throws IOException {
-    long result = Syscalls.ioctlInt(fd, Syscalls.FIONREAD);
+    long result = Syscalls.ioctlReadInt(fd, Syscalls.FIONREAD);
     if (result < 0)
       throw new IOException(
           "cannot query the number of unread bytes on a socket: "

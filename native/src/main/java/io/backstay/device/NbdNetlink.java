@@ -38,7 +38,7 @@ public final class NbdNetlink {
   }
 
   /** Empty if the driver is not loaded, is too old, or is hidden from this container. */
-  public static Optional<NbdNetlink> find() throws IOException {
+  public static Optional<NbdNetlink> ifAvailable() throws IOException {
     NetlinkRequest.Response response =
         new NetlinkRequest(CONTROLLER, CTRL_CMD_GETFAMILY)
             .putString(CTRL_ATTR_FAMILY_NAME, "nbd")

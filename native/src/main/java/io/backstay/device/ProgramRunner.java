@@ -107,7 +107,7 @@ public final class ProgramRunner {
   }
 
   /** Like {@link #run}, for a program that exits silently with 1 if it finds nothing. */
-  public String runSearch(String name, String... arguments)
+  public String runAllowingNoMatch(String name, String... arguments)
       throws IOException, InterruptedException {
     return run(commandLine(name, arguments), true);
   }

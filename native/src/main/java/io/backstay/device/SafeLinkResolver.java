@@ -61,13 +61,13 @@ final class SafeLinkResolver {
 
   private static void requireTrusted(Path link) throws IOException {
     int owner = (int) Files.getAttribute(link, "unix:uid", LinkOption.NOFOLLOW_LINKS);
-    if (owner == ROOT || owner == user()) return;
+    if (owner == ROOT || owner == currentUid()) return;
     throw new UnusablePathException(
         "%s is a symbolic link owned by user %s, who could change it at any time; specify the link's target instead"
             .formatted(link, Files.getOwner(link, LinkOption.NOFOLLOW_LINKS).getName()));
   }
 
-  static int user() throws IOException {
+  static int currentUid() throws IOException {
     return (int) Files.getAttribute(Path.of("/proc/self"), "unix:uid");
   }
 }

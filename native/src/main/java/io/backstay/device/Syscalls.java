@@ -414,7 +414,7 @@ final class Syscalls {
   }
 
   /** An ioctl that returns a positive int. */
-  static long ioctlInt(int fd, long request) {
+  static long ioctlReadInt(int fd, long request) {
     return call(() -> {
       try (Memory answer = new Memory(Long.BYTES)) {
         LibC.ioctl(fd, request, address(answer));
@@ -434,7 +434,7 @@ final class Syscalls {
         });
   }
 
-  static int ioctlNumber(int fd, long request, long number) {
+  static int ioctlWithValue(int fd, long request, long number) {
     return (int) call(() -> LibC.ioctl(fd, request, number));
   }
 
@@ -472,12 +472,12 @@ final class Syscalls {
     return Pointer.nativeValue(memory);
   }
 
-  private interface AddressCall {
+  private interface BufferAddressCall {
     long run(long address) throws LastErrorException;
   }
 
   /** Passes the address of the buffer's position to the function. Keeps the buffer reachable. */
-  private static long withAddress(ByteBuffer direct, AddressCall invocation) {
+  private static long withAddress(ByteBuffer direct, BufferAddressCall invocation) {
     try {
       return invocation.run(MemorySegment.ofBuffer(direct).address());
     } catch (LastErrorException e) {

@@ -26,7 +26,7 @@ public record UdevMatch(String condition, boolean isPartition) {
     String disk =
         "ATTRS{%s}==\"%s%s\"".formatted(id.get().attribute(), "?".repeat(blanks), pattern);
     if (!isPartition) return Optional.of(new UdevMatch(disk, false));
-    String start = DeviceStackResolver.text(sys.resolve("start"));
+    String start = DeviceStackResolver.readText(sys.resolve("start"));
     return Optional.of(new UdevMatch("ATTR{start}==\"%s\", %s".formatted(start, disk), true));
   }
 
@@ -36,7 +36,7 @@ public record UdevMatch(String condition, boolean isPartition) {
 
   private static boolean isUnique(DeviceIdResolver.HardwareId id) throws IOException {
     int disks = 0;
-    for (Path disk : DeviceStackResolver.list(Path.of("/sys/block"))) {
+    for (Path disk : DeviceStackResolver.listDirectory(Path.of("/sys/block"))) {
       try {
         if (DeviceIdResolver.hardwareId(disk).equals(Optional.of(id))) disks++;
       } catch (IOException e) {

@@ -1,6 +1,6 @@
 package io.backstay.device;
 
-import io.backstay.platform.InUseException;
+import io.backstay.platform.DeviceInUseException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,7 +27,7 @@ public final class WriterDetector {
   /**
    * Checks that there is no other writer. Call before this process opens the file for writing.
    *
-   * @throws InUseException with the name of the process, if it can be found
+   * @throws DeviceInUseException with the name of the process, if it can be found
    */
   static void requireNoWriter(Path at) throws IOException {
     Optional<String> writer = findWriter(at);
@@ -49,25 +49,27 @@ public final class WriterDetector {
     }
   }
 
-  static InUseException inUse(Path at) throws IOException {
+  static DeviceInUseException inUse(Path at) throws IOException {
     return inUse(at, process(at).orElse(UNKNOWN));
   }
 
-  private static InUseException inUse(Path at, String process) {
-    return new InUseException("cannot write to %s: it is in use by %s".formatted(at, process));
+  private static DeviceInUseException inUse(Path at, String process) {
+    return new DeviceInUseException(
+        "cannot write to %s: it is in use by %s".formatted(at, process));
   }
 
   private static Optional<String> process(Path at) throws IOException {
     Path real = at.toRealPath();
     KernelFileId wanted = KernelFileId.of(real);
     String self = Long.toString(ProcessHandle.current().pid());
-    for (Path process : DeviceStackResolver.list(PROCESSES)) {
+    for (Path process : DeviceStackResolver.listDirectory(PROCESSES)) {
       String pid = process.getFileName().toString();
       if (!Character.isDigit(pid.charAt(0)) || pid.equals(self)) continue;
       try {
         if (writes(process, real, wanted))
           return Optional.of(
-              "process %s (%s)".formatted(pid, DeviceStackResolver.text(process.resolve("comm"))));
+              "process %s (%s)"
+                  .formatted(pid, DeviceStackResolver.readText(process.resolve("comm"))));
       } catch (IOException e) {
         // The process has just exited, or belongs to another user.
       }
@@ -76,7 +78,7 @@ public final class WriterDetector {
   }
 
   private static boolean writes(Path process, Path real, KernelFileId wanted) throws IOException {
-    for (Path open : DeviceStackResolver.list(process.resolve("fd"))) {
+    for (Path open : DeviceStackResolver.listDirectory(process.resolve("fd"))) {
       // Skip files that cannot be ours: a file on an unreachable server would block the check.
       Path target = Files.readSymbolicLink(open);
       boolean maybe =

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.backstay.device.DirectIoDevice.Access;
+import io.backstay.device.DirectIoDevice.OpenMode;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.BlockDeviceContract;
 import io.backstay.platform.BufferPool;
@@ -69,7 +69,7 @@ class DirectIoDeviceIT {
     @Override
     protected BlockDevice reopen() throws IOException {
       LinuxFile file = LinuxFile.open(directory.resolve("image").toString(), Syscalls.O_RDWR);
-      return DirectIoDevice.wrap(file, FileKind.FILE, Access.WRITABLE, CacheMode.CACHED);
+      return DirectIoDevice.wrap(file, FileKind.FILE, OpenMode.WRITABLE, CacheMode.CACHED);
     }
 
     @Override

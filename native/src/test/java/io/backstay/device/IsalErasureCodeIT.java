@@ -43,7 +43,7 @@ class IsalErasureCodeIT {
   void aRangeBeyondAShardIsRefused() {
     ErasureCode code = isal(new ErasureScheme(1, 1));
     ByteBuffer[] shards = {ByteBuffer.allocateDirect(128), ByteBuffer.allocateDirect(64)};
-    assertThatThrownBy(() -> code.compute(shards, new int[] {0}, new int[] {1}, 0, 128))
+    assertThatThrownBy(() -> code.computeShards(shards, new int[] {0}, new int[] {1}, 0, 128))
         .isInstanceOf(IndexOutOfBoundsException.class);
   }
 
@@ -65,7 +65,7 @@ class IsalErasureCodeIT {
       shards[i] = ByteBuffer.allocateDirect(bytes.length).put(bytes).limit(7);
     }
     int[] all = IntStream.range(0, shards.length).toArray();
-    encoder.compute(
+    encoder.computeShards(
         shards,
         IntStream.of(all).limit(scheme.data()).toArray(),
         IntStream.of(all).skip(scheme.data()).toArray(),
@@ -77,7 +77,7 @@ class IsalErasureCodeIT {
         IntStream.of(all).filter(at -> (lost >> at & 1) == 0).limit(scheme.data()).toArray();
     for (int target : targets) shards[target].duplicate().clear().put(OFFSET, new byte[LENGTH]);
 
-    decoder.compute(shards, sources, targets, OFFSET, LENGTH);
+    decoder.computeShards(shards, sources, targets, OFFSET, LENGTH);
 
     assertThat(contents(shards)).as("%s without %x", scheme, lost).isEqualTo(expected);
   }

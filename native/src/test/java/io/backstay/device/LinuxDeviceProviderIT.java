@@ -8,10 +8,10 @@ import io.backstay.fake.Prerequisites;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.BufferPool;
 import io.backstay.platform.ChangeStamp;
+import io.backstay.platform.DeviceInUseException;
 import io.backstay.platform.DeviceProvider;
 import io.backstay.platform.DeviceProviderContract;
 import io.backstay.platform.Env;
-import io.backstay.platform.InUseException;
 import io.backstay.platform.SourceIdentity;
 import io.backstay.platform.UnusablePathException;
 import java.io.Closeable;
@@ -93,7 +93,7 @@ class LinuxDeviceProviderIT extends DeviceProviderContract {
    */
   @Test
   void filesAndLinksOfOtherUsersAreNotWritten() throws IOException {
-    assumeThat(SafeLinkResolver.user()).as("root").isZero();
+    assumeThat(SafeLinkResolver.currentUid()).as("root").isZero();
     Path empty = giveUnreachable(Files.createFile(directory.resolve("empty")));
     assertThatThrownBy(() -> devices().create(empty.toString(), 512))
         .isInstanceOf(FileAlreadyExistsException.class);
@@ -165,7 +165,7 @@ class LinuxDeviceProviderIT extends DeviceProviderContract {
     ChangeStamp before = devices().changeStamp(path.get());
     assertThatThrownBy(() -> devices().openWritable(path("backing")))
         .as("two writers would not see each other")
-        .isInstanceOf(InUseException.class)
+        .isInstanceOf(DeviceInUseException.class)
         .hasMessageContaining(path.get());
     try (FileChannel file =
         FileChannel.open(directory.resolve("backing"), StandardOpenOption.WRITE)) {
@@ -234,7 +234,7 @@ class LinuxDeviceProviderIT extends DeviceProviderContract {
     assumeThat(path).isPresent();
     try (ExternalWriter other = ExternalWriter.start(path.get())) {
       assertThatThrownBy(() -> devices().openExclusive(path.get(), DeviceProvider.CacheMode.DIRECT))
-          .isInstanceOf(InUseException.class)
+          .isInstanceOf(DeviceInUseException.class)
           .hasMessageContaining("process " + other.pid());
     }
     devices().openExclusive(path.get(), DeviceProvider.CacheMode.DIRECT).close();

@@ -93,11 +93,11 @@ public final class AgedVolumeGenerator {
   }
 
   private static Pool openPool(ServerConfig config, Directory archive) throws Exception {
-    Pool.Settings settings =
-        Pool.Settings.of(config.pool().orElseThrow(), config.group(), config.name());
+    Pool.Definition definition =
+        Pool.Definition.of(config.pool().orElseThrow(), config.group(), config.name());
     PoolMounts mounts = new LinuxPoolMounts(new ProgramRunner("")).withFakeDisks();
-    ErasureCode code = IsalErasureCode.of(settings.scheme());
-    return Pool.start(settings, archive, mounts, code, Env.system(), () -> {});
+    ErasureCode code = IsalErasureCode.of(definition.scheme());
+    return Pool.start(definition, archive, mounts, code, Env.system(), () -> {});
   }
 
   private static void writeHistory(Directory root, String volume, AgedVolume aged)
@@ -123,7 +123,7 @@ public final class AgedVolumeGenerator {
     String uri = group.runChecked("volume", "show", volume).at("/volume/nbdUri").asText();
     try (NbdClient client = NbdClient.connect(uri);
         GroupConnection connection = new GroupConnection(group.layout(), Env.system())) {
-      ServerRpc servers = connection.servers(GroupFile.read(group.layout()));
+      ServerRpc servers = connection.serverRpc(GroupFile.read(group.layout()));
       for (long round : rounds) {
         for (int block : aged.blocks(round))
           client.write(AgedVolume.content(round, block), (long) block * AgedVolume.BLOCK_BYTES);

@@ -229,7 +229,7 @@ final class ContinuousVolume extends WorkloadVolume {
   }
 
   private static RawClient client(String uri) throws IOException {
-    return RawClient.openSimple(NbdClient.exportName(uri), NbdClient.address(uri));
+    return RawClient.openSimple(NbdClient.parseExportName(uri), NbdClient.parseSocketAddress(uri));
   }
 
   void close(JsonNode export) throws IOException, InterruptedException {

@@ -159,7 +159,7 @@ class DiskReplacementIT {
     Files.writeString(used.resolve("notes.txt"), "somebody's data");
     Path foreign = newDisk();
     Pool.create(
-        new Pool.Settings("other/a0", new ErasureScheme(1, 0), List.of(foreign.toString())),
+        new Pool.Definition("other/a0", new ErasureScheme(1, 0), List.of(foreign.toString())),
         new LinuxPoolMounts(new ProgramRunner("")),
         Env.system());
     for (Path disk : List.of(used, foreign, stale)) {

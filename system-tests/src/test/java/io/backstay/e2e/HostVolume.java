@@ -48,7 +48,7 @@ final class HostVolume implements AutoCloseable {
             "backstay volume add %s --server %s --size %dM --tail-size 8M --archive %s --release-on archive"
                 .formatted(name, storage, MEBIBYTES, String.join(",", archives))));
     String uri = json(hosts, "h1", "volume show " + name).path("volume").path("nbdUri").asText();
-    String socket = NbdClient.address(uri).getPath().toString();
+    String socket = NbdClient.parseSocketAddress(uri).getPath().toString();
     VolumeWriter writer =
         new VolumeWriter(name, SIZE, new SplittableRandom(name.hashCode()), Env.system());
     writer.addStorage(storage, () -> uri.replace(socket, hosts.pathOn(host, socket).toString()));

@@ -49,7 +49,7 @@ class KilledTargetSwitchIT {
     assertThat(answer.exitCode()).as("%s%n%s", answer, group.logs()).isZero();
     assertThat(volume.status().path("storage").asText()).isEqualTo(next);
     volume.assertStoragesAreEqual();
-    volume.compareCopies(System.out::println);
+    volume.restoreAndCompareArchives(System.out::println);
     volume.writes().start();
     while (!volume.status().at("/standbys/0/state").asText().equals("SYNC_READY"))
       Env.system().sleep(LiveGroup.QUERY_INTERVAL);

@@ -38,7 +38,7 @@ class LeaderDeathIT {
     try (LiveGroup first = new LiveGroup(scratch.resolve("group"))) {
       ThreeHostGroup hosts = ThreeHostGroup.start(first, System.out::println);
       try (LocalGroup local = LocalGroup.of(first.directory())) {
-        ServerRpc servers = local.connection().servers(local.requireRunning());
+        ServerRpc servers = local.connection().serverRpc(local.requireRunning());
         List<Long> killed = new ArrayList<>();
         List<Long> frozen = new ArrayList<>();
         for (int death = 0; death < DEATHS / 2; death++) {

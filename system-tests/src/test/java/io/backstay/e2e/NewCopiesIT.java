@@ -84,7 +84,7 @@ class NewCopiesIT {
       // The archive returns after all, and catches up. The new copy stays.
       volume.writes().start();
       group.runChecked("drill", "end");
-      volume.compareCopies(System.out::println);
+      volume.restoreAndCompareArchives(System.out::println);
       assertThat(volume.status().path("archives")).hasSize(3);
     }
   }

@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
 import io.backstay.nbd.NbdBlockDevice;
 import io.backstay.nbd.NbdClient;
-import io.backstay.nbd.NbdEndpoint;
+import io.backstay.nbd.NbdConnector;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -101,7 +101,7 @@ final class NumberedRecordWriter implements AutoCloseable {
     ByteBuffer sector = ByteBuffer.allocate(512);
     try (NbdBlockDevice disk =
         NbdBlockDevice.connect(
-            NbdEndpoint.of(NbdClient.address(export.path("nbdUri").asText())), name)) {
+            NbdConnector.of(NbdClient.parseSocketAddress(export.path("nbdUri").asText())), name)) {
       disk.read(0, sector);
     }
     group.runChecked("export", "close", volume, name);

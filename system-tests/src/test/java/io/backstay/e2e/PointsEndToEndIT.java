@@ -326,7 +326,7 @@ class PointsEndToEndIT {
     Path target = group.directory().resolveSibling("busy.img");
     group.runChecked("restore", "busy", "--label", "end", "--to", target.toString());
     byte[] live = new byte[64 * SeededVolumes.MIB];
-    try (RawClient client = RawClient.openSimple("busy", NbdClient.address(uri))) {
+    try (RawClient client = RawClient.openSimple("busy", NbdClient.parseSocketAddress(uri))) {
       for (int at = 0; at < live.length; at += SeededVolumes.MIB)
         System.arraycopy(client.read(at, SeededVolumes.MIB), 0, live, at, SeededVolumes.MIB);
     }

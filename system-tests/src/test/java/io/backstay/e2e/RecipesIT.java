@@ -95,7 +95,7 @@ class RecipesIT {
         backstay,
         "#!/bin/sh\nexec %s \"$@\"\n"
             .formatted(
-                ProcessLauncher.fromCurrentProcess().backstay().stream()
+                ProcessLauncher.fromCurrentProcess().baseCommand().stream()
                     .map(word -> "'" + word + "'")
                     .collect(Collectors.joining(" "))));
     Files.setPosixFilePermissions(backstay, PosixFilePermissions.fromString("rwxr-xr-x"));

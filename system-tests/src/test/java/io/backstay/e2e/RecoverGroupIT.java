@@ -52,7 +52,7 @@ class RecoverGroupIT {
   @Test
   void aRecoveryOfSeveralVolumesOutlivesItsCommandTheWorkerAndTemporal() throws Exception {
     try (LiveGroup group = start(VOLUMES)) {
-      group.loseServer("a0");
+      group.simulateServerLoss("a0");
       LiveGroup.RunningCommand command = group.start("recover", "run", "--yes");
       Await.until(
           "the volumes are being recovered",
@@ -78,7 +78,7 @@ class RecoverGroupIT {
   @Test
   void aRecoveryStartedInTemporalWaitsForTheOperatorOnlyToReplaceAServer() throws Exception {
     try (LiveGroup group = start(List.of("vol0"))) {
-      group.loseServer("a0");
+      group.simulateServerLoss("a0");
 
       assertThat(
               group

@@ -129,7 +129,7 @@ class ReplacedServersIT {
   private void assertAllAreEqual(String... storages) throws Exception {
     assertThat(volume.writer().storages()).containsExactly(storages);
     volume.assertStoragesAreEqual();
-    volume.compareCopies(System.out::println);
+    volume.restoreAndCompareArchives(System.out::println);
     volume.writes().start();
   }
 }

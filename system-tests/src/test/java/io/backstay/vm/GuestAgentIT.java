@@ -144,7 +144,7 @@ class GuestAgentIT {
       Files.write(copy, all);
     }
     assertThat(frozen.consistency()).isEqualTo(Consistency.COMPLETE);
-    frozen.onCommitted();
+    frozen.onPointCommitted();
     assertThat(tools.run("dumpe2fs", "-h", copy.toString())).doesNotContain("needs_recovery");
     assertThat(tools.succeeds("e2fsck", "-fn", copy.toString())).isTrue();
   }

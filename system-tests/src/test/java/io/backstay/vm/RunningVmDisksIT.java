@@ -87,16 +87,16 @@ class RunningVmDisksIT {
     FrozenDisk again = freeze(0);
     assertThat(again.freezeInfo()).isEqualTo(first.freezeInfo());
     long moment = vm.lastConsistentWrite(read(again.device()), read(second.device()));
-    again.onCommitted();
-    second.onCommitted();
+    again.onPointCommitted();
+    second.onPointCommitted();
     assertThat(vm.leftoverFiles()).isEmpty();
 
     FrozenDisk later = freeze(0);
     assertThat(later.freezeInfo()).isNotEqualTo(first.freezeInfo());
     assertThat(vm.lastConsistentWrite(read(later.device()), read(freeze(1).device())))
         .isGreaterThan(moment);
-    later.onCommitted();
-    freeze(1).onCommitted();
+    later.onPointCommitted();
+    freeze(1).onPointCommitted();
   }
 
   /** Rules V3 and V4. */
@@ -109,7 +109,7 @@ class RunningVmDisksIT {
       copies.add(read(disk.device()));
       assertThat(disk.changesSince(new ChangeStamp("VM 0123456789abcdef"))).isEmpty();
     }
-    before.forEach(FrozenDisk::onCommitted);
+    before.forEach(FrozenDisk::onPointCommitted);
     vm.awaitWrites(100);
 
     for (int disk = 0; disk < 2; disk++) {
@@ -129,11 +129,11 @@ class RunningVmDisksIT {
 
     // The failed backup has not discarded the tracked changes.
     assertThat(freeze(0).changesSince(earlier)).isPresent();
-    freeze(0).onCommitted();
-    freeze(1).onCommitted();
+    freeze(0).onPointCommitted();
+    freeze(1).onPointCommitted();
     assertThat(freeze(0).changesSince(earlier)).isEmpty();
-    freeze(0).onCommitted();
-    freeze(1).onCommitted();
+    freeze(0).onPointCommitted();
+    freeze(1).onPointCommitted();
   }
 
   /** Otherwise a backup would miss what the guest wrote (rule V4). */
@@ -142,7 +142,7 @@ class RunningVmDisksIT {
   void aModifiedBitmapIsNotUsed(String commands) throws Exception {
     List<FrozenDisk> before = List.of(freeze(0), freeze(1));
     ChangeStamp earlier = before.getFirst().freezeInfo().orElseThrow().stamp();
-    before.forEach(FrozenDisk::onCommitted);
+    before.forEach(FrozenDisk::onPointCommitted);
     Libvirt libvirt = new Libvirt(new ProgramRunner(vm.path()));
     String uuid = vm.virsh("domuuid", "web");
     JsonNode first =
@@ -161,7 +161,7 @@ class RunningVmDisksIT {
     List<FrozenDisk> now = List.of(freeze(0), freeze(1));
     List<Boolean> trusted =
         now.stream().map(disk -> disk.changesSince(earlier).isPresent()).toList();
-    now.forEach(FrozenDisk::onCommitted);
+    now.forEach(FrozenDisk::onPointCommitted);
     assertThat(trusted)
         .as("the changed bitmap, and that of the other disk")
         .containsExactly(false, true);
@@ -223,7 +223,7 @@ class RunningVmDisksIT {
     vm.lastConsistentWrite(read(off.getFirst().device()), read(off.getLast().device()));
     assertThat(off.getFirst().consistency()).isEqualTo(Consistency.CRASH_CONSISTENT);
     assertThat(off.getFirst().changesSince(earlier)).isEmpty();
-    off.getFirst().onCommitted();
+    off.getFirst().onPointCommitted();
 
     vm.switchOn();
     assertThatThrownBy(off.getLast()::consistency).hasMessageContaining("started");
@@ -231,8 +231,8 @@ class RunningVmDisksIT {
     assertThat(running.freezeInfo()).isNotEqualTo(off.getFirst().freezeInfo());
     assertThat(running.changesSince(earlier)).isEmpty();
     vm.lastConsistentWrite(read(freeze(0).device()), read(running.device()));
-    running.onCommitted();
-    freeze(0).onCommitted();
+    running.onPointCommitted();
+    freeze(0).onPointCommitted();
     vm.awaitWrites(20);
   }
 
@@ -251,8 +251,8 @@ class RunningVmDisksIT {
         .hasMessageContainingAll(file, "lists VM web as shut off");
     first.onAbandoned();
     vm.switchOn();
-    freeze(1).onCommitted();
-    freeze(0).onCommitted();
+    freeze(1).onPointCommitted();
+    freeze(0).onPointCommitted();
     vm.awaitWrites(20);
   }
 
@@ -290,8 +290,8 @@ class RunningVmDisksIT {
     FrozenDisk disk = freeze(0);
     assertThat(vm.leftoverFiles()).hasSize(3);
     vm.lastConsistentWrite(read(disk.device()), read(freeze(1).device()));
-    disk.onCommitted();
-    freeze(1).onCommitted();
+    disk.onPointCommitted();
+    freeze(1).onPointCommitted();
     assertThat(vm.leftoverFiles()).isEmpty();
   }
 

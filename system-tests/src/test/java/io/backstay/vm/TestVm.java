@@ -504,8 +504,8 @@ final class TestVm implements AutoCloseable {
 
   /** The devices of a storage server that belongs to no group. */
   static DeviceProvider devices(String path, Path directory) {
-    var server = new Hypervisor.StorageServerContext("s0", directory, null, null);
-    return new Hypervisor(
+    var server = new LibvirtVmHost.StorageServerContext("s0", directory, null, null);
+    return new LibvirtVmHost(
             server, new LinuxDeviceProvider(Env.system()), new ProgramRunner(path), Env.system())
         .devices();
   }

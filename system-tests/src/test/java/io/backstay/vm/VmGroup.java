@@ -9,7 +9,7 @@ import io.backstay.host.LocalGroup;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.nbd.NbdBlockDevice;
 import io.backstay.nbd.NbdClient;
-import io.backstay.nbd.NbdEndpoint;
+import io.backstay.nbd.NbdConnector;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -62,7 +62,7 @@ final class VmGroup implements AutoCloseable {
   }
 
   private int exit(String... arguments) throws Exception {
-    List<String> line = new ArrayList<>(ProcessLauncher.fromCurrentProcess().backstay());
+    List<String> line = new ArrayList<>(ProcessLauncher.fromCurrentProcess().baseCommand());
     line.addAll(List.of("-o", "json"));
     line.addAll(List.of(arguments));
     Path out = directory.resolve("out");
@@ -118,7 +118,7 @@ final class VmGroup implements AutoCloseable {
     String name = export.path("name").asText();
     try (NbdBlockDevice disk =
         NbdBlockDevice.connect(
-            NbdEndpoint.of(NbdClient.address(export.path("nbdUri").asText())), name)) {
+            NbdConnector.of(NbdClient.parseSocketAddress(export.path("nbdUri").asText())), name)) {
       byte[] all = new byte[(int) disk.sizeBytes()];
       for (long at = 0; (at = disk.nextDataOffset(at)) < all.length; ) {
         int length = (int) Math.min(1 << 20, all.length - at);

@@ -2,10 +2,10 @@ package io.backstay.authority;
 
 import io.backstay.model.AccessToken;
 import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Grant;
 import io.backstay.model.Names;
-import io.backstay.model.NodeList;
 import io.backstay.model.OperatorList;
 import io.backstay.model.PathPermission;
 import io.backstay.model.Role;
@@ -89,7 +89,7 @@ public final class SignatureVerifier {
    *
    * @throws BackstayException not-authorised, wrong-group
    */
-  public VolumeRecord verifyRecord(SignedContent signed) throws BackstayException {
+  public VolumeRecord verifyVolumeRecord(SignedContent signed) throws BackstayException {
     return content(signed, verify(signed, Role.CATALOG), VolumeRecord.class);
   }
 
@@ -131,7 +131,7 @@ public final class SignatureVerifier {
    *
    * @throws BackstayException not-authorised, wrong-group
    */
-  public VmReadPermission verifyVmAccess(SignedContent signed) throws BackstayException {
+  public VmReadPermission verifyVmReadPermission(SignedContent signed) throws BackstayException {
     byte[] verified = verify(signed, Role.OPERATOR);
     VmReadPermission access = content(signed, verified, VmReadPermission.class);
     // A retention policy also has a group and volumes, and unknown fields are ignored.
@@ -148,7 +148,7 @@ public final class SignatureVerifier {
    *
    * @throws BackstayException not-authorised, wrong-group
    */
-  public PathPermission verifyPaths(SignedContent signed) throws BackstayException {
+  public PathPermission verifyPathPermission(SignedContent signed) throws BackstayException {
     PathPermission paths = content(signed, verify(signed, Role.OPERATOR), PathPermission.class);
     if (paths.group().equals(group)) return paths;
     throw wrongGroup("a permission for group " + paths.group());
@@ -159,7 +159,7 @@ public final class SignatureVerifier {
    *
    * @throws BackstayException not-authorised, wrong-group
    */
-  public OperatorList verifyOperators(SignedContent signed) throws BackstayException {
+  public OperatorList verifyOperatorList(SignedContent signed) throws BackstayException {
     OperatorList list = content(signed, verify(signed, Role.OPERATOR), OperatorList.class);
     if (list.group().equals(group)) return list;
     throw wrongGroup("an operator list for group " + list.group());
@@ -180,8 +180,8 @@ public final class SignatureVerifier {
    *
    * @throws BackstayException not-authorised, wrong-group
    */
-  public NodeList verifyNodes(SignedContent signed) throws BackstayException {
-    NodeList list = content(signed, verify(signed, Role.OPERATOR), NodeList.class);
+  public CatalogNodeList verifyNodeList(SignedContent signed) throws BackstayException {
+    CatalogNodeList list = content(signed, verify(signed, Role.OPERATOR), CatalogNodeList.class);
     if (list.group().equals(group)) return list;
     throw wrongGroup("a list of nodes for group " + list.group());
   }
@@ -191,14 +191,14 @@ public final class SignatureVerifier {
    *
    * @throws BackstayException not-authorised, wrong-group
    */
-  public Optional<NodeList> newerNodeList(Optional<NodeList> known, Optional<SignedContent> offered)
-      throws BackstayException {
+  public Optional<CatalogNodeList> newerNodeList(
+      Optional<CatalogNodeList> known, Optional<SignedContent> offered) throws BackstayException {
     if (offered.isEmpty()) return known;
     // The operator who signed the group's list may have been removed before this server joined.
-    if (known.isEmpty()) return Optional.of(withOperators(_ -> true).verifyNodes(offered.get()));
+    if (known.isEmpty()) return Optional.of(withOperators(_ -> true).verifyNodeList(offered.get()));
     long version =
-        content(offered.get(), offered.get().content().toArray(), NodeList.class).version();
-    return version > known.get().version() ? Optional.of(verifyNodes(offered.get())) : known;
+        content(offered.get(), offered.get().content().toArray(), CatalogNodeList.class).version();
+    return version > known.get().version() ? Optional.of(verifyNodeList(offered.get())) : known;
   }
 
   /**
@@ -209,7 +209,7 @@ public final class SignatureVerifier {
    * @throws BackstayException not-authorised, wrong-group
    */
   public void verifyCatalog(
-      Reply.CatalogRecords records, CatalogDigest expected, Optional<NodeList> known)
+      Reply.CatalogRecords records, CatalogDigest expected, Optional<CatalogNodeList> known)
       throws BackstayException {
     if (records.proof().isEmpty())
       throw verificationError(
@@ -218,7 +218,7 @@ public final class SignatureVerifier {
     if (!content(proof, verify(proof, Role.CATALOG), CatalogDigest.class).equals(expected))
       throw verificationError(
           "the copy of the catalog does not match its signature", records.version().toString(), "");
-    Optional<NodeList> list = newerNodeList(known, records.nodes());
+    Optional<CatalogNodeList> list = newerNodeList(known, records.nodes());
     if (list.isEmpty()) return;
     String key = signerKeyHash(proof);
     if (list.get().nodes().stream().noneMatch(node -> node.signingKey().equals(key)))

@@ -1,6 +1,6 @@
 package io.backstay.authority;
 
-import io.backstay.model.WebAddress;
+import io.backstay.model.ConsoleEndpoint;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -42,7 +42,7 @@ public record WebCertificate(List<X509Certificate> chain, PrivateKey key) {
   /**
    * @throws IOException if a file cannot be read, or if the key does not match the certificate
    */
-  public static WebCertificate read(WebAddress.Tls files) throws IOException {
+  public static WebCertificate read(ConsoleEndpoint.Tls files) throws IOException {
     List<X509Certificate> chain = chain(files.certificateFile());
     PublicKey certified = chain.getFirst().getPublicKey();
     Matcher pem = KEY.matcher(text(files.keyFile()));

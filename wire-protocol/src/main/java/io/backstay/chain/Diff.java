@@ -48,7 +48,7 @@ public record Diff(Snap from, Snap to, boolean mergeable, boolean compared, Inst
   }
 
   /** The gids as in file names: two for a clean diff, four for a dirty one. */
-  public String gids() {
+  public String formatGids() {
     return isClean()
         ? "%d-%d".formatted(from.begin(), to.begin())
         : "%d-%d-%d-%d".formatted(from.begin(), from.end(), to.begin(), to.end());
@@ -60,7 +60,7 @@ public record Diff(Snap from, Snap to, boolean mergeable, boolean compared, Inst
             TIME.format(time.atOffset(ZoneOffset.UTC)),
             mergeable ? "M" : "-",
             compared ? "C" : "-",
-            gids(),
+            formatGids(),
             SUFFIX);
   }
 

@@ -52,7 +52,7 @@ public final class DiffChain {
   /**
    * @throws IllegalArgumentException if the diff cannot be applied
    */
-  public static Snap apply(Snap snap, Diff diff) {
+  public static Snap snapAfter(Snap snap, Diff diff) {
     if (!isApplicable(snap, diff))
       throw new IllegalArgumentException(
           "%s cannot be applied to %s: %s".formatted(diff, snap, relation(snap, diff)));

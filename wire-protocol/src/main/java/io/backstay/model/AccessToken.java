@@ -96,7 +96,7 @@ public record AccessToken(
   }
 
   public boolean coversVolume(String volume) {
-    return Names.selectorPattern(volumes).matcher(Names.originalVolume(volume)).matches();
+    return Names.selectorPattern(volumes).matcher(Names.nameBeforeQuarantine(volume)).matches();
   }
 
   public boolean coversAllVolumes() {
@@ -113,11 +113,11 @@ public record AccessToken(
    *
    * @throws BackstayException {@code not-authorised}
    */
-  public void requireAccess(Right right, String volume, RevocationList revoked, Instant now)
+  public void requireCoversVolume(Right right, String volume, RevocationList revoked, Instant now)
       throws BackstayException {
     requireValid(revoked, now);
-    requireAccess(right, now);
-    requireAccess(volume);
+    requireCoversVolume(right, now);
+    requireCoversVolume(volume);
   }
 
   /**
@@ -136,7 +136,7 @@ public record AccessToken(
   /**
    * @throws BackstayException {@code not-authorised} if the right is missing or has expired
    */
-  public void requireAccess(Right right, Instant now) throws BackstayException {
+  public void requireCoversVolume(Right right, Instant now) throws BackstayException {
     Instant end = until.get(right);
     if (end == null)
       throw accessDenied(
@@ -149,7 +149,7 @@ public record AccessToken(
   /**
    * @throws BackstayException {@code not-authorised} if the token is for other volumes
    */
-  public void requireAccess(String volume) throws BackstayException {
+  public void requireCoversVolume(String volume) throws BackstayException {
     if (!coversVolume(volume))
       throw accessDenied("the token does not cover this volume", "it is for " + volumes);
   }

@@ -37,7 +37,7 @@ public record DailyWindow(LocalTime from, LocalTime to, ZoneId zone) {
    * The time at which the window's total open time, counted from {@code since}, reaches {@code
    * open}.
    */
-  public Instant addOpenTime(Duration open, Instant since) {
+  public Instant instantAfterOpenFor(Duration open, Instant since) {
     Duration left = open;
     for (LocalDate day = since.atZone(zone).toLocalDate().minusDays(1); ; day = day.plusDays(1)) {
       Instant begin = day.atTime(from).atZone(zone).toInstant();

@@ -19,12 +19,12 @@ public record Hold(String operation, long gid, Instant expiry) {
   }
 
   @JsonIgnore
-  public boolean isLock() {
+  public boolean isRetentionLock() {
     return operation.equals(LOCK + gid);
   }
 
   /** Whether the id has the form used for retention locks. */
-  public static boolean isLockId(String id) {
+  public static boolean isRetentionLockId(String id) {
     return id.startsWith(LOCK);
   }
 

@@ -56,7 +56,7 @@ public final class Names {
   }
 
   /** The original volume name of a quarantined copy. Any other name is returned unchanged. */
-  public static String originalVolume(String name) {
+  public static String nameBeforeQuarantine(String name) {
     int end = name.indexOf(QUARANTINE_SEPARATOR);
     return end < 0 ? name : name.substring(0, end);
   }
@@ -95,7 +95,7 @@ public final class Names {
   }
 
   /** The literal names (no {@code *}) in the selection that match no volume, such as typos. */
-  public static List<String> unmatched(String wanted, Collection<String> volumes) {
+  public static List<String> unmatchedLiterals(String wanted, Collection<String> volumes) {
     return Pattern.compile(",")
         .splitAsStream(wanted)
         .map(String::strip)

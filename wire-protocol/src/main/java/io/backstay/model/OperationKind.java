@@ -67,7 +67,7 @@ public enum OperationKind {
    * Whether the operation is refused for a volume without a record. Deleting is exempt, because a
    * server that was unreachable must finish the deletion after the record is gone.
    */
-  public boolean needsRecord() {
+  public boolean needsVolumeRecord() {
     return this != ADD_VOLUME && this != DELETE_VOLUME;
   }
 

@@ -17,7 +17,7 @@ public final class PoolNames {
    *
    * @throws IllegalArgumentException if the path is not absolute
    */
-  public static String normalizeDisk(String path) {
+  public static String normalizeMountPoint(String path) {
     if (!isPlain(path) || !path.startsWith("/"))
       throw new IllegalArgumentException(
           "'%s' is not a valid disk: give the absolute path of its mount point on the archive's host"
@@ -50,7 +50,7 @@ public final class PoolNames {
   }
 
   /** The inverse of {@link #pathOf}. */
-  public static String objectOf(String path) {
+  public static String objectNameOf(String path) {
     return path.startsWith(VOLUMES) ? path.substring(VOLUMES.length()) : path;
   }
 

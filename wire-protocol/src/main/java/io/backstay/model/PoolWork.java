@@ -47,7 +47,7 @@ public sealed interface PoolWork extends Work.ForPool {
       implements PoolWork {
     public ChangeDisk {
       Objects.requireNonNull(change, "change");
-      path = PoolNames.normalizeDisk(path);
+      path = PoolNames.normalizeMountPoint(path);
     }
 
     /** The {@link Grant#command} that permits this work; its target is the path. */

@@ -39,7 +39,7 @@ public record VmDisk(String uuid, String target) {
   }
 
   /** The targets of this VM's disks among the given paths, in the same order. */
-  public List<String> targetsIn(Collection<String> paths) {
+  public List<String> diskNamesIn(Collection<String> paths) {
     return paths.stream()
         .flatMap(path -> parse(path).stream())
         .filter(disk -> disk.uuid.equals(uuid))

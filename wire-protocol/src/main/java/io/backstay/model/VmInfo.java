@@ -18,7 +18,7 @@ public record VmInfo(
     String name,
     String uuid,
     boolean running,
-    Coverage coverage,
+    BackupInclusion coverage,
     String prefix,
     List<String> archives,
     List<Disk> disks,
@@ -28,7 +28,7 @@ public record VmInfo(
     Optional<RehearsalResult> rehearsal) {
 
   /** What operators have decided about the VM on this host. */
-  public enum Coverage {
+  public enum BackupInclusion {
     UNDECIDED,
     INCLUDED,
     EXCLUDED

@@ -45,7 +45,7 @@ public record VmVolumes(VolumeRecord definition, Map<String, VolumeRecord> disks
     return volume.substring(0, Math.max(0, volume.lastIndexOf('-')));
   }
 
-  public static String volume(String prefix, String target) {
+  public static String volumeName(String prefix, String target) {
     return prefix + "-" + target;
   }
 
@@ -65,12 +65,12 @@ public record VmVolumes(VolumeRecord definition, Map<String, VolumeRecord> disks
     return prefixOf(definition.volume());
   }
 
-  public String uuid() {
+  public String vmUuid() {
     return VmDisk.parse(definition.device()).orElseThrow().uuid();
   }
 
   /** The storage server that reads the VM. */
-  public String storage() {
+  public String storageServer() {
     return definition.storage();
   }
 

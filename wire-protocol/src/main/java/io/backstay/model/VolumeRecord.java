@@ -121,7 +121,7 @@ public record VolumeRecord(
   }
 
   /** A copy of this record, tagged with the history in which the catalog signs it. */
-  public VolumeRecord withHistory(GroupHistory group) {
+  public VolumeRecord withGroupHistory(GroupHistory group) {
     return toBuilder().history(Optional.of(group.id())).build();
   }
 
@@ -131,7 +131,7 @@ public record VolumeRecord(
   }
 
   /** Whether the other record belongs to a later volume that reused this deleted volume's name. */
-  public boolean isSucceededBy(VolumeRecord other) {
+  public boolean isNameReusedBy(VolumeRecord other) {
     return !other.createdVersion.equals(createdVersion) && other.version > version;
   }
 
@@ -155,7 +155,7 @@ public record VolumeRecord(
    *
    * @throws BackstayException {@code wrong-state} if the volume is retired
    */
-  public void requireActive() throws BackstayException {
+  public void requireNotRetired() throws BackstayException {
     if (retired.isEmpty()) return;
     throw ErrorCode.WRONG_STATE
         .exception(volume + " is retired")
@@ -189,14 +189,14 @@ public record VolumeRecord(
   }
 
   /** The next version of this record, with a replica that substitutes for an unreachable copy. */
-  public VolumeRecord withSubstitute(String archive) {
+  public VolumeRecord withSubstituteReplica(String archive) {
     return withReplica(archive).toBuilder()
         .substitutes(with(substitutes, List.of(archive)))
         .build();
   }
 
   /** The next version of this record, in which the given archive also receives the log. */
-  public VolumeRecord withArchive(String archive) {
+  public VolumeRecord withAddedArchive(String archive) {
     return nextVersionBuilder()
         .archives(with(archives, List.of(archive)))
         .replicas(without(replicas, archive))
@@ -262,7 +262,7 @@ public record VolumeRecord(
   }
 
   /** The next version of this record, in which a standby and the target swap roles. */
-  public VolumeRecord withTarget(String server) {
+  public VolumeRecord withTargetStorage(String server) {
     Stream<Standby> others = standbys.stream().filter(standby -> !standby.storage().equals(server));
     return builderFor(standby(server).orElseThrow())
         .version(version + 1)
@@ -284,7 +284,7 @@ public record VolumeRecord(
   }
 
   /** Whether the server is the volume's storage server, its archive, or a proxy with its diffs. */
-  public boolean dependsOn(String server) {
+  public boolean dependsOnServer(String server) {
     if (retired.isPresent()) return allArchives().contains(server);
     return storages().contains(server)
         || allArchives().contains(server)
@@ -328,7 +328,7 @@ public record VolumeRecord(
   }
 
   /** The next version of this record, with different log transfer settings. */
-  public VolumeRecord withSettings(WriteLogConfig newLog, ShippingSettings newShipping) {
+  public VolumeRecord withLogSettings(WriteLogConfig newLog, ShippingSettings newShipping) {
     return nextVersionBuilder().log(Optional.of(newLog)).shipping(Optional.of(newShipping)).build();
   }
 

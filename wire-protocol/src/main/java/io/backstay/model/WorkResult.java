@@ -244,7 +244,7 @@ public sealed interface WorkResult {
       long repaired,
       long damaged,
       long lost,
-      List<ObjectCheckReport> reports)
+      List<PoolFileCheckReport> reports)
       implements WorkResult {
     public static final ObjectsChecked EMPTY = new ObjectsChecked(0, 0, 0, 0, 0, List.of());
     private static final int REPORTS_MAX = 20;
@@ -258,12 +258,13 @@ public sealed interface WorkResult {
      *
      * @param isNamed whether the file was asked for by name
      */
-    public ObjectsChecked plus(ObjectCheckReport report, boolean isNamed) {
-      var states = report.shards().stream().map(ObjectCheckReport.Shard::state).toList();
+    public ObjectsChecked plus(PoolFileCheckReport report, boolean isNamed) {
+      var states = report.shards().stream().map(PoolFileCheckReport.Shard::state).toList();
       boolean isLost = report.lostStripes() > 0;
-      boolean isDamaged = isLost || !states.stream().allMatch(ObjectCheckReport.State::isIntact);
-      boolean isRepaired = !isDamaged && states.contains(ObjectCheckReport.State.REPAIRED);
-      List<ObjectCheckReport> kept = new ArrayList<>(reports);
+      boolean isDamaged =
+          isLost || !states.stream().allMatch(PoolFileCheckReport.ShardState::isIntact);
+      boolean isRepaired = !isDamaged && states.contains(PoolFileCheckReport.ShardState.REPAIRED);
+      List<PoolFileCheckReport> kept = new ArrayList<>(reports);
       if ((isNamed || isDamaged || isRepaired) && kept.size() < REPORTS_MAX) kept.add(report);
       return new ObjectsChecked(
           files + 1,

@@ -27,8 +27,8 @@ public interface DeviceProvider {
   /**
    * Opens an existing file or block device for reading and writing. Never creates or truncates it.
    *
-   * @throws InUseException if a block device is mounted, part of a volume group or already opened
-   *     by this method, or if a file is attached as a loop device
+   * @throws DeviceInUseException if a block device is mounted, part of a volume group or already
+   *     opened by this method, or if a file is attached as a loop device
    * @throws NoSuchFileException if nothing is there
    */
   BlockDevice openWritable(String path) throws IOException;
@@ -38,9 +38,9 @@ public interface DeviceProvider {
    * except files that it has just created.
    *
    * @param caching whether to use the page cache; if so, the alignment is 1
-   * @throws InUseException also if another process has the file locked or open for writing, or if
-   *     this method has already opened it. Other programs can see the lock; QEMU refuses to open a
-   *     locked file
+   * @throws DeviceInUseException also if another process has the file locked or open for writing,
+   *     or if this method has already opened it. Other programs can see the lock; QEMU refuses to
+   *     open a locked file
    */
   BlockDevice openExclusive(String path, CacheMode caching) throws IOException;
 

@@ -46,7 +46,7 @@ public interface Env {
   }
 
   /** Where background tasks report their failures; empty outside of servers and the supervisor. */
-  default Optional<TaskMonitor> taskMonitor() {
+  default Optional<TaskFailureMonitor> taskMonitor() {
     return Optional.empty();
   }
 

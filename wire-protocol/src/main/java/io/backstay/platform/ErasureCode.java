@@ -16,5 +16,5 @@ public interface ErasureCode {
    * @param targets the positions to compute, at most m; none is a source; may be empty
    * @param offset start of the bytes to use in each shard, a multiple of 64 like {@code length}
    */
-  void compute(ByteBuffer[] shards, int[] sources, int[] targets, int offset, int length);
+  void computeShards(ByteBuffer[] shards, int[] sources, int[] targets, int offset, int length);
 }

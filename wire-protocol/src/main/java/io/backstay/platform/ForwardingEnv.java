@@ -39,7 +39,7 @@ public abstract class ForwardingEnv implements Env {
   }
 
   @Override
-  public Optional<TaskMonitor> taskMonitor() {
+  public Optional<TaskFailureMonitor> taskMonitor() {
     return delegate.taskMonitor();
   }
 

@@ -56,7 +56,7 @@ public interface FrozenDisk {
   }
 
   /** Called when this moment has become a restore point. The frozen disk is not read again. */
-  default void onCommitted() {}
+  default void onPointCommitted() {}
 
   /** Called when no point will be made from this moment. */
   default void onAbandoned() {}

@@ -9,14 +9,14 @@ import org.slf4j.LoggerFactory;
 public final class MonitoredEnv extends ForwardingEnv {
   private static final Logger LOG = LoggerFactory.getLogger(MonitoredEnv.class);
 
-  private final TaskMonitor taskMonitor = new TaskMonitor();
+  private final TaskFailureMonitor taskMonitor = new TaskFailureMonitor();
 
   public MonitoredEnv(Env env) {
     super(env);
   }
 
   @Override
-  public Optional<TaskMonitor> taskMonitor() {
+  public Optional<TaskFailureMonitor> taskMonitor() {
     return Optional.of(taskMonitor);
   }
 

@@ -10,7 +10,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Background work that is repeated until it is stopped. An exception never ends it: the failure is
  * logged at a limited rate, and the task runs again. If it keeps failing or hangs, {@code doctor}
- * reports it through the process's {@link TaskMonitor}.
+ * reports it through the process's {@link TaskFailureMonitor}.
  *
  * <p>Configure a task before starting it. After that, it is thread-safe.
  */
@@ -74,7 +74,7 @@ public final class PeriodicTask {
   }
 
   /** Declares that a run may take hours, so that it is never reported as hung. */
-  public PeriodicTask longRunning() {
+  public PeriodicTask withoutHangDetection() {
     mayRunLong = true;
     return this;
   }
@@ -168,7 +168,7 @@ public final class PeriodicTask {
             new FailureStreak(
                 failing.map(FailureStreak::since).orElse(now),
                 now.nanos(),
-                TaskMonitor.reason(cause)));
+                TaskFailureMonitor.describeCause(cause)));
     if (isStopped || now.nanos() - nextLogNanos < 0) return;
     nextLogNanos = now.nanos() + LOG_INTERVAL.toNanos();
     LOG.warn("could not {} (failure {}); retrying", name, failures, cause);

@@ -224,17 +224,20 @@ public record DiffSidecar(
 
   /** The sidecar file name for a diff of the given session. */
   public static String fileNameOf(int session, Diff diff) {
-    return "%d-%s%s".formatted(session, diff.gids(), SUFFIX);
+    return "%d-%s%s".formatted(session, diff.formatGids(), SUFFIX);
   }
 
-  /** The gids in a sidecar's name, formatted as in {@link Diff#gids}; empty for any other name. */
+  /**
+   * The gids in a sidecar's name, formatted as in {@link Diff#formatGids}; empty for any other
+   * name.
+   */
   public static Optional<String> parseGids(String fileName) {
     Matcher name = NAME.matcher(fileName);
     return name.matches() ? Optional.of(name.group(2)) : Optional.empty();
   }
 
   /** CRC32C of block i of the wdiff, counted from {@link #tableOffset}. */
-  public int checksum(int block) {
+  public int blockChecksum(int block) {
     return checksums.view().order(ByteOrder.LITTLE_ENDIAN).getInt(Integer.BYTES * block);
   }
 

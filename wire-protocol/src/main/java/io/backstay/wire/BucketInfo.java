@@ -35,7 +35,7 @@ public record BucketInfo(
     Optional<ErrorInfo> error,
     Optional<CheckResult> check,
     Usage usage,
-    List<BucketCopy> copies,
+    List<UploadedVolume> copies,
     Map<String, Instant> volumes) {
   /** How often an archive checks each bucket. */
   public static final Duration CHECK_INTERVAL = Duration.ofDays(1);
@@ -81,7 +81,7 @@ public record BucketInfo(
    * @param verified when a verification or a drill last succeeded
    * @param error why the last attempt to upload failed
    */
-  public record BucketCopy(
+  public record UploadedVolume(
       String volume,
       int points,
       Optional<Point> newest,
@@ -100,12 +100,12 @@ public record BucketInfo(
    */
   public record Damage(int points, boolean ofNewest, String found) {}
 
-  public Optional<BucketCopy> findCopy(String volume) {
+  public Optional<UploadedVolume> findVolumeCopy(String volume) {
     return copies.stream().filter(copy -> copy.volume().equals(volume)).findFirst();
   }
 
   /** Whether the bucket may have points of the volume. True as long as that is unknown. */
-  public boolean mayContain(String volume) {
+  public boolean mayContainVolume(String volume) {
     return check.isEmpty() || newestPointTime(volume).isPresent();
   }
 
@@ -113,7 +113,7 @@ public record BucketInfo(
   public Optional<Instant> newestPointTime(String volume) {
     return Stream.concat(
             Stream.ofNullable(volumes.get(volume)),
-            findCopy(volume).flatMap(BucketCopy::newest).map(Point::time).stream())
+            findVolumeCopy(volume).flatMap(UploadedVolume::newest).map(Point::time).stream())
         .max(Comparator.naturalOrder());
   }
 }

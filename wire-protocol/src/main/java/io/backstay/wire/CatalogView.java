@@ -1,10 +1,10 @@
 package io.backstay.wire;
 
 import io.backstay.model.ActiveHost;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.model.NodeList;
 import io.backstay.model.Reservation;
 import io.backstay.model.RevocationList;
 import io.backstay.model.Role;
@@ -40,7 +40,7 @@ public record CatalogView(
     List<SignedContent> paths,
     RevocationList revocations,
     boolean isCopy,
-    Optional<NodeList> nodes,
+    Optional<CatalogNodeList> nodes,
     Optional<ActiveHost> active) {
   /**
    * Maximum number of volumes in one group. Every message and workflow history that grows with the

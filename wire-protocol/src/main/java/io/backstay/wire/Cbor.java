@@ -14,7 +14,7 @@ import com.fasterxml.jackson.databind.jsontype.NamedType;
 import com.fasterxml.jackson.dataformat.cbor.databind.CBORMapper;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
-import io.backstay.model.NodeList;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
@@ -122,8 +122,9 @@ public final class Cbor {
   /**
    * Decodes a signed list of nodes. Like {@link #decodeVolumeRecord}, does not check the signature.
    */
-  public static NodeList decodeNodeList(SignedContent signed) throws MalformedFrameException {
-    return read(signed.content().toArray(), NodeList.class);
+  public static CatalogNodeList decodeNodeList(SignedContent signed)
+      throws MalformedFrameException {
+    return read(signed.content().toArray(), CatalogNodeList.class);
   }
 
   private static String reason(Exception e) {

@@ -12,11 +12,11 @@ import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
 import io.backstay.model.RequestingRun;
 import io.backstay.model.RetentionPolicy;
-import io.backstay.model.RunAction;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.SignedContent;
 import io.backstay.model.Timeline;
+import io.backstay.model.TokenRunKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.wlog.SessionUuid;
@@ -683,7 +683,7 @@ public sealed interface Command {
    *
    * @param gid the point to verify or restore; empty for the newest
    */
-  record StartRun(SignedContent token, String volume, RunAction action, Optional<Long> gid)
+  record StartRun(SignedContent token, String volume, TokenRunKind action, Optional<Long> gid)
       implements ForConsole {
     public StartRun {
       Objects.requireNonNull(token, "token");
@@ -692,7 +692,7 @@ public sealed interface Command {
       if (action == null)
         throw new IllegalArgumentException(
             "the action must be backup, snapshot, verify, rehearsal or restore");
-      if (gid.isPresent() && action != RunAction.VERIFY && action != RunAction.RESTORE)
+      if (gid.isPresent() && action != TokenRunKind.VERIFY && action != TokenRunKind.RESTORE)
         throw new IllegalArgumentException("only verify and restore accept a gid");
     }
   }
@@ -820,7 +820,7 @@ public sealed interface Command {
    * Replace the list of nodes. Refused unless the list's version is the stored one plus 1. The
    * leader then adapts the Raft configuration. Answered by {@link Reply.Done}.
    *
-   * @param nodes a {@link io.backstay.model.NodeList}, signed by an operator
+   * @param nodes a {@link io.backstay.model.CatalogNodeList}, signed by an operator
    */
   record ChangeNodes(SignedContent nodes) implements ForCatalog {
     public ChangeNodes {

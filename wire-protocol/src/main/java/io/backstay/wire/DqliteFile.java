@@ -22,7 +22,7 @@ public record DqliteFile(String name, long sizeBytes) {
   public static final String QUARANTINE_PREFIX = "corrupt-";
 
   public DqliteFile {
-    checkName(name);
+    requireValidName(name);
   }
 
   /** Whether the file belongs to the database node rather than to the embedding program. */
@@ -34,7 +34,7 @@ public record DqliteFile(String name, long sizeBytes) {
   }
 
   /** Returns the name if it is that of a node's file, without a directory. */
-  public static String checkName(String name) {
+  public static String requireValidName(String name) {
     if (name.indexOf('/') < 0 && isNodeFile(name)) return name;
     throw new IllegalArgumentException("'%s' is not a dqlite node file".formatted(name));
   }

@@ -1,7 +1,7 @@
 package io.backstay.wire;
 
 import io.backstay.model.ActiveHost;
-import io.backstay.model.NodeList;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import java.util.Comparator;
@@ -16,7 +16,7 @@ import java.util.Optional;
  * @param active empty if the first host has always been the active one
  */
 public record Membership(
-    List<ServerRecord> servers, Optional<NodeList> list, Optional<ActiveHost> active) {
+    List<ServerRecord> servers, Optional<CatalogNodeList> list, Optional<ActiveHost> active) {
 
   public static final Membership UNKNOWN =
       new Membership(List.of(), Optional.empty(), Optional.empty());
@@ -30,28 +30,28 @@ public record Membership(
   }
 
   /** The nodes of the catalog. A former node may still have a record, but is not included. */
-  public List<ServerRecord> nodes() {
+  public List<ServerRecord> catalogNodes() {
     return servers.stream()
         .filter(server -> server.role() == Role.CATALOG)
         .filter(server -> list.map(all -> all.node(server.name()).isPresent()).orElse(true))
         // Without a list, a second record is that of a node which is just being added.
         .sorted(Comparator.comparing(ServerRecord::name))
-        .limit(list.isPresent() ? NodeList.NODES_MAX : 1)
+        .limit(list.isPresent() ? CatalogNodeList.NODES_MAX : 1)
         .toList();
   }
 
   /** Whether this server was a node of the catalog, and no longer is one. */
-  public boolean hasRetired(String server) {
-    return list.filter(all -> all.hasRetired(server)).isPresent();
+  public boolean isRetiredNode(String server) {
+    return list.filter(all -> all.isRetiredNode(server)).isPresent();
   }
 
   public boolean isReplicated() {
-    return list.filter(NodeList::isReplicated).isPresent();
+    return list.filter(CatalogNodeList::isReplicated).isPresent();
   }
 
   /** The node on the first host. Empty only while a new group is starting. */
   public Optional<ServerRecord> firstHostNode() {
-    return list.isPresent() ? server(list.get().authority()) : nodes().stream().findFirst();
+    return list.isPresent() ? server(list.get().authority()) : catalogNodes().stream().findFirst();
   }
 
   /** The node on the active host. */
@@ -59,7 +59,7 @@ public record Membership(
     return active.isPresent() ? server(active.get().node()) : firstHostNode();
   }
 
-  public long generation() {
+  public long activeHostGeneration() {
     return active.map(ActiveHost::generation).orElse(0L);
   }
 

@@ -99,7 +99,7 @@ public sealed interface Message {
       long sizeBytes,
       ChangeStamp stamp,
       ImageSource source,
-      Optional<HashBackupInfo> comparison)
+      Optional<HashBackupLogStatus> comparison)
       implements Message {
     public OpenImage {
       if (sizeBytes <= 0)
@@ -112,7 +112,7 @@ public sealed interface Message {
     }
 
     /** The position of the image in the volume's log; empty when reading a plain volume. */
-    public Optional<LogOrigin> origin() {
+    public Optional<LogOrigin> logOrigin() {
       return switch (source) {
         case ImageSource.Plain _ -> Optional.empty();
         case ImageSource.Logged logged -> Optional.of(logged.origin());
@@ -121,17 +121,17 @@ public sealed interface Message {
     }
 
     /** See {@link ImageSource.Plain#moment}; empty for other sources. */
-    public Optional<Instant> moment() {
+    public Optional<Instant> frozenAt() {
       return source instanceof ImageSource.Plain plain ? plain.moment() : Optional.empty();
     }
 
     @JsonValue
-    OpenImageFields fields() {
-      return OpenImageFields.of(this);
+    OpenImageWireFormat fields() {
+      return OpenImageWireFormat.of(this);
     }
 
     @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
-    static OpenImage of(OpenImageFields fields) {
+    static OpenImage of(OpenImageWireFormat fields) {
       return fields.toMessage();
     }
   }

@@ -26,7 +26,7 @@ import java.util.random.RandomGenerator;
  * @param standbys Raft ids of the nodes that follow the log without voting
  * @param isChanging whether a change of these members is not committed yet
  * @param peers what it knows about the other nodes
- * @param nodes the newest {@link io.backstay.model.NodeList} that it knows
+ * @param nodes the newest {@link io.backstay.model.CatalogNodeList} that it knows
  * @param error why it takes no part
  * @param details present only if requested
  */

@@ -13,7 +13,7 @@ public sealed interface PoolCommand extends Command.ForPool {
   /** Prepare a blank disk for the pool. Answered by {@link Reply.Done}. */
   record InitDisk(String path) implements PoolCommand {
     public InitDisk {
-      path = PoolNames.normalizeDisk(path);
+      path = PoolNames.normalizeMountPoint(path);
     }
   }
 

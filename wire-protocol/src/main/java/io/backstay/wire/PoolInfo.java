@@ -24,7 +24,7 @@ public record PoolInfo(
     List<Disk> disks,
     RepairProgress repair,
     List<String> failures,
-    Optional<DiskInfo> ownDisk) {
+    Optional<DiskSpaceInfo> ownDisk) {
   public PoolInfo {
     disks = List.copyOf(disks);
     failures = List.copyOf(failures);
@@ -44,7 +44,7 @@ public record PoolInfo(
     return new PoolInfo(scheme, state, reason, tolerance, disks, repair, found, ownDisk);
   }
 
-  public PoolInfo withOwnDisk(Optional<DiskInfo> own) {
+  public PoolInfo withOwnDisk(Optional<DiskSpaceInfo> own) {
     return new PoolInfo(scheme, state, reason, tolerance, disks, repair, failures, own);
   }
 
@@ -135,7 +135,7 @@ public record PoolInfo(
    * Whether the only member at this mount point is healthy. After a replacement, a path is listed
    * twice: for the missing disk, and for the new one.
    */
-  public boolean isHealthy(String path) {
+  public boolean isDiskHealthy(String path) {
     return disks.stream()
         .filter(disk -> disk.path().equals(path))
         .map(Disk::state)

@@ -5,16 +5,16 @@ import io.backstay.model.AccessToken;
 import io.backstay.model.ActiveHost;
 import io.backstay.model.AuditEntry;
 import io.backstay.model.Bytes;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.Cut;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
-import io.backstay.model.NodeList;
 import io.backstay.model.OpenRun;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
-import io.backstay.model.RemovalDecision;
-import io.backstay.model.RemovalSummary;
+import io.backstay.model.PointRemovalDecision;
+import io.backstay.model.PointRemovalPreview;
 import io.backstay.model.Reservation;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.RevocationList;
@@ -77,7 +77,7 @@ public sealed interface Reply {
         VmRestoreProgress progress) {}
 
     /** For a host whose VMs are unknown. */
-    public static Vms unknown(String error, boolean hasLibvirt, List<LaunchedVm> launched) {
+    public static Vms unavailable(String error, boolean hasLibvirt, List<LaunchedVm> launched) {
       return new Vms(List.of(), List.of(), Optional.of(error), hasLibvirt, launched, Map.of());
     }
 
@@ -140,15 +140,15 @@ public sealed interface Reply {
       Instant started,
       String software,
       Instant certificateExpiry,
-      Optional<DiskInfo> disk,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CatalogInfo> catalog,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<StaleClone> staleClones,
-      StabilityInfo stability,
+      Optional<DiskSpaceInfo> disk,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CatalogCopyStatus> catalog,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<DuplicateServerInfo> staleClones,
+      CrashStatus stability,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PoolInfo> pool)
       implements Reply {
     public ServerInfo {
       Objects.requireNonNull(certificateExpiry, "certificateExpiry");
-      stability = Objects.requireNonNullElse(stability, StabilityInfo.UNKNOWN);
+      stability = Objects.requireNonNullElse(stability, CrashStatus.UNKNOWN);
       staleClones = staleClones == null ? List.of() : List.copyOf(staleClones);
     }
   }
@@ -180,7 +180,7 @@ public sealed interface Reply {
    * @param address address of that host
    * @param stopped when the older instance was told to stop
    */
-  record StaleClone(String server, String address, Instant stopped) {}
+  record DuplicateServerInfo(String server, String address, Instant stopped) {}
 
   /**
    * @param error why the worker cannot process Temporal tasks
@@ -276,7 +276,7 @@ public sealed interface Reply {
     }
 
     /** The NBD clients of a served volume, apart from its attached device. */
-    public List<String> clients() {
+    public List<String> nbdClients() {
       return log.map(LogInfo::clients).orElse(List.of());
     }
 
@@ -637,7 +637,7 @@ public sealed interface Reply {
   record NotLeader(Optional<String> leader, List<String> nodes, boolean isElecting)
       implements Reply {
     public NotLeader {
-      nodes = nodes.stream().limit(NodeList.NODES_MAX).toList();
+      nodes = nodes.stream().limit(CatalogNodeList.NODES_MAX).toList();
     }
   }
 
@@ -687,7 +687,8 @@ public sealed interface Reply {
    * @param paths the path permissions of the volumes
    * @param proof a {@link CatalogDigest} of these records, signed by the leader
    * @param revocations the console tokens that were ended early; empty if none
-   * @param nodes the operator's {@link NodeList}; empty if the group has never had a second node
+   * @param nodes the operator's {@link CatalogNodeList}; empty if the group has never had a second
+   *     node
    * @param active empty if the first host has always been the active one
    */
   record CatalogRecords(
@@ -821,7 +822,7 @@ public sealed interface Reply {
    *
    * @param objects in order; empty after the last one
    */
-  record PoolObjects(List<PoolObject> objects) implements Reply {
+  record PoolObjects(List<PoolFileInfo> objects) implements Reply {
     public PoolObjects {
       objects = List.copyOf(objects);
     }
@@ -833,7 +834,7 @@ public sealed interface Reply {
    * @param object such as {@code vol0/image-1.raw}
    * @param sizeBytes including holes, without parity
    */
-  record PoolObject(String object, long sizeBytes) {}
+  record PoolFileInfo(String object, long sizeBytes) {}
 
   /** Answers {@link DqliteCommand.ReadDqlite}. */
   record DqliteChunk(Bytes bytes) implements Reply {}
@@ -843,10 +844,10 @@ public sealed interface Reply {
       permits LastWritesReply, NewestCut, RangeHashes, SourceHashes, StoredBlocks {}
 
   /** What a removal would do. Lists no points if the volume has no retention policy. */
-  record RemovalDecisionList(RemovalSummary summary) implements Reply {
-    /** See {@link RemovalSummary#of}. */
-    public static RemovalDecisionList from(long gid, Iterable<RemovalDecision> all) {
-      return new RemovalDecisionList(RemovalSummary.of(all, gid));
+  record RemovalDecisionList(PointRemovalPreview summary) implements Reply {
+    /** See {@link PointRemovalPreview#of}. */
+    public static RemovalDecisionList from(long gid, Iterable<PointRemovalDecision> all) {
+      return new RemovalDecisionList(PointRemovalPreview.of(all, gid));
     }
   }
 

@@ -62,7 +62,7 @@ public record TrashEntry(
 
   private static TrashEntry of(String archive, String name, Reply.DeletedItem deleted) {
     return new TrashEntry(
-        Names.originalVolume(name),
+        Names.nameBeforeQuarantine(name),
         deleted.gid(),
         name,
         archive,

@@ -51,7 +51,7 @@ public final class VolumeInUseCheck {
   public static void requireNoNbdClients(ServerRpc servers, String storage, String volume)
       throws BackstayException, IOException, InterruptedException {
     for (Reply.VolumeInfo info : queryVolumes(servers, storage, volume))
-      requireUnused(volume, Optional.empty(), info.clients());
+      requireUnused(volume, Optional.empty(), info.nbdClients());
   }
 
   private static List<Reply.VolumeInfo> queryVolumes(
@@ -64,6 +64,6 @@ public final class VolumeInUseCheck {
 
   /** Like the other methods, for a storage server's report. */
   public static void requireUnused(Reply.VolumeInfo info) throws BackstayException {
-    requireUnused(info.volume(), info.attachment(), info.clients());
+    requireUnused(info.volume(), info.attachment(), info.nbdClients());
   }
 }

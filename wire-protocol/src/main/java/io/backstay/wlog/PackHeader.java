@@ -27,7 +27,7 @@ import java.util.Optional;
  * may wrap. The next pack's header is at {@link #nextLsid()}.
  *
  * <p>The constructor checks that the position of each record follows from the lengths of the
- * earlier ones. {@link PackBuilder} creates headers, {@link PackReader} reads them.
+ * earlier ones. {@link PackBuilder} creates headers, {@link PackHeaderReader} reads them.
  */
 public record PackHeader(int blockBytes, long lsid, List<LogRecord> records) {
   /** Number of bytes before the first record. */

@@ -70,10 +70,10 @@ public final class RedoScanner {
   }
 
   private final LogLayout layout;
-  private final PackReader reader;
+  private final PackHeaderReader reader;
   private final RingReadBuffer window;
 
-  public RedoScanner(LogLayout layout, PackReader reader, RingReader ring) {
+  public RedoScanner(LogLayout layout, PackHeaderReader reader, RingReader ring) {
     if (layout.blockBytes() != reader.blockBytes()) {
       throw new IllegalArgumentException(
           "the log has blocks of %d bytes, but the reader expects %d"

@@ -74,7 +74,7 @@ public record SuperSector(
   }
 
   /** A new, empty log that spans a whole device and starts at the given lsid. */
-  public static SuperSector format(
+  public static SuperSector forEmptyLog(
       LogLayout layout, int salt, SessionUuid uuid, String name, long lsid, long volumeSectors) {
     return new SuperSector(
         layout.blockBytes(),

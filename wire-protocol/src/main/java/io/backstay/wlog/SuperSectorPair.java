@@ -8,7 +8,7 @@ import java.nio.ByteBuffer;
  * the first copy; it falls back to the second if the first is invalid. On a device that walb
  * formatted, the second copy was never written.
  */
-public record SuperSectorPair(Copy first, Copy second) {
+public record SuperSectorPair(SlotContent first, SlotContent second) {
   /** Device offset of the bytes that {@link #read} expects. */
   public static final int HEAD_OFFSET_BYTES = LogLayout.FIRST_SUPER_BYTES;
 
@@ -16,14 +16,14 @@ public record SuperSectorPair(Copy first, Copy second) {
   public static final int HEAD_BYTES = 2 * LogLayout.LARGE_BLOCK_BYTES;
 
   /** The content found at one of the two super sector positions. */
-  public sealed interface Copy {}
+  public sealed interface SlotContent {}
 
-  public record Valid(SuperSector sector) implements Copy {}
+  public record Valid(SuperSector sector) implements SlotContent {}
 
   /**
    * @param reason the check that failed
    */
-  public record Invalid(String reason) implements Copy {}
+  public record Invalid(String reason) implements SlotContent {}
 
   /** The copy that is used. */
   public enum Slot {
@@ -36,7 +36,7 @@ public record SuperSectorPair(Copy first, Copy second) {
    *     buffer's position is not changed
    */
   public static SuperSectorPair read(ByteBuffer head) {
-    Copy first = copy(head, 0);
+    SlotContent first = copy(head, 0);
     return switch (first) {
       case Valid valid ->
           new SuperSectorPair(
@@ -50,11 +50,11 @@ public record SuperSectorPair(Copy first, Copy second) {
    * The second copy's position depends on the block size, so both possible positions are tried. A
    * valid super sector states its own block size.
    */
-  private static Copy secondOfUnknownBlockSize(ByteBuffer head) {
-    Copy small = copy(head, LogLayout.SMALL_BLOCK_BYTES);
+  private static SlotContent secondOfUnknownBlockSize(ByteBuffer head) {
+    SlotContent small = copy(head, LogLayout.SMALL_BLOCK_BYTES);
     if (small instanceof Valid(SuperSector sector)
         && sector.blockBytes() == LogLayout.SMALL_BLOCK_BYTES) return small;
-    Copy large = copy(head, LogLayout.LARGE_BLOCK_BYTES);
+    SlotContent large = copy(head, LogLayout.LARGE_BLOCK_BYTES);
     if (large instanceof Valid(SuperSector sector)
         && sector.blockBytes() != LogLayout.LARGE_BLOCK_BYTES) {
       return new Invalid("a super sector for 512-byte blocks is in an unexpected position");
@@ -62,7 +62,7 @@ public record SuperSectorPair(Copy first, Copy second) {
     return large;
   }
 
-  private static Copy copy(ByteBuffer head, long at) {
+  private static SlotContent copy(ByteBuffer head, long at) {
     if (at >= head.remaining()) {
       return new Invalid("position %d is outside the data that was read".formatted(at));
     }

@@ -1,6 +1,6 @@
 package io.backstay.wlog;
 
-import io.backstay.wlog.PackReader.PaddingMode;
+import io.backstay.wlog.PackHeaderReader.PaddingMode;
 import io.backstay.wlog.WlogItem.EndReason;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -32,7 +32,7 @@ public final class WlogReader {
   private long offset;
   private long lsid;
   private WlogHeader header;
-  private PackReader packs;
+  private PackHeaderReader packs;
   private PackHeader pack;
   private Iterator<LogRecord> records = List.<LogRecord>of().iterator();
   private State state = State.FIRST;
@@ -82,7 +82,7 @@ public final class WlogReader {
 
   private WlogItem begin(long at, WlogHeader found) {
     header = found;
-    packs = new PackReader(found.blockBytes(), found.salt(), paddingMode);
+    packs = new PackHeaderReader(found.blockBytes(), found.salt(), paddingMode);
     lsid = found.beginLsid();
     state = State.PACK;
     return new WlogItem.Begin(at, found);

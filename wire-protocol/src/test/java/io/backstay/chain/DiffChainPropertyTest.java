@@ -77,7 +77,7 @@ class DiffChainPropertyTest {
         from = to;
       }
       Map<String, Diff> byGids = new LinkedHashMap<>();
-      for (Diff diff : diffs) byGids.putIfAbsent(diff.gids(), diff);
+      for (Diff diff : diffs) byGids.putIfAbsent(diff.formatGids(), diff);
       List<Diff> distinct = new ArrayList<>(byGids.values());
       Collections.shuffle(distinct, random);
       return distinct;

@@ -34,7 +34,7 @@ class DiffChainTest {
     "'|1,5|', 0-->3,         '|3,5|'"
   })
   void aDiffLeadsFromASnapshotToTheExpectedState(String from, String diff, String to) {
-    assertThat(DiffChain.apply(snap(from), diff(diff))).isEqualTo(snap(to));
+    assertThat(DiffChain.snapAfter(snap(from), diff(diff))).isEqualTo(snap(to));
   }
 
   @ParameterizedTest
@@ -47,7 +47,7 @@ class DiffChainTest {
   void anInapplicableDiffIsRefused(String from, String diff, Relation relation) {
     assertThat(DiffChain.relation(snap(from), diff(diff))).isEqualTo(relation);
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> DiffChain.apply(snap(from), diff(diff)))
+        .isThrownBy(() -> DiffChain.snapAfter(snap(from), diff(diff)))
         .withMessageContaining(relation.name());
   }
 

@@ -32,14 +32,14 @@ public final class ReferenceChain {
               .min(DiffChain.FURTHEST_FIRST);
       if (next.isEmpty()) return chain;
       chain.add(next.get());
-      reached = DiffChain.apply(here, next.get());
+      reached = DiffChain.snapAfter(here, next.get());
     }
   }
 
   /** The state after applying the diffs in order. */
   public static Snap end(Snap base, List<Diff> chain) {
     Snap reached = base;
-    for (Diff diff : chain) reached = DiffChain.apply(reached, diff);
+    for (Diff diff : chain) reached = DiffChain.snapAfter(reached, diff);
     return reached;
   }
 

@@ -30,7 +30,8 @@ public final class JavaErasureCode implements ErasureCode {
   }
 
   @Override
-  public void compute(ByteBuffer[] shards, int[] sources, int[] targets, int offset, int length) {
+  public void computeShards(
+      ByteBuffer[] shards, int[] sources, int[] targets, int offset, int length) {
     if (sources.length != data || offset % 64 != 0 || length % 64 != 0)
       throw new IllegalArgumentException(
           "sources %s, offset %d, length %d".formatted(Arrays.toString(sources), offset, length));

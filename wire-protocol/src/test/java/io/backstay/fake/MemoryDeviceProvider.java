@@ -3,11 +3,11 @@ package io.backstay.fake;
 import io.backstay.platform.BlankDeviceProbe;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.ChangeStamp;
+import io.backstay.platform.DeviceInUseException;
 import io.backstay.platform.DeviceInfo;
 import io.backstay.platform.DeviceProvider;
 import io.backstay.platform.DeviceStack;
 import io.backstay.platform.FrozenDisk;
-import io.backstay.platform.InUseException;
 import io.backstay.platform.UnusablePathException;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
@@ -69,10 +69,10 @@ final class MemoryDeviceProvider implements DeviceProvider {
         () -> {
           MemoryFile file = get(path);
           if (file.isClaimed())
-            throw new InUseException(
+            throw new DeviceInUseException(
                 "cannot open " + path + " for this alone: somebody else has it so");
           if (file.hasOtherWriter(mount))
-            throw new InUseException("cannot write to " + path + ": another process uses it");
+            throw new DeviceInUseException("cannot write to " + path + ": another process uses it");
           int alignment = caching == CacheMode.CACHED ? 1 : disk.alignmentBytes();
           MemoryOpenFile open = new MemoryOpenFile(disk, mount, path, file, alignment);
           file.claim(open);
@@ -219,7 +219,8 @@ final class MemoryDeviceProvider implements DeviceProvider {
     MemoryOpenFile open = open(path, file);
     if (file.isBlockDevice()) {
       if (file.isClaimed())
-        throw new InUseException("cannot open " + path + " for writing: Device or resource busy");
+        throw new DeviceInUseException(
+            "cannot open " + path + " for writing: Device or resource busy");
       file.claim(open);
     }
     file.write(open);

@@ -22,7 +22,7 @@ import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.model.WriteLogConfig;
 import io.backstay.wire.CatalogView;
-import io.backstay.wire.DiskInfo;
+import io.backstay.wire.DiskSpaceInfo;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Reply.ChainInfo;
 import io.backstay.wire.Reply.RetentionInfo;
@@ -160,8 +160,10 @@ public final class RecordFixtures {
   }
 
   /** For a file system without a fixed number of inodes. */
-  public static DiskInfo diskInfo(long freeBytes, long totalBytes, Optional<Long> secondsToFull) {
-    return new DiskInfo(freeBytes, totalBytes, secondsToFull, Optional.empty(), Optional.empty());
+  public static DiskSpaceInfo diskInfo(
+      long freeBytes, long totalBytes, Optional<Long> secondsToFull) {
+    return new DiskSpaceInfo(
+        freeBytes, totalBytes, secondsToFull, Optional.empty(), Optional.empty());
   }
 
   /** For a healthy log when only the session number is known. */

@@ -16,7 +16,8 @@ class VmVolumesTest {
     assertThat(List.of("web", "web-2-vda", "web-data", "website-vda"))
         .noneMatch(Names.selectorPattern("vm:web").asMatchPredicate());
     assertThat("web-2-vda").matches(Names.selectorPattern("vol0, vm:*"));
-    assertThat(Names.unmatched("vm:web,vm:wbe", List.of("web-vda"))).containsExactly("vm:wbe");
+    assertThat(Names.unmatchedLiterals("vm:web,vm:wbe", List.of("web-vda")))
+        .containsExactly("vm:wbe");
   }
 
   @Test

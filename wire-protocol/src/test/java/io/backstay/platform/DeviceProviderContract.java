@@ -356,7 +356,7 @@ public abstract class DeviceProviderContract {
     try (Closeable _ = writer(path)) {
       devices().openReadOnly(path).close();
       assertThatThrownBy(() -> devices().openExclusive(path, DeviceProvider.CacheMode.DIRECT))
-          .isInstanceOf(InUseException.class)
+          .isInstanceOf(DeviceInUseException.class)
           .hasMessageContaining(path);
     }
     devices().openExclusive(path, DeviceProvider.CacheMode.DIRECT).close();

@@ -67,7 +67,7 @@ class PeriodicTaskTest {
         };
 
     new PeriodicTask(time, "sweep", Duration.ZERO, slow).runIfDue();
-    new PeriodicTask(time, "scrub", Duration.ZERO, slow).longRunning().runIfDue();
+    new PeriodicTask(time, "scrub", Duration.ZERO, slow).withoutHangDetection().runIfDue();
 
     assertThat(reported).containsExactly(1, 0);
   }

@@ -2,7 +2,7 @@ package io.backstay.wlog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.wlog.PackReader.PaddingMode;
+import io.backstay.wlog.PackHeaderReader.PaddingMode;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -52,7 +52,7 @@ class HostileLogTest {
       for (int i = random.nextInt(3); i >= 0; i--) damage(block, 4, 24 + 4 * 32, random);
       if (lsid != 5) block.putLong(8, lsid);
       block.putInt(0, 0).putInt(0, WalbChecksum.of(block, SALT));
-      PackReader reader = new PackReader(blockBytes, SALT, PaddingMode.MAY_BE_EMPTY);
+      PackHeaderReader reader = new PackHeaderReader(blockBytes, SALT, PaddingMode.MAY_BE_EMPTY);
       if (reader.read(block, lsid) instanceof PackReadResult.Pack(PackHeader header)) {
         assertThat(header.nextLsid()).as("seed %d", seed).isGreaterThan(header.lsid());
         assertThat(header.lsid()).as("seed %d", seed).isEqualTo(lsid);
@@ -82,7 +82,7 @@ class HostileLogTest {
   private static ByteBuffer head(Random random) {
     ByteBuffer head = ByteBuffer.allocate(8192).order(ByteOrder.LITTLE_ENDIAN);
     LogLayout layout = LogLayout.forDevice(4096, 1 << 20);
-    SuperSector.format(layout, random.nextInt(), new SessionUuid(1, 2), "a", 7, 9).write(head);
+    SuperSector.forEmptyLog(layout, random.nextInt(), new SessionUuid(1, 2), "a", 7, 9).write(head);
     return head.flip().limit(8192);
   }
 
@@ -95,7 +95,7 @@ class HostileLogTest {
         RedoScanner scan =
             new RedoScanner(
                 new LogLayout(4096, 0, ringBlocks),
-                new PackReader(4096, SALT, PaddingMode.FILLED),
+                new PackHeaderReader(4096, SALT, PaddingMode.FILLED),
                 (_, into) -> into.position(into.limit()));
         assertThat(scan.scan(from, (_, _, _) -> {}).lsid()).isEqualTo(from);
       }

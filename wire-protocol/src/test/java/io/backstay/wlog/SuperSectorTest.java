@@ -38,7 +38,7 @@ class SuperSectorTest {
   @Test
   void writtenDataIsReadBack() throws Exception {
     LogLayout layout = LogLayout.forDevice(4096, 8 << 20);
-    SuperSector sector = SuperSector.format(layout, -5, UUID, "données", 12345, 1 << 20);
+    SuperSector sector = SuperSector.forEmptyLog(layout, -5, UUID, "données", 12345, 1 << 20);
     assertThat(SuperSector.read(written(sector))).isEqualTo(sector);
     assertThat(sector.layout()).isEqualTo(layout);
   }
@@ -130,7 +130,8 @@ class SuperSectorTest {
   private static ByteBuffer head(int blockBytes, long firstLsid, long secondLsid) {
     ByteBuffer head = ByteBuffer.allocate(SuperSectorPair.HEAD_BYTES);
     SuperSector first =
-        SuperSector.format(LogLayout.forDevice(blockBytes, 1 << 20), 1, UUID, "a", firstLsid, 128);
+        SuperSector.forEmptyLog(
+            LogLayout.forDevice(blockBytes, 1 << 20), 1, UUID, "a", firstLsid, 128);
     first.write(head);
     head.position(
         (int) first.layout().secondSuperOffsetBytes() - SuperSectorPair.HEAD_OFFSET_BYTES);

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
-import io.backstay.wlog.PackReader.PaddingMode;
+import io.backstay.wlog.PackHeaderReader.PaddingMode;
 import io.backstay.wlog.WlogItem.EndReason;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;

@@ -3,7 +3,7 @@ package io.backstay.wlog;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.wlog.LogRecord.Kind;
-import io.backstay.wlog.PackReader.PaddingMode;
+import io.backstay.wlog.PackHeaderReader.PaddingMode;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

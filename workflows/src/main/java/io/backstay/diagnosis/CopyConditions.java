@@ -61,7 +61,7 @@ public record CopyConditions(
   }
 
   /** The first matching copy of the given kind, other than the copy passed as {@code than}. */
-  Optional<VolumeCopy> findOther(VolumeCopy than, Kind kind, Predicate<CopyCondition> wanted) {
+  Optional<VolumeCopy> findOtherCopy(VolumeCopy than, Kind kind, Predicate<CopyCondition> wanted) {
     for (Map.Entry<VolumeCopy, CopyCondition> entry : copies.entrySet()) {
       VolumeCopy copy = entry.getKey();
       if (copy.kind() == kind && !copy.equals(than) && wanted.test(entry.getValue()))

@@ -126,7 +126,7 @@ public final class CopyExaminer {
   private void examineSource() {
     String storage = record.storage();
     if (isUnreachable(Kind.SOURCE, storage) || isBeingRestored(storage)) return;
-    Optional<String> newer = evidence.describeRollback();
+    Optional<String> newer = evidence.describeStorageRollback();
     if (newer.isPresent()) {
       setCondition(
           Kind.SOURCE,
@@ -219,7 +219,7 @@ public final class CopyExaminer {
     boolean isShort = missing.isPresent();
     boolean isCut =
         log.isPresent()
-            && evidence.describeRollback().isEmpty()
+            && evidence.describeStorageRollback().isEmpty()
             && !isProtected(info.get(), log.get());
     setCondition(
         Kind.LOG,

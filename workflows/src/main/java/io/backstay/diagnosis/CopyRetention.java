@@ -4,7 +4,7 @@ import io.backstay.model.RetentionPolicy;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
-import io.backstay.policy.RetentionSchedules;
+import io.backstay.policy.RetentionScheduleResolver;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.retention.SharedRetentionLookup;
 import java.time.Instant;
@@ -34,7 +34,8 @@ public record CopyRetention(
     Optional<RetentionPolicy> policy =
         info.policy().or(() -> SharedRetentionLookup.findPolicy(schedules, record, archive));
     Optional<ScheduleRecord> schedule =
-        policy.flatMap(_ -> new RetentionSchedules(schedules).forCopy(record, archive, info));
+        policy.flatMap(
+            _ -> new RetentionScheduleResolver(schedules).forCopy(record, archive, info));
     return new CopyRetention(
         policy.map(CopyRetention::formatOptions),
         policy.isPresent() && info.policy().isEmpty(),

@@ -22,7 +22,7 @@ public record Problem(
     List<String> evidence,
     Remedy remedy,
     List<RemedyChoice.RejectedRemedy> ruledOut,
-    List<Fallback> fallbacks) {
+    List<ServerLossRemedy> fallbacks) {
   /** The affected part and its condition. */
   public enum Kind {
     GROUP_STOPPED(true),
@@ -303,7 +303,7 @@ public record Problem(
   }
 
   /** The remedy for one volume if a server never returns. */
-  public record Fallback(String volume, Remedy remedy) {}
+  public record ServerLossRemedy(String volume, Remedy remedy) {}
 
   public Problem {
     evidence = List.copyOf(evidence);
@@ -330,7 +330,8 @@ public record Problem(
         remedy.forRemoteHost(host),
         ruledOut,
         fallbacks.stream()
-            .map(fallback -> new Fallback(fallback.volume(), fallback.remedy().forRemoteHost(host)))
+            .map(lossRemedy ->
+                new ServerLossRemedy(lossRemedy.volume(), lossRemedy.remedy().forRemoteHost(host)))
             .toList());
   }
 

@@ -49,7 +49,7 @@ public record Remedy(RemedyKind kind, List<RemedyStep> steps, String loses, Stri
                       RemedyStep.SignalProcess _,
                       RemedyStep.EndSimulation _,
                       RemedyStep.Manual _,
-                      RemedyStep.Remote _ ->
+                      RemedyStep.OnOtherHost _ ->
                       step;
                   case RemedyStep.StartWorkflow _,
                       RemedyStep.Kick _,
@@ -58,10 +58,10 @@ public record Remedy(RemedyKind kind, List<RemedyStep> steps, String loses, Stri
                       RemedyStep.StopVolume _,
                       RemedyStep.StartVolume _,
                       RemedyStep.TerminateRun _,
-                      RemedyStep.ChangeDisk _,
-                      RemedyStep.StartRepair _,
+                      RemedyStep.ChangePoolDisk _,
+                      RemedyStep.ExpeditePoolRepair _,
                       RemedyStep.Rejoin _ ->
-                      new RemedyStep.Remote(host, step);
+                      new RemedyStep.OnOtherHost(host, step);
                 })
             .toList(),
         loses,
@@ -79,7 +79,7 @@ public record Remedy(RemedyKind kind, List<RemedyStep> steps, String loses, Stri
         steps.stream()
             .filter(step -> !(step instanceof RemedyStep.Manual))
             .map(step ->
-                step instanceof RemedyStep.Remote there
+                step instanceof RemedyStep.OnOtherHost there
                     ? Optional.of(there.host())
                     : Optional.<String>empty())
             .distinct()
@@ -93,7 +93,7 @@ public record Remedy(RemedyKind kind, List<RemedyStep> steps, String loses, Stri
     return new Remedy(
         kind,
         steps.stream()
-            .map(step -> step instanceof RemedyStep.Remote there ? there.step() : step)
+            .map(step -> step instanceof RemedyStep.OnOtherHost there ? there.step() : step)
             .toList(),
         loses,
         advice);

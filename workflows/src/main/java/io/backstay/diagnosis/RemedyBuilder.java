@@ -49,7 +49,7 @@ final class RemedyBuilder {
           new Remedy(
               kind,
               List.of(new RemedyStep.Kick(volume())),
-              finding.kind() == Kind.SPOOL && !evidence.isArchived()
+              finding.kind() == Kind.SPOOL && !evidence.isDiscardedLogArchived()
                   ? "points in time that have not reached any archive; the current data and"
                       + " all existing restore points are kept"
                   : "",
@@ -88,7 +88,7 @@ final class RemedyBuilder {
           new Remedy(
               kind,
               List.of(new RemedyStep.AcceptLoss(volume())),
-              evidence.describeRollback().isPresent()
+              evidence.describeStorageRollback().isPresent()
                   ? "writes made after that copy of the storage server was taken"
                   : "writes from the last few seconds before the failure",
               "");
@@ -140,7 +140,7 @@ final class RemedyBuilder {
   private Stream<String> buckets(String archive) {
     return Stream.ofNullable(evidence.replies().get(archive))
         .flatMap(all -> all.buckets().stream())
-        .filter(bucket -> bucket.mayContain(volume()))
+        .filter(bucket -> bucket.mayContainVolume(volume()))
         .sorted(
             Comparator.comparing(
                     (BucketInfo bucket) -> bucket.newestPointTime(volume()).orElse(Instant.MIN))
@@ -287,7 +287,7 @@ final class RemedyBuilder {
                     null,
                     record().nullIfPrimary(from.server()),
                     null));
-    if (evidence.describeRollback().isPresent())
+    if (evidence.describeStorageRollback().isPresent())
       return new Remedy(
           kind,
           List.of(restore),

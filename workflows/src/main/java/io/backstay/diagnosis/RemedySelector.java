@@ -158,7 +158,7 @@ public final class RemedySelector {
   private Feasibility receive() {
     boolean isOnStandby =
         conditions
-            .findOther(finding, Kind.STANDBY, condition -> condition == CopyCondition.HEALTHY)
+            .findOtherCopy(finding, Kind.STANDBY, condition -> condition == CopyCondition.HEALTHY)
             .isPresent();
     return conditions
         .copiesOfKind(Kind.ARCHIVE)
@@ -176,7 +176,7 @@ public final class RemedySelector {
     boolean isOfTarget = finding.kind() == Kind.SOURCE || finding.kind() == Kind.LOG;
     if (!isLost || !isOfTarget) return NOT_APPLICABLE;
     return conditions
-        .findOther(finding, Kind.STANDBY, condition -> condition == CopyCondition.HEALTHY)
+        .findOtherCopy(finding, Kind.STANDBY, condition -> condition == CopyCondition.HEALTHY)
         .<Feasibility>map(Feasibility.Feasible::new)
         .orElse(NOT_APPLICABLE);
   }
@@ -187,7 +187,7 @@ public final class RemedySelector {
     // An archive that is merely lagging will soon have the missing points.
     Optional<VolumeCopy> whole =
         conditions
-            .findOther(finding, Kind.ARCHIVE, state -> state == CopyCondition.HEALTHY)
+            .findOtherCopy(finding, Kind.ARCHIVE, state -> state == CopyCondition.HEALTHY)
             .or(() ->
                 conditions
                     .copiesOfKind(Kind.ARCHIVE)
@@ -197,7 +197,7 @@ public final class RemedySelector {
     if (whole.isPresent()) return new Feasibility.Feasible(whole.get());
     boolean isEmpty = !condition.hasPoints();
     Optional<VolumeCopy> some =
-        conditions.findOther(finding, Kind.ARCHIVE, CopyCondition::hasPoints);
+        conditions.findOtherCopy(finding, Kind.ARCHIVE, CopyCondition::hasPoints);
     if (isEmpty && some.isPresent() && conditions.findUnreachable(Set.of(Kind.ARCHIVE)).isEmpty())
       return new Feasibility.Feasible(some.get());
     return new Feasibility.Blocked("no other reachable archive has all points");
@@ -220,7 +220,7 @@ public final class RemedySelector {
           case SOURCE -> Set.of(Kind.SPOOL, Kind.ARCHIVE);
           case ARCHIVE -> Set.of(Kind.SOURCE, Kind.LOG, Kind.SPOOL, Kind.ARCHIVE);
           case LOG ->
-              conditions.findOther(finding, Kind.ARCHIVE, CopyCondition::hasPoints).isPresent()
+              conditions.findOtherCopy(finding, Kind.ARCHIVE, CopyCondition::hasPoints).isPresent()
                   ? Set.of(Kind.SOURCE)
                   : Set.of(Kind.SOURCE, Kind.ARCHIVE);
           case STANDBY -> Set.of();
@@ -250,7 +250,7 @@ public final class RemedySelector {
     boolean isOverflow = isLog(CopyCondition.DAMAGED);
     if (!isBehind && !isOverflow) return NOT_APPLICABLE;
     if (isOverflow
-        && conditions.findOther(finding, Kind.ARCHIVE, CopyCondition::hasPoints).isEmpty())
+        && conditions.findOtherCopy(finding, Kind.ARCHIVE, CopyCondition::hasPoints).isEmpty())
       return new Feasibility.Blocked("no archive has a restore point to compare against");
     return source();
   }

@@ -49,7 +49,7 @@ public sealed interface RemedyStep {
   record Rejoin(String server) implements RemedyStep {}
 
   /** Changes the disks of an archive's pool. */
-  record ChangeDisk(Action verb, String archive, String path) implements RemedyStep {
+  record ChangePoolDisk(Action verb, String archive, String path) implements RemedyStep {
     /** The subcommands of {@code backstay disk}. */
     public enum Action {
       FAIL,
@@ -60,13 +60,13 @@ public sealed interface RemedyStep {
   }
 
   /** Lets the repair of an archive's pool run at full speed. */
-  record StartRepair(String archive) implements RemedyStep {}
+  record ExpeditePoolRepair(String archive) implements RemedyStep {}
 
   /** Ends simulated failures. */
   record EndSimulation() implements RemedyStep {}
 
   /** A step on another host. An operator must run it; Backstay runs nothing remotely. */
-  record Remote(String host, RemedyStep step) implements RemedyStep {
+  record OnOtherHost(String host, RemedyStep step) implements RemedyStep {
     /** The shell on the other host parses the command a second time. */
     private String sshCommand() {
       String line = step.command();
@@ -86,7 +86,9 @@ public sealed interface RemedyStep {
 
   /** This step, to be performed on another host. */
   default RemedyStep onHost(String host) {
-    return this instanceof Manual || this instanceof Remote ? this : new Remote(host, this);
+    return this instanceof Manual || this instanceof OnOtherHost
+        ? this
+        : new OnOtherHost(host, this);
   }
 
   /** The command line to type; empty for {@link Manual}. */
@@ -108,15 +110,15 @@ public sealed interface RemedyStep {
           "backstay temporal workflow terminate --workflow-id "
               + RunCommandFormatter.quote(run.workflowId());
       case Rejoin rejoin -> "backstay server rejoin " + rejoin.server();
-      case ChangeDisk disk ->
+      case ChangePoolDisk disk ->
           "backstay disk %s %s %s"
               .formatted(
                   disk.verb().name().toLowerCase(Locale.ROOT),
                   disk.archive(),
                   RunCommandFormatter.quote(disk.path()));
-      case StartRepair repair -> "backstay repair start --pool " + repair.archive();
+      case ExpeditePoolRepair repair -> "backstay repair start --pool " + repair.archive();
       case EndSimulation _ -> "backstay drill end";
-      case Remote there -> there.sshCommand();
+      case OnOtherHost there -> there.sshCommand();
       case Manual _ -> "";
     };
   }

@@ -5,7 +5,7 @@ import io.backstay.diagnosis.Problem.Subject;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.StuckRun;
 import io.backstay.policy.BucketResolver;
-import io.backstay.policy.IdleSchedule;
+import io.backstay.policy.IneffectiveSchedule;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.replication.ReplicateWorkflow;
 import java.time.Instant;
@@ -86,8 +86,9 @@ public final class RunDiagnoser {
   }
 
   /** Whether a replication schedule, which may not have run yet, will create the missing copy. */
-  private static boolean isFilledSoon(IdleSchedule idle, Collection<ScheduleRecord> schedules) {
-    return idle.reason() == IdleSchedule.Reason.NO_COPY
+  private static boolean isFilledSoon(
+      IneffectiveSchedule idle, Collection<ScheduleRecord> schedules) {
+    return idle.reason() == IneffectiveSchedule.Reason.NO_COPY
         && schedules.stream()
             .filter(schedule -> !schedule.paused() && schedule.run().equals(ReplicateWorkflow.TYPE))
             .anyMatch(schedule -> idle.archive().equals(schedule.with().get("to")));
@@ -98,8 +99,8 @@ public final class RunDiagnoser {
       Collection<ScheduleRecord> schedules, BucketResolver buckets) {
     return schedules.stream()
         .filter(schedule -> !schedule.paused())
-        .flatMap(
-            schedule -> IdleSchedule.find(schedule, buckets.view(), buckets::mayExist).stream())
+        .flatMap(schedule ->
+            IneffectiveSchedule.find(schedule, buckets.view(), buckets::mayExist).stream())
         .filter(idle -> !isFilledSoon(idle, schedules))
         .map(idle ->
             new Problem(

@@ -8,7 +8,7 @@ import io.backstay.model.ScheduleRecord;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.OverdueChecker;
 import io.backstay.policy.PlacementPolicy;
-import io.backstay.policy.RetentionSchedules;
+import io.backstay.policy.RetentionScheduleResolver;
 import io.backstay.policy.SourceVerifyPolicy;
 import io.backstay.wire.AttachmentStatus;
 import io.backstay.wire.Reply;
@@ -56,7 +56,7 @@ public final class VolumeDiagnosis {
   }
 
   /** A human-readable reason why a copy is unhealthy. */
-  public String reason(VolumeCopy copy) {
+  public String unhealthyReason(VolumeCopy copy) {
     return result.reasons().get(copy);
   }
 
@@ -66,7 +66,7 @@ public final class VolumeDiagnosis {
   }
 
   /** Whether a proxy is successfully sending changes to the given archive. */
-  public boolean isReceiving(String archive) {
+  public boolean isArchiveReceiving(String archive) {
     return evidence.replies().keySet().stream()
         .flatMap(server -> evidence.infoAt(server).flatMap(Reply.VolumeInfo::spool).stream())
         .flatMap(spool -> spool.deliveries().stream())
@@ -101,7 +101,7 @@ public final class VolumeDiagnosis {
     for (OverdueChecker.OverdueItem overdueItem :
         overdueChecker.findOverdue(
             record,
-            OverdueChecker.InfoSource.from(evidence.replies(), record.volume()),
+            OverdueChecker.VolumeInfoLookup.from(evidence.replies(), record.volume()),
             evidence.now()))
       if (isKnownAndUnexplained(overdueItem))
         problems.add(
@@ -250,9 +250,9 @@ public final class VolumeDiagnosis {
             : List.of());
   }
 
-  private List<Problem.Fallback> fallbackIfLost(VolumeCopy copy, String server) {
+  private List<Problem.ServerLossRemedy> fallbackIfLost(VolumeCopy copy, String server) {
     RemedyChoice choice = RemedySelector.choose(result.conditions().withServerLost(server), copy);
-    return List.of(new Problem.Fallback(record.volume(), remedies.build(copy, choice)));
+    return List.of(new Problem.ServerLossRemedy(record.volume(), remedies.build(copy, choice)));
   }
 
   /**
@@ -261,7 +261,7 @@ public final class VolumeDiagnosis {
    *
    * @param gone all unreachable servers
    */
-  public Optional<Problem.Fallback> fallbackIfLost(Set<String> gone, String server) {
+  public Optional<Problem.ServerLossRemedy> fallbackIfLost(Set<String> gone, String server) {
     CopyConditions left = result.conditions().withHealthyRecord();
     for (String serverName : gone) left = left.withServerLost(serverName);
     for (Map.Entry<VolumeCopy, CopyCondition> entry : left.copies().entrySet()) {
@@ -269,7 +269,7 @@ public final class VolumeDiagnosis {
       if (!copy.server().equals(server) || copy.kind() == VolumeCopy.Kind.RECORD) continue;
       if (entry.getValue() == CopyCondition.LOST)
         return Optional.of(
-            new Problem.Fallback(
+            new Problem.ServerLossRemedy(
                 record.volume(), remedies.build(copy, RemedySelector.choose(left, copy))));
     }
     return Optional.empty();
@@ -474,7 +474,7 @@ public final class VolumeDiagnosis {
         .map(Reply.VolumeInfo::retention)
         .filter(retention -> retention.policy().isPresent())
         .filter(retention ->
-            new RetentionSchedules(schedules).forCopy(record, archive, retention).isEmpty())
+            new RetentionScheduleResolver(schedules).forCopy(record, archive, retention).isEmpty())
         .map(retention ->
             new Problem(
                 Kind.RETENTION_UNSCHEDULED,

@@ -56,7 +56,7 @@ public record VolumeEvidence(
   }
 
   /** Queries a storage server; empty if it does not respond. */
-  public interface StorageQuery {
+  public interface StorageCaller {
     <T extends Reply> Optional<T> call(String server, Command command, Class<T> expected);
   }
 
@@ -68,7 +68,7 @@ public record VolumeEvidence(
   /**
    * The queries that {@link #withDeviceInfo} sends; none if the storage server's copy is healthy.
    */
-  public List<Command> pendingQueries() {
+  public List<Command> deviceQueries() {
     if (isRetired()) return List.of();
     String storage = record.storage();
     // The storage server's report on a VM disk is complete, and libvirt may be slow to answer.
@@ -79,8 +79,8 @@ public record VolumeEvidence(
   }
 
   /** Asks the storage server about the file or device at the data path, if necessary. */
-  public VolumeEvidence withDeviceInfo(StorageQuery query) {
-    if (pendingQueries().isEmpty()) return this;
+  public VolumeEvidence withDeviceInfo(StorageCaller query) {
+    if (deviceQueries().isEmpty()) return this;
     return new VolumeEvidence(
         catalog,
         recordCondition,
@@ -106,11 +106,11 @@ public record VolumeEvidence(
 
   public Optional<Reply.VolumeInfo> infoAt(String server) {
     return Optional.ofNullable(replies.get(server))
-        .flatMap(volumes -> ActivityRpcClient.known(volumes, record.volume()));
+        .flatMap(volumes -> ActivityRpcClient.existingVolume(volumes, record.volume()));
   }
 
   /** Describes volume data that other servers have but the storage server lacks. */
-  public Optional<String> describeRollback() {
+  public Optional<String> describeStorageRollback() {
     return infoAt(record.storage())
         .flatMap(info -> info.findProblem(ReportedProblem.Kind.ROLLED_BACK))
         .map(ReportedProblem::found);
@@ -132,7 +132,7 @@ public record VolumeEvidence(
   }
 
   /** Whether an archive has all the log data that the storage server has discarded. */
-  public boolean isArchived() {
+  public boolean isDiscardedLogArchived() {
     if (infoAt(record.storage()).flatMap(Reply.VolumeInfo::log).isEmpty()) return false;
     long discarded = discardedGid().orElse(Long.MIN_VALUE);
     return record.archives().stream()

@@ -30,9 +30,9 @@ final class AddVolumePlanner {
   AddVolumePlan plan(Plan.Head head, AddVolumeWorkflow.Input input, String run)
       throws BackstayException {
     AddVolumePlan.Request request = input.toRequest();
-    CatalogView view = calls.catalog();
+    CatalogView view = calls.catalogView();
     Set<String> unreachable =
-        AddVolumePlan.choosesArchives(view, request)
+        AddVolumePlan.needsAutomaticPlacement(view, request)
             ? queries.unreachableArchives(view, input.volume())
             : Set.of();
     AddVolumePlan.ServerAssignment serverAssignment =

@@ -1,6 +1,6 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.decide;
+import static io.backstay.planning.PlanContext.planOrFail;
 
 import io.backstay.activity.ActivityRpcClient;
 import io.backstay.model.VolumeKind;
@@ -47,13 +47,13 @@ public final class BackupPlanActivitiesImpl implements BackupPlanActivities {
   @Override
   public SnapshotPlan planSnapshot(SnapshotWorkflow.Input input) {
     VolumeRecord record = context.requireActiveVolume(input.volume());
-    return decide(() -> SnapshotPlan.choose(context.head(), record));
+    return planOrFail(() -> SnapshotPlan.choose(context.head(), record));
   }
 
   @Override
   public CommonSnapshotPlan planCommonSnapshot(CommonSnapshotWorkflow.Input input) {
     List<VolumeRecord> records = input.names().stream().map(context::requireActiveVolume).toList();
-    return decide(() -> CommonSnapshotPlan.choose(context.head(), input.volume(), records));
+    return planOrFail(() -> CommonSnapshotPlan.choose(context.head(), input.volume(), records));
   }
 
   @Override
@@ -71,9 +71,9 @@ public final class BackupPlanActivitiesImpl implements BackupPlanActivities {
     VolumeRecord record = context.requireActiveVolume(volume);
     long rate = RateParser.parse(rateLimit);
     FullBackupPlan plan =
-        decide(() ->
+        planOrFail(() ->
             FullBackupPlan.choose(
-                context.head(), calls.catalog(), record, Optional.ofNullable(archive), rate));
+                context.head(), calls.catalogView(), record, Optional.ofNullable(archive), rate));
     return plan.withGrowth(growth(record, plan.archive()));
   }
 

@@ -9,13 +9,13 @@ import io.backstay.model.Point;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.ArchivePlan;
 import io.backstay.policy.ArchiveSelector;
-import io.backstay.policy.BucketDownload;
+import io.backstay.policy.BucketDownloadEstimate;
 import io.backstay.policy.BucketResolver;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.Plan;
 import io.backstay.policy.PointFinder;
 import io.backstay.policy.PointPlan;
-import io.backstay.policy.RetentionSchedules;
+import io.backstay.policy.RetentionScheduleResolver;
 import io.backstay.wire.BucketCommand;
 import io.backstay.wire.BucketInfo;
 import io.backstay.wire.CatalogView;
@@ -44,13 +44,13 @@ final class BucketPlanner {
 
   /** Whether to treat the name as a bucket, because no server has it. False for null. */
   boolean isBucketName(String name) {
-    return name != null && BucketResolver.mayBeBucket(calls.catalog(), name);
+    return name != null && BucketResolver.mayBeBucket(calls.catalogView(), name);
   }
 
   private BucketResolver resolver(String volume) {
-    CatalogView view = calls.catalog();
+    CatalogView view = calls.catalogView();
     return new BucketResolver(
-        view, new ServerQueries(calls).queryVolume(volume, BucketResolver.archives(view)));
+        view, new ServerQueries(calls).queryVolume(volume, BucketResolver.allArchiveNames(view)));
   }
 
   ArchivePlan planArchive(VolumeRecord record, String bucket) throws BackstayException {
@@ -66,13 +66,13 @@ final class BucketPlanner {
     String archive = resolver(record.volume()).archiveForVolume(bucket, record);
     ChosenPoint chosen = find(archive, bucket, record, which);
     return PointPlan.of(head, record.volume(), archive, chosen)
-        .withBucket(new BucketDownload(bucket, chosen.point().storedBytes()));
+        .withBucket(new BucketDownloadEstimate(bucket, chosen.point().storedBytes()));
   }
 
   ReplicatePlan planUpload(VolumeRecord record, ReplicateWorkflow.Input input)
       throws BackstayException {
     String source =
-        ArchiveSelector.select(calls.catalog(), record, Optional.ofNullable(input.archive()))
+        ArchiveSelector.select(calls.catalogView(), record, Optional.ofNullable(input.archive()))
             .name();
     resolver(record.volume()).firstArchiveUsing(input.to(), List.of(source));
     requireNoSeed(input);
@@ -96,9 +96,11 @@ final class BucketPlanner {
         record,
         archive,
         RateParser.parse(input.rateLimit()),
-        ActivityRpcClient.known(choice.replies().get(archive), record.volume()),
+        ActivityRpcClient.existingVolume(choice.replies().get(archive), record.volume()),
         new ReplicatePlan.Fetch(
-            new BucketDownload(input.archive(), point.storedBytes()), point.gid(), isSourceLost));
+            new BucketDownloadEstimate(input.archive(), point.storedBytes()),
+            point.gid(),
+            isSourceLost));
   }
 
   private static void requireNoSeed(ReplicateWorkflow.Input input) throws BackstayException {
@@ -109,7 +111,7 @@ final class BucketPlanner {
   private ChosenPoint find(String archive, String bucket, VolumeRecord record, PointSelector which)
       throws BackstayException {
     try {
-      return PointFinder.find(
+      return PointFinder.resolve(
           record.volume(),
           which.toQuery(record),
           list -> page(archive, new BucketCommand.ListBucketPoints(bucket, list)));
@@ -133,15 +135,15 @@ final class BucketPlanner {
 
   /** The volumes of a retention schedule for a bucket: those that have points in it. */
   List<String> volumesForRetention(ForEachVolumeWorkflow.Input input, Instant now) {
-    CatalogView view = calls.catalog();
+    CatalogView view = calls.catalogView();
     String bucket = String.valueOf(input.with().get("archive"));
-    boolean isAutomatic = RetentionSchedules.isAutomatic(input.run(), input.with());
-    RetentionSchedules schedules =
-        new RetentionSchedules(isAutomatic ? calls.schedules() : List.of());
+    boolean isAutomatic = RetentionScheduleResolver.isAutomatic(input.run(), input.with());
+    RetentionScheduleResolver schedules =
+        new RetentionScheduleResolver(isAutomatic ? calls.schedules() : List.of());
     Predicate<String> isWanted = Names.selectorPattern(input.volumes()).asMatchPredicate();
     return new BucketResolver(
-            view, new ServerQueries(calls).listVolumes(BucketResolver.archives(view)))
-        .copies(bucket).stream()
+            view, new ServerQueries(calls).listVolumes(BucketResolver.allArchiveNames(view)))
+        .copiesInBucket(bucket).stream()
             .filter(copy -> copy.neededBytes() + copy.expiredBytes() + copy.points() > 0)
             .filter(
                 copy -> isWanted.test(copy.volume()) && view.volumes().containsKey(copy.volume()))
@@ -149,7 +151,7 @@ final class BucketPlanner {
                 !isAutomatic
                     || schedules.isDue(
                         view.volumes().get(copy.volume()), bucket, copy.retention(), now))
-            .map(BucketInfo.BucketCopy::volume)
+            .map(BucketInfo.UploadedVolume::volume)
             .distinct()
             .sorted()
             .toList();

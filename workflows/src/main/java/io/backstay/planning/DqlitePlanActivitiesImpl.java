@@ -1,6 +1,6 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.decide;
+import static io.backstay.planning.PlanContext.planOrFail;
 
 import io.backstay.activity.ActivityRpcClient;
 import io.backstay.workflow.dqlite.DqlitePlanActivities;
@@ -19,8 +19,8 @@ public final class DqlitePlanActivitiesImpl implements DqlitePlanActivities {
 
   @Override
   public DqliteRecoveryPlan planRecoverDqlite(RecoverDqliteWorkflow.Input input) {
-    return decide(() ->
+    return planOrFail(() ->
         DqliteRecoveryPlan.choose(
-            context.head(), calls.catalog(), input.cluster(), input.nodeSpecs()));
+            context.head(), calls.catalogView(), input.cluster(), input.nodeSpecs()));
   }
 }

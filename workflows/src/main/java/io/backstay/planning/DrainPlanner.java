@@ -9,8 +9,8 @@ import io.backstay.policy.ForEachPlan;
 import io.backstay.policy.Plan;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
+import io.backstay.workflow.placement.DrainDestinationSelector;
 import io.backstay.workflow.placement.DrainPlan;
-import io.backstay.workflow.placement.DrainTargetSelector;
 import io.backstay.workflow.placement.DrainVolumeWorkflow;
 import io.backstay.workflow.placement.DrainWorkflow;
 import java.util.ArrayList;
@@ -23,8 +23,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Collects facts for {@link DrainTargetSelector} and {@link DrainPlan} from the servers that are
- * up.
+ * Collects facts for {@link DrainDestinationSelector} and {@link DrainPlan} from the servers that
+ * are up.
  */
 final class DrainPlanner {
   private final ActivityRpcClient calls;
@@ -36,7 +36,7 @@ final class DrainPlanner {
   }
 
   ForEachPlan planDrain(Plan.Head head, DrainWorkflow.Input input) throws BackstayException {
-    CatalogView view = calls.catalog();
+    CatalogView view = calls.catalogView();
     Set<String> reachable = new HashSet<>();
     Set<String> stale = new HashSet<>();
     Set<Role> serversWithVolume = Set.of(Role.STORAGE, Role.PROXY, Role.ARCHIVE);
@@ -54,7 +54,7 @@ final class DrainPlanner {
         });
     Optional<String> to = Optional.ofNullable(input.to());
     List<ForEachPlan.ChildSpec> runs = new ArrayList<>();
-    DrainTargetSelector.choose(view, input.server(), to, reachable, stale)
+    DrainDestinationSelector.choose(view, input.server(), to, reachable, stale)
         .forEach((volume, target) -> {
           var childInput =
               new DrainVolumeWorkflow.Input(

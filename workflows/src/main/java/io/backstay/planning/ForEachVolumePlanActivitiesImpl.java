@@ -1,6 +1,6 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.decide;
+import static io.backstay.planning.PlanContext.planOrFail;
 
 import com.fasterxml.jackson.core.type.TypeReference;
 import io.backstay.activity.ActivityRpcClient;
@@ -12,7 +12,7 @@ import io.backstay.model.ServerRecord;
 import io.backstay.model.VmDisk;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.ForEachPlan;
-import io.backstay.policy.RetentionSchedules;
+import io.backstay.policy.RetentionScheduleResolver;
 import io.backstay.policy.VmVolumeReconciler;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
@@ -65,9 +65,9 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
   @Override
   public ForEachPlan planForEachVolume(ForEachVolumeWorkflow.Input input) {
     RunType type = RunType.byName(input.run()).orElseThrow();
-    return decide(() -> {
+    return planOrFail(() -> {
       List<ForEachPlan.ChildSpec> runs = new ArrayList<>();
-      CatalogView view = calls.catalog();
+      CatalogView view = calls.catalogView();
       Set<String> unsaved =
           input.run().equals(HashBackupWorkflow.TYPE) ? withoutPoint(view) : Set.of();
       VmVolumeReconciler vms = vmReconciler(view, input);
@@ -116,7 +116,7 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
           input.volumes(),
           input.run(),
           runs,
-          Names.unmatched(input.volumes(), view.volumes().keySet()),
+          Names.unmatchedLiterals(input.volumes(), view.volumes().keySet()),
           changes,
           detached);
     });
@@ -163,7 +163,7 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
       throws BackstayException {
     boolean isRetention =
         SharedRetentionLookup.isForSecondaryCopies(input.run(), input.with())
-            || RetentionSchedules.isAutomatic(input.run(), input.with());
+            || RetentionScheduleResolver.isAutomatic(input.run(), input.with());
     if (isRetention
         && context.bucketPlanner().isBucketName(String.valueOf(input.with().get("archive"))))
       return context.bucketPlanner().volumesForRetention(input, context.env().now());
@@ -178,7 +178,7 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
           .map(VolumeRecord::volume)
           .sorted()
           .toList();
-    if (!RetentionSchedules.isAutomatic(input.run(), input.with()))
+    if (!RetentionScheduleResolver.isAutomatic(input.run(), input.with()))
       return ForEachPlan.matchingVolumes(
           view, input.volumes(), input.applicableVolumes(view.volumes()));
     String archive = input.with().get("archive").toString();
@@ -190,7 +190,7 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
             .toList();
     if (records.isEmpty()) return List.of(); // For example, the archive was drained and removed.
     Reply.Volumes there = calls.call(archive, new Command.ListVolumes(), Reply.Volumes.class);
-    return new RetentionSchedules(calls.schedules())
+    return new RetentionScheduleResolver(calls.schedules())
         .dueVolumes(archive, records, there, context.env().now());
   }
 

@@ -60,7 +60,7 @@ public final class GroupRecoveryActivitiesImpl implements GroupRecoveryActivitie
 
   @Override
   public List<String> resumeTransfers(List<String> volumes) {
-    CatalogView view = calls.catalog();
+    CatalogView view = calls.catalogView();
     Set<String> resumed = new ConcurrentSkipListSet<>();
     List<Runnable> requests = new ArrayList<>();
     for (String volume : volumes) {
@@ -117,7 +117,7 @@ public final class GroupRecoveryActivitiesImpl implements GroupRecoveryActivitie
   /** The buckets of the reachable archives. */
   private Map<String, List<BucketInfo>> buckets() {
     List<String> archives =
-        calls.catalog().servers(Role.ARCHIVE).stream().map(ServerRecord::name).toList();
+        calls.catalogView().servers(Role.ARCHIVE).stream().map(ServerRecord::name).toList();
     Map<String, List<BucketInfo>> buckets = new TreeMap<>();
     // Only the buckets are needed, so ask about a volume that is unlikely to exist.
     calls

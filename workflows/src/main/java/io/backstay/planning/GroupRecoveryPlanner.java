@@ -3,7 +3,7 @@ package io.backstay.planning;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.RemedyStep;
 import io.backstay.model.PoolWork;
-import io.backstay.workflow.core.SummaryText;
+import io.backstay.workflow.core.SummaryTruncator;
 import io.backstay.workflow.pool.ChangeDiskWorkflow;
 import io.backstay.workflow.recovery.GroupRecoveryPlan;
 import io.backstay.workflow.recovery.GroupRecoveryPlan.AffectedSet;
@@ -37,10 +37,10 @@ public final class GroupRecoveryPlanner {
     return new GroupRecoveryPlan(
         affected(problems, problem -> UNREACHABLE.contains(problem.kind())),
         affected(problems, GroupRecoveryPlanner::isStalledTransfer),
-        problems.stream().flatMap(problem -> diskRepair(problem).stream()).toList(),
+        problems.stream().flatMap(problem -> safePoolRepair(problem).stream()).toList(),
         problems.stream()
             .filter(Problem::isCopyProblem)
-            .flatMap(problem -> replications(problem).stream())
+            .flatMap(problem -> remedyReplications(problem).stream())
             .map(ReplicateWorkflow.Input::archive)
             .filter(Objects::nonNull)
             .distinct()
@@ -48,7 +48,7 @@ public final class GroupRecoveryPlanner {
             .toList(),
         affected(problems, Problem::isCopyProblem),
         problems.stream()
-            .filter(problem -> diskRepair(problem).isEmpty())
+            .filter(problem -> safePoolRepair(problem).isEmpty())
             .limit(REMAINING_MAX)
             .map(GroupRecoveryPlanner::describe)
             .toList());
@@ -63,7 +63,7 @@ public final class GroupRecoveryPlanner {
     String example = matching.isEmpty() ? "" : String.join("; ", matching.getFirst().evidence());
     return new AffectedSet(
         matching.stream().map(Problem::subjectName).distinct().toList(),
-        SummaryText.truncate(example, REASON_BYTES_MAX));
+        SummaryTruncator.truncate(example, REASON_BYTES_MAX));
   }
 
   /** One line for a finding that was not repaired. */
@@ -78,7 +78,7 @@ public final class GroupRecoveryPlanner {
   }
 
   /** The replications that the problem's remedy would start. */
-  public static List<ReplicateWorkflow.Input> replications(Problem problem) {
+  public static List<ReplicateWorkflow.Input> remedyReplications(Problem problem) {
     List<ReplicateWorkflow.Input> copies = new ArrayList<>();
     for (RemedyStep step : problem.remedy().steps())
       if (step instanceof RemedyStep.StartWorkflow(ReplicateWorkflow.Input copy)) copies.add(copy);
@@ -86,7 +86,7 @@ public final class GroupRecoveryPlanner {
   }
 
   /** Empty unless the problem is about a pool, and all steps of its remedy are safe. */
-  public static Optional<DiskRepair> diskRepair(Problem problem) {
+  public static Optional<DiskRepair> safePoolRepair(Problem problem) {
     if (!problem.kind().isPoolProblem()
         || problem.isCopyProblem()
         || problem.remedy().steps().isEmpty()) return Optional.empty();
@@ -95,11 +95,12 @@ public final class GroupRecoveryPlanner {
     boolean isRebuilding = false;
     for (RemedyStep step : problem.remedy().steps())
       switch (step) {
-        case RemedyStep.ChangeDisk disk when disk.verb() == RemedyStep.ChangeDisk.Action.ADD ->
+        case RemedyStep.ChangePoolDisk disk
+            when disk.verb() == RemedyStep.ChangePoolDisk.Action.ADD ->
             disks.add(
                 new ChangeDiskWorkflow.Input(
                     disk.archive(), PoolWork.DiskAction.ADD, disk.path(), false, false));
-        case RemedyStep.StartRepair _ -> isRebuilding = true;
+        case RemedyStep.ExpeditePoolRepair _ -> isRebuilding = true;
         case RemedyStep.StartWorkflow(HealWorkflow.Input heal) -> heals.add(heal);
         default -> {
           return Optional.empty();

@@ -9,15 +9,15 @@ import io.backstay.policy.ForEachPlan;
 import io.backstay.policy.Plan;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
-import io.backstay.wire.DiskInfo;
+import io.backstay.wire.DiskSpaceInfo;
 import io.backstay.wire.PoolInfo;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.placement.NewCopiesPlan;
 import io.backstay.workflow.placement.NewCopiesWorkflow;
 import io.backstay.workflow.placement.NewCopyPlan;
 import io.backstay.workflow.placement.NewCopyPolicy;
+import io.backstay.workflow.placement.NewCopyPolicy.EligibilityCheck;
 import io.backstay.workflow.placement.NewCopyPolicy.GroupState;
-import io.backstay.workflow.placement.NewCopyPolicy.Permission;
 import io.backstay.workflow.placement.NewCopyWorkflow;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -69,7 +69,7 @@ public final class NewCopyPlanner {
             .filter(up::containsKey)
             .toList();
     Map<String, Map<String, Reply.VolumeInfo>> copies = new HashMap<>();
-    Map<String, DiskInfo> disks = new HashMap<>();
+    Map<String, DiskSpaceInfo> disks = new HashMap<>();
     calls
         .callAllReachable(archives, which, Reply.Volumes.class)
         .forEach((archive, reply) -> {
@@ -96,7 +96,7 @@ public final class NewCopyPlanner {
     Map<String, Long> versions = new HashMap<>();
     for (VolumeRecord record : records)
       Optional.ofNullable(replies.get(record.storage()))
-          .flatMap(reply -> ActivityRpcClient.known(reply, record.volume()))
+          .flatMap(reply -> ActivityRpcClient.existingVolume(reply, record.volume()))
           .ifPresent(known -> versions.put(record.volume(), known.recordVersion()));
     return versions;
   }
@@ -104,7 +104,7 @@ public final class NewCopyPlanner {
   NewCopiesPlan planNewCopies(Plan.Head head, NewCopiesWorkflow.Input input) {
     if (!input.automatic())
       input.volumes().forEach(calls::lookUpVolume); // Refuses an unknown name.
-    CatalogView view = calls.catalog();
+    CatalogView view = calls.catalogView();
     GroupState groupState = collectState(view, reachableServers(view), new Command.ListVolumes());
     Predicate<String> selected =
         input.volumes().isEmpty() ? _ -> true : Set.copyOf(input.volumes())::contains;
@@ -145,7 +145,7 @@ public final class NewCopyPlanner {
 
   NewCopyPlan planNewCopy(Plan.Head head, NewCopyWorkflow.Input input) {
     VolumeRecord record = calls.lookUpVolume(input.volume());
-    CatalogView view = calls.catalog();
+    CatalogView view = calls.catalogView();
     GroupState groupState =
         collectState(view, reachableServers(view), new Command.ListVolumes(input.volume()));
     var decision =
@@ -166,7 +166,7 @@ public final class NewCopyPlanner {
   }
 
   /** The worker has checked the policy's delay before it started an automatic run. */
-  private static Permission permission(GroupState groupState, boolean isAutomatic) {
-    return isAutomatic ? NewCopyPolicy.permitIfMajorityUp(groupState) : Permission.ALWAYS;
+  private static EligibilityCheck permission(GroupState groupState, boolean isAutomatic) {
+    return isAutomatic ? NewCopyPolicy.permitIfMajorityUp(groupState) : EligibilityCheck.ALWAYS;
   }
 }

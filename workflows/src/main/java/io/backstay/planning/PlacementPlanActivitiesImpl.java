@@ -1,6 +1,6 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.decide;
+import static io.backstay.planning.PlanContext.planOrFail;
 
 import io.backstay.activity.ActivityRpcClient;
 import io.backstay.model.VolumeKind;
@@ -33,12 +33,12 @@ public final class PlacementPlanActivitiesImpl implements PlacementPlanActivitie
 
   @Override
   public ForEachPlan planDrain(DrainWorkflow.Input input) {
-    return decide(() -> new DrainPlanner(calls).planDrain(context.head(), input));
+    return planOrFail(() -> new DrainPlanner(calls).planDrain(context.head(), input));
   }
 
   @Override
   public DrainPlan planDrainVolume(DrainVolumeWorkflow.Input input) {
-    return decide(() -> new DrainPlanner(calls).planDrainVolume(context.head(), input));
+    return planOrFail(() -> new DrainPlanner(calls).planDrainVolume(context.head(), input));
   }
 
   @Override
@@ -54,8 +54,8 @@ public final class PlacementPlanActivitiesImpl implements PlacementPlanActivitie
   @Override
   public ChangePrimaryPlan planChangePrimary(ChangePrimaryWorkflow.Input input) {
     VolumeRecord record = calls.lookUpVolume(input.volume());
-    decide(() -> {
-      ChangePrimaryPlan.requireCopy(calls.catalog(), record, input.to());
+    planOrFail(() -> {
+      ChangePrimaryPlan.requireCopy(calls.catalogView(), record, input.to());
       return record;
     });
     Map<String, Reply.VolumeInfo> info =
@@ -67,7 +67,7 @@ public final class PlacementPlanActivitiesImpl implements PlacementPlanActivitie
           .volumeInfoIfReachable(input.volume(), record.allArchivesExcept(input.to()))
           .forEach((server, reply) -> reply.ifPresent(volume -> info.put(server, volume)));
     ChangePrimaryPlan plan =
-        decide(() ->
+        planOrFail(() ->
             ChangePrimaryPlan.choose(context.head(), record, input.to(), info, input.acceptGap()));
     return input.failover() == null ? plan : plan.asFailover(record);
   }

@@ -23,7 +23,7 @@ public record PlanContext(ActivityRpcClient calls, BooleanSupplier searchable, E
   }
 
   /** Turns a refusal into a failure that Temporal does not retry. */
-  static <T> T decide(PlanSupplier<T> planSupplier) {
+  static <T> T planOrFail(PlanSupplier<T> planSupplier) {
     try {
       return planSupplier.get();
     } catch (BackstayException e) {
@@ -38,8 +38,8 @@ public record PlanContext(ActivityRpcClient calls, BooleanSupplier searchable, E
   /** The record of a volume whose source the run needs. */
   VolumeRecord requireActiveVolume(String volume) {
     VolumeRecord record = calls.lookUpVolume(volume);
-    return decide(() -> {
-      record.requireActive();
+    return planOrFail(() -> {
+      record.requireNotRetired();
       return record;
     });
   }
@@ -48,14 +48,14 @@ public record PlanContext(ActivityRpcClient calls, BooleanSupplier searchable, E
     return new BucketPlanner(calls, head());
   }
 
-  PointLookup.Result findPoint(
+  PointLookup.Result resolvePoint(
       VolumeRecord record, String named, PointSelector which, UnreachablePolicy unreachable) {
     return new PointLookup(calls)
-        .find(record, chooseArchive(record, named), named != null, which, unreachable);
+        .resolve(record, chooseArchive(record, named), named != null, which, unreachable);
   }
 
   String chooseArchive(VolumeRecord record, String named) {
-    return decide(
-        () -> ArchiveSelector.select(calls.catalog(), record, Optional.ofNullable(named)).name());
+    return planOrFail(() ->
+        ArchiveSelector.select(calls.catalogView(), record, Optional.ofNullable(named)).name());
   }
 }

@@ -9,7 +9,7 @@ import io.backstay.model.VolumeRecord;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.PointFinder;
 import io.backstay.policy.PointFinder.Query;
-import io.backstay.policy.PointSource;
+import io.backstay.policy.RestoreArchiveChoice;
 import io.backstay.wire.Command.ListPoints;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.core.PointSelector;
@@ -39,7 +39,7 @@ final class PointLookup {
   record Result(
       String archive,
       ChosenPoint point,
-      Optional<PointSource.NewerPoint> newer,
+      Optional<RestoreArchiveChoice.NewerPoint> newer,
       Optional<String> unreachable) {
     Result(String archive, ChosenPoint point) {
       this(archive, point, Optional.empty(), Optional.empty());
@@ -61,7 +61,7 @@ final class PointLookup {
    * Searches the archive {@code first}. Unless the user chose that archive, also searches the
    * others, which may have a newer point or be the only reachable ones with the point.
    */
-  Result find(
+  Result resolve(
       VolumeRecord record,
       String first,
       boolean isNamed,
@@ -70,26 +70,26 @@ final class PointLookup {
     String volume = record.volume();
     Query query = which.toQuery(record);
     if (record.allArchivesExcept(first).isEmpty())
-      return new Result(first, find(first, volume, query));
+      return new Result(first, resolve(first, volume, query));
     Map<String, List<Point>> there = newest(volume, record.allArchives());
     if (which.isNewest()) {
-      PointSource source = PointSource.newest(first, isNamed, there);
+      RestoreArchiveChoice source = RestoreArchiveChoice.newest(first, isNamed, there);
       String archive =
           unreachable == UnreachablePolicy.WAIT ? source.archiveForOverwrite() : source.archive();
       return new Result(
           archive,
-          find(archive, volume, query),
+          resolve(archive, volume, query),
           source.newer(),
           source.unreachable().filter(candidate -> !candidate.equals(archive)));
     }
-    if (isNamed) return new Result(first, find(first, volume, query));
+    if (isNamed) return new Result(first, resolve(first, volume, query));
     // A gid identifies the same point at every archive.
     boolean isReplaced = unreachable == UnreachablePolicy.USE_ANOTHER || which.gid() != null;
     if (!there.containsKey(first) && isReplaced)
       for (String other : there.keySet())
         try {
           return new Result(
-              other, find(other, volume, query), Optional.empty(), Optional.of(first));
+              other, resolve(other, volume, query), Optional.empty(), Optional.of(first));
         } catch (ApplicationFailure e) {
           LOG.debug("{} does not have {} of {}", other, which, volume, e);
         }
@@ -98,12 +98,12 @@ final class PointLookup {
 
   private Result findInAnyArchive(Set<String> there, String first, String volume, Query query) {
     try {
-      return new Result(first, find(first, volume, query));
+      return new Result(first, resolve(first, volume, query));
     } catch (ApplicationFailure e) {
       if (!ApplicationFailures.hasCode(e, ErrorCode.POINT_NOT_FOUND)) throw e;
       for (String other : there)
         try {
-          if (!other.equals(first)) return new Result(other, find(other, volume, query));
+          if (!other.equals(first)) return new Result(other, resolve(other, volume, query));
         } catch (ApplicationFailure alsoNot) {
           e.addSuppressed(alsoNot);
         }
@@ -121,9 +121,9 @@ final class PointLookup {
   }
 
   /** If there is no such point, fails with {@code point-not-found} and lists nearby points. */
-  ChosenPoint find(String archive, String volume, Query query) {
+  ChosenPoint resolve(String archive, String volume, Query query) {
     try {
-      return PointFinder.find(
+      return PointFinder.resolve(
           volume, query, which -> calls.call(archive, which, Reply.Points.class).points());
     } catch (BackstayException e) {
       throw ApplicationFailures.of(e.error());

@@ -1,6 +1,6 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.decide;
+import static io.backstay.planning.PlanContext.planOrFail;
 
 import io.backstay.activity.ActivityRpcClient;
 import io.backstay.model.VolumeRecord;
@@ -23,7 +23,7 @@ public final class PointPlanActivitiesImpl implements PointPlanActivities {
   public ArchivePlan planArchive(String volume, String archive) {
     VolumeRecord record = calls.lookUpVolume(volume);
     if (context.bucketPlanner().isBucketName(archive))
-      return decide(() -> context.bucketPlanner().planArchive(record, archive));
+      return planOrFail(() -> context.bucketPlanner().planArchive(record, archive));
     return new ArchivePlan(context.head(), volume, context.chooseArchive(record, archive));
   }
 
@@ -31,12 +31,12 @@ public final class PointPlanActivitiesImpl implements PointPlanActivities {
   public PointPlan planPoint(String volume, String archive, PointSelector which) {
     VolumeRecord record = calls.lookUpVolume(volume);
     if (context.bucketPlanner().isBucketName(archive))
-      return decide(() -> context.bucketPlanner().planPoint(record, archive, which));
+      return planOrFail(() -> context.bucketPlanner().planPoint(record, archive, which));
     String from = context.chooseArchive(record, archive);
     return PointPlan.of(
         context.head(),
         volume,
         from,
-        new PointLookup(calls).find(from, volume, which.toQuery(record)));
+        new PointLookup(calls).resolve(from, volume, which.toQuery(record)));
   }
 }

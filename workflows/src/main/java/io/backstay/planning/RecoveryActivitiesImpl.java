@@ -1,6 +1,6 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.decide;
+import static io.backstay.planning.PlanContext.planOrFail;
 
 import io.backstay.activity.ActivityRpcClient;
 import io.backstay.model.VolumeRecord;
@@ -43,8 +43,8 @@ public final class RecoveryActivitiesImpl implements RecoveryActivities {
   public HealPlan planHeal(HealWorkflow.Input input) {
     VolumeRecord record = calls.lookUpVolume(input.volume());
     String archive = context.chooseArchive(record, input.archive());
-    return decide(
-        () -> HealPlan.choose(context.head(), calls.catalog(), record, archive, input.from()));
+    return planOrFail(
+        () -> HealPlan.choose(context.head(), calls.catalogView(), record, archive, input.from()));
   }
 
   @Override

@@ -25,7 +25,7 @@ final class RecoveryPlanner {
   }
 
   RecoveryPlan planNextStep(Plan.Head head, String volume, boolean hasWaited) {
-    CatalogView view = calls.catalog();
+    CatalogView view = calls.catalogView();
     VolumeRecord record = calls.lookUpVolume(volume);
     Set<String> servers = new TreeSet<>(record.allArchives());
     servers.addAll(record.storages());

@@ -40,7 +40,7 @@ record RecoveryStepSelector(Plan.Head head, VolumeDiagnosis diagnosis, boolean h
     List<RecoveryPlan> waiting = new ArrayList<>();
     for (VolumeCopy copy : diagnosis.conditions().unhealthyCopies(record().primary())) {
       if (isDispensable(copy, diagnosis.conditions().conditionOf(copy))) {
-        left.add(diagnosis.reason(copy));
+        left.add(diagnosis.unhealthyReason(copy));
         continue;
       }
       RecoveryPlan next = next(copy);
@@ -85,7 +85,7 @@ record RecoveryStepSelector(Plan.Head head, VolumeDiagnosis diagnosis, boolean h
 
   private Cause cause(VolumeCopy copy, String server) {
     Problem.Kind kind = Problem.Kind.of(copy.kind(), diagnosis.conditions().conditionOf(copy));
-    return new Cause(kind.externalName(), server, diagnosis.reason(copy));
+    return new Cause(kind.externalName(), server, diagnosis.unhealthyReason(copy));
   }
 
   private List<String> healthyArchives(CopyConditions conditions) {
@@ -142,7 +142,7 @@ record RecoveryStepSelector(Plan.Head head, VolumeDiagnosis diagnosis, boolean h
             copy.server().equals(record().primary()),
             diagnosis.hasLostDiffs(copy.server()));
     String from = choice.from().server();
-    boolean isReceiving = choice.kind() == RemedyKind.RESEND && diagnosis.isReceiving(from);
+    boolean isReceiving = choice.kind() == RemedyKind.RESEND && diagnosis.isArchiveReceiving(from);
     if (isReceiving && copy.kind() != VolumeCopy.Kind.ARCHIVE)
       return plan(
           ProcedureKind.STORAGE_DATA_LOST, RecoveryAction.AWAIT_PROXY, cause(copy, from), null);

@@ -1,6 +1,6 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.decide;
+import static io.backstay.planning.PlanContext.planOrFail;
 
 import io.backstay.activity.ActivityRpcClient;
 import io.backstay.activity.ApplicationFailures;
@@ -36,7 +36,7 @@ public final class ReplicationPlanActivitiesImpl implements ReplicationPlanActiv
   public ReplicatePlan planReplicate(ReplicateWorkflow.Input input) {
     VolumeRecord record = calls.lookUpVolume(input.volume());
     if (context.bucketPlanner().isBucketName(input.archive()))
-      return decide(() -> context.bucketPlanner().planFetch(record, input));
+      return planOrFail(() -> context.bucketPlanner().planFetch(record, input));
     if (input.point() != null)
       throw ApplicationFailures.of(
           ErrorInfo.of(
@@ -44,25 +44,25 @@ public final class ReplicationPlanActivitiesImpl implements ReplicationPlanActiv
                   "a single point can be chosen only when fetching from a bucket")
               .next("omit the point, or name the bucket with --archive"));
     if (context.bucketPlanner().isBucketName(input.to()))
-      return decide(() -> context.bucketPlanner().planUpload(record, input));
-    CatalogView view = calls.catalog();
+      return planOrFail(() -> context.bucketPlanner().planUpload(record, input));
+    CatalogView view = calls.catalogView();
     Optional<String> from = Optional.ofNullable(input.archive());
     String source = context.chooseArchive(record, input.archive());
     long rate = RateParser.parse(input.rateLimit());
     // Validates the name before contacting the server.
     Optional<String> seedHost = input.seedPath().flatMap(HostPath::host);
-    decide(() -> ReplicatePlan.resolveDestination(view, input.to(), seedHost));
+    planOrFail(() -> ReplicatePlan.resolveDestination(view, input.to(), seedHost));
     Map<String, Reply.VolumeInfo> info =
         queries.volumeInfo(input.volume(), List.of(source, input.to()));
-    return decide(
+    return planOrFail(
         () -> ReplicatePlan.choose(context.head(), view, record, from, input.to(), rate, info));
   }
 
   @Override
   public SynchronizePlan planSynchronize(SynchronizeWorkflow.Input input) {
     VolumeRecord record = context.requireActiveVolume(input.volume());
-    return decide(() ->
+    return planOrFail(() ->
         SynchronizePlan.choose(
-            context.head(), calls.catalog(), record, input.archive(), input.stop()));
+            context.head(), calls.catalogView(), record, input.archive(), input.stop()));
   }
 }

@@ -1,6 +1,6 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.decide;
+import static io.backstay.planning.PlanContext.planOrFail;
 
 import io.backstay.activity.ActivityRpcClient;
 import io.backstay.model.RestoreInPlaceRequest;
@@ -36,12 +36,12 @@ public final class RestorePlanActivitiesImpl implements RestorePlanActivities {
     HostPath to = HostPath.parse("target", input.to());
     long rate = RateParser.parse(input.rateLimit());
     PointLookup.Result result =
-        context.findPoint(
+        context.resolvePoint(
             record, input.archive(), input.pointSelector(), UnreachablePolicy.USE_ANOTHER);
-    return decide(() ->
+    return planOrFail(() ->
         RestorePlan.choose(
                 context.head(),
-                calls.catalog(),
+                calls.catalogView(),
                 record,
                 result.archive(),
                 result.point(),
@@ -56,14 +56,15 @@ public final class RestorePlanActivitiesImpl implements RestorePlanActivities {
     VolumeRecord record = context.requireActiveVolume(input.volume());
     Map<String, Optional<Reply.VolumeInfo>> storages =
         queries.volumeInfoIfReachable(record.volume(), record.storages());
-    decide(() -> {
+    planOrFail(() -> {
       RestoreInPlaceRequest.requireNoStandby(
           record, standby -> storages.containsKey(standby) && storages.get(standby).isEmpty());
       return record;
     });
     PointLookup.Result result =
-        context.findPoint(record, input.archive(), input.pointSelector(), UnreachablePolicy.WAIT);
-    CatalogView view = calls.catalog();
+        context.resolvePoint(
+            record, input.archive(), input.pointSelector(), UnreachablePolicy.WAIT);
+    CatalogView view = calls.catalogView();
     return new RestoreSourcePlan(
         context.head(),
         record,

@@ -28,7 +28,7 @@ final class ServerQueries {
     Map<String, Reply.VolumeInfo> info = new TreeMap<>();
     for (String server : servers) {
       var volumes = calls.call(server, new Command.ListVolumes(volume), Reply.Volumes.class);
-      ActivityRpcClient.known(volumes, volume).ifPresent(known -> info.put(server, known));
+      ActivityRpcClient.existingVolume(volumes, volume).ifPresent(known -> info.put(server, known));
     }
     return info;
   }
@@ -55,7 +55,8 @@ final class ServerQueries {
       String volume, Collection<String> servers) {
     Map<String, Optional<Reply.VolumeInfo>> replies = new HashMap<>();
     queryVolume(volume, servers)
-        .forEach((server, reply) -> replies.put(server, ActivityRpcClient.known(reply, volume)));
+        .forEach((server, reply) ->
+            replies.put(server, ActivityRpcClient.existingVolume(reply, volume)));
     return replies;
   }
 
@@ -79,7 +80,7 @@ final class ServerQueries {
         archives(view).stream().filter(name -> !record.allArchives().contains(name)).toList();
     return queryVolume(record.volume(), others).entrySet().stream()
         .filter(reply ->
-            ActivityRpcClient.known(reply.getValue(), record.volume())
+            ActivityRpcClient.existingVolume(reply.getValue(), record.volume())
                 .filter(info -> info.recordVersion() >= record.createdVersion().orElse(0L))
                 .isPresent())
         .map(Map.Entry::getKey)

@@ -1,6 +1,6 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.decide;
+import static io.backstay.planning.PlanContext.planOrFail;
 
 import io.backstay.activity.ActivityRpcClient;
 import io.backstay.model.VolumeRecord;
@@ -24,20 +24,22 @@ public final class StandbyPlanActivitiesImpl implements StandbyPlanActivities {
 
   @Override
   public StandbyPlan planStandby(ChangeStandbyWorkflow.Input input) {
-    return decide(() -> new StandbyPlanner(calls).planStandby(context.head(), input));
+    return planOrFail(() -> new StandbyPlanner(calls).planStandby(context.head(), input));
   }
 
   @Override
   public SwitchTargetPlan planSwitchTarget(
       SwitchTargetWorkflow.Input input, SwitchTargetPlan.Step step) {
-    return decide(() -> new StandbyPlanner(calls).planSwitchTarget(context.head(), input, step));
+    return planOrFail(
+        () -> new StandbyPlanner(calls).planSwitchTarget(context.head(), input, step));
   }
 
   @Override
   public FullBackupPlan planSuccessorBackup(SwitchTargetWorkflow.Input input) {
     VolumeRecord now = calls.lookUpVolume(input.volume());
-    VolumeRecord record = now.storage().equals(input.to()) ? now : now.withTarget(input.to());
-    return decide(
-        () -> FullBackupPlan.choose(context.head(), calls.catalog(), record, Optional.empty(), 0));
+    VolumeRecord record =
+        now.storage().equals(input.to()) ? now : now.withTargetStorage(input.to());
+    return planOrFail(() ->
+        FullBackupPlan.choose(context.head(), calls.catalogView(), record, Optional.empty(), 0));
   }
 }

@@ -25,13 +25,13 @@ final class StandbyPlanner {
   StandbyPlan planStandby(Plan.Head head, ChangeStandbyWorkflow.Input input)
       throws BackstayException {
     VolumeRecord record = calls.lookUpVolume(input.volume());
-    record.requireActive();
+    record.requireNotRetired();
     String storage = input.storage();
     if (input.gone()) return StandbyPlan.remove(head, record, storage, false);
-    StandbyPlan.requireEligibleServer(calls.catalog(), record, storage);
+    StandbyPlan.requireEligibleServer(calls.catalogView(), record, storage);
     Optional<Reply.VolumeInfo> there = info(storage, record.volume());
     if (input.remove()) return StandbyPlan.remove(head, record, storage, there.isPresent());
-    StandbyPlan.requireDetached(record, storage, info(record.storage(), record.volume()));
+    StandbyPlan.requireNoAttachedDevice(record, storage, info(record.storage(), record.volume()));
     Reply.DefaultPaths own =
         calls.call(
             storage, new Command.FindDefaultPaths(record.volume()), Reply.DefaultPaths.class);
@@ -48,7 +48,7 @@ final class StandbyPlanner {
   }
 
   private Optional<Reply.VolumeInfo> info(String server, String volume) {
-    return ActivityRpcClient.known(
+    return ActivityRpcClient.existingVolume(
         calls.call(server, new Command.ListVolumes(volume), Reply.Volumes.class), volume);
   }
 
@@ -56,7 +56,7 @@ final class StandbyPlanner {
       Plan.Head head, SwitchTargetWorkflow.Input input, SwitchTargetPlan.Step step)
       throws BackstayException {
     VolumeRecord record = calls.lookUpVolume(input.volume());
-    SwitchTargetPlan.requireStandby(calls.catalog(), record, input.to());
+    SwitchTargetPlan.requireStandby(calls.catalogView(), record, input.to());
     Map<String, Reply.VolumeInfo> info = new TreeMap<>();
     if (step == SwitchTargetPlan.Step.MARK_SUCCESSOR) {
       for (String server : new String[] {input.to(), record.primary()})
@@ -65,7 +65,7 @@ final class StandbyPlanner {
       calls
           .callIfReachable(
               record.storage(), new Command.ListVolumes(record.volume()), Reply.Volumes.class)
-          .flatMap(volumes -> ActivityRpcClient.known(volumes, record.volume()))
+          .flatMap(volumes -> ActivityRpcClient.existingVolume(volumes, record.volume()))
           .ifPresent(known -> info.put(record.storage(), known));
     }
     return SwitchTargetPlan.choose(head, record, input.to(), step, info, input.acceptDifference());

@@ -25,7 +25,7 @@ final class UndeletePlanner {
   }
 
   UndeletePlan plan(Plan.Head head, UndeleteWorkflow.Input input) throws BackstayException {
-    CatalogView view = calls.catalog();
+    CatalogView view = calls.catalogView();
     ServerQueries asked = new ServerQueries(calls);
     List<String> all = view.servers(Role.ARCHIVE).stream().map(ServerRecord::name).toList();
     Map<String, Reply.Volumes> replies = asked.listVolumes(all);

@@ -1,6 +1,6 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.decide;
+import static io.backstay.planning.PlanContext.planOrFail;
 
 import io.backstay.activity.ActivityRpcClient;
 import io.backstay.wire.Command;
@@ -26,7 +26,8 @@ public final class VerificationPlanActivitiesImpl implements VerificationPlanAct
   public ScrubPlan planScrub(VerifyAllWorkflow.Input input) {
     Optional<String> archive = Optional.ofNullable(input.archive());
     ScrubPlan plan =
-        decide(() -> ScrubPlan.choose(context.head(), calls.catalog(), input.volume(), archive));
+        planOrFail(
+            () -> ScrubPlan.choose(context.head(), calls.catalogView(), input.volume(), archive));
     Set<String> pools = new HashSet<>();
     if (input.coversAll())
       calls

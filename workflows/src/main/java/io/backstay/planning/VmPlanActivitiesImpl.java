@@ -1,6 +1,6 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.decide;
+import static io.backstay.planning.PlanContext.planOrFail;
 
 import io.backstay.activity.ActivityRpcClient;
 import io.backstay.workflow.vm.VmPlanActivities;
@@ -18,6 +18,7 @@ public final class VmPlanActivitiesImpl implements VmPlanActivities {
 
   @Override
   public VmRestorePlan planVm(String volume, String storage) {
-    return decide(() -> VmRestorePlan.choose(context.head(), calls.catalog(), volume, storage));
+    return planOrFail(
+        () -> VmRestorePlan.choose(context.head(), calls.catalogView(), volume, storage));
   }
 }

@@ -1,6 +1,6 @@
 package io.backstay.planning;
 
-import static io.backstay.planning.PlanContext.decide;
+import static io.backstay.planning.PlanContext.planOrFail;
 
 import io.backstay.activity.ActivityRpcClient;
 import io.backstay.model.BackstayException;
@@ -50,7 +50,7 @@ public final class VolumePlanActivitiesImpl implements VolumePlanActivities {
 
   @Override
   public AddVolumePlan planAddVolume(AddVolumeWorkflow.Input input, String run) {
-    return decide(() -> new AddVolumePlanner(calls).plan(context.head(), input, run));
+    return planOrFail(() -> new AddVolumePlanner(calls).plan(context.head(), input, run));
   }
 
   @Override
@@ -61,16 +61,17 @@ public final class VolumePlanActivitiesImpl implements VolumePlanActivities {
     Set<String> serversWithVolume =
         new HashSet<>(queries.volumeInfo(input.volume(), List.copyOf(servers)).keySet());
     if (input.keepPoints() != null)
-      return decide(() ->
+      return planOrFail(() ->
           DeleteVolumePlan.retire(context.head(), record, serversWithVolume, context.env().now()));
-    calls.catalog().servers(Role.PROXY).forEach(proxy -> serversWithVolume.add(proxy.name()));
-    List<String> left = queries.formerArchives(calls.catalog(), record);
-    return decide(() -> DeleteVolumePlan.choose(context.head(), record, serversWithVolume, left));
+    calls.catalogView().servers(Role.PROXY).forEach(proxy -> serversWithVolume.add(proxy.name()));
+    List<String> left = queries.formerArchives(calls.catalogView(), record);
+    return planOrFail(
+        () -> DeleteVolumePlan.choose(context.head(), record, serversWithVolume, left));
   }
 
   @Override
   public UndeletePlan planUndelete(UndeleteWorkflow.Input input) {
-    return decide(() -> new UndeletePlanner(calls).plan(context.head(), input));
+    return planOrFail(() -> new UndeletePlanner(calls).plan(context.head(), input));
   }
 
   @Override
@@ -81,23 +82,25 @@ public final class VolumePlanActivitiesImpl implements VolumePlanActivities {
     ResizePlan.CurrentState currentState =
         new ResizePlan.CurrentState(
             userSuppliedDevice(record), queries.volumeInfo(record.volume(), servers));
-    return decide(() -> ResizePlan.choose(context.head(), record, input.sizeBytes(), currentState));
+    return planOrFail(
+        () -> ResizePlan.choose(context.head(), record, input.sizeBytes(), currentState));
   }
 
   @Override
   public SetVolumePlan planSetVolume(SetVolumeWorkflow.Input input) {
     VolumeRecord record = context.requireActiveVolume(input.volume());
     if (input.device() != null)
-      return decide(() -> setDevice(record, HostPath.parse("device", input.device())));
+      return planOrFail(() -> setDevice(record, HostPath.parse("device", input.device())));
     String storage = record.storage();
     Optional<Reply.VolumeInfo> source =
         Optional.ofNullable(queries.volumeInfo(record.volume(), List.of(storage)).get(storage));
-    return decide(() ->
-        SetVolumePlan.choose(context.head(), calls.catalog(), record, input.toUpdate(), source));
+    return planOrFail(() ->
+        SetVolumePlan.choose(
+            context.head(), calls.catalogView(), record, input.toUpdate(), source));
   }
 
   private SetVolumePlan setDevice(VolumeRecord record, HostPath hostPath) throws BackstayException {
-    CatalogView view = calls.catalog();
+    CatalogView view = calls.catalogView();
     String volume = record.volume();
     String storage = SetVolumePlan.storageOnHost(view, record, hostPath.host());
     Map<String, Reply.VolumeInfo> info =
@@ -114,7 +117,7 @@ public final class VolumePlanActivitiesImpl implements VolumePlanActivities {
           .forEach((server, reply) -> reply.ifPresent(known -> info.put(server, known)));
     }
     Reply.DeviceFound found = queries.inspectDevice(storage, hostPath.path(), Optional.of(volume));
-    return SetVolumePlan.chooseDevice(
+    return SetVolumePlan.forDeviceChange(
         context.head(),
         record,
         storage,

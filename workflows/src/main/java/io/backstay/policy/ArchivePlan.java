@@ -19,7 +19,7 @@ public record ArchivePlan(
   }
 
   /** The copy that the user named: the bucket, or else the archive. */
-  public String copyName() {
+  public String bucketOrArchiveName() {
     return bucket.orElse(archive);
   }
 
@@ -30,6 +30,6 @@ public record ArchivePlan(
 
   @Override
   public String description() {
-    return "%s at %s".formatted(volume, copyName());
+    return "%s at %s".formatted(volume, bucketOrArchiveName());
   }
 }

@@ -40,7 +40,8 @@ public final class ArchiveSelector {
   /**
    * @throws BackstayException {@code needs-log}
    */
-  public static void requireLog(VolumeRecord record, String attempted) throws BackstayException {
+  public static void requireLoggedVolume(VolumeRecord record, String attempted)
+      throws BackstayException {
     if (record.kind() == VolumeKind.LOGGED) return;
     throw ErrorCode.NEEDS_LOG
         .exception("a plain volume has no log")

@@ -32,19 +32,21 @@ public record BucketResolver(CatalogView view, Map<String, Reply.Volumes> replie
   }
 
   /** The names of all archives, which are the servers to ask. */
-  public static List<String> archives(CatalogView view) {
+  public static List<String> allArchiveNames(CatalogView view) {
     return view.servers(Role.ARCHIVE).stream().map(ServerRecord::name).sorted().toList();
   }
 
   /** Whether the name is that of a bucket, or an unreachable archive may know it as one. */
   public boolean mayExist(String name) {
     return mayBeBucket(view, name)
-        && (!archivesUsing(name).isEmpty() || !replies.keySet().containsAll(archives(view)));
+        && (!archivesUsing(name).isEmpty() || !replies.keySet().containsAll(allArchiveNames(view)));
   }
 
   /** The reachable archives that use the bucket. */
   public List<String> archivesUsing(String bucket) {
-    return archives(view).stream().filter(archive -> info(archive, bucket).isPresent()).toList();
+    return allArchiveNames(view).stream()
+        .filter(archive -> info(archive, bucket).isPresent())
+        .toList();
   }
 
   private Optional<BucketInfo> info(String archive, String bucket) {
@@ -52,7 +54,7 @@ public record BucketResolver(CatalogView view, Map<String, Reply.Volumes> replie
   }
 
   /** The series of all reachable archives in a bucket. */
-  public List<BucketInfo.BucketCopy> copies(String bucket) {
+  public List<BucketInfo.UploadedVolume> copiesInBucket(String bucket) {
     return archivesUsing(bucket).stream()
         .flatMap(archive -> info(archive, bucket).orElseThrow().copies().stream())
         .toList();
@@ -67,7 +69,7 @@ public record BucketResolver(CatalogView view, Map<String, Reply.Volumes> replie
   public String archiveForListing(String bucket, VolumeRecord record) throws BackstayException {
     return firstArchiveUsing(
         bucket,
-        Stream.concat(preferred(bucket, record).stream(), archives(view).stream())
+        Stream.concat(preferred(bucket, record).stream(), allArchiveNames(view).stream())
             .distinct()
             .toList());
   }
@@ -76,8 +78,8 @@ public record BucketResolver(CatalogView view, Map<String, Reply.Volumes> replie
     Function<String, Instant> uploaded =
         archive ->
             info(archive, bucket)
-                .flatMap(info -> info.findCopy(record.volume()))
-                .flatMap(BucketInfo.BucketCopy::uploaded)
+                .flatMap(info -> info.findVolumeCopy(record.volume()))
+                .flatMap(BucketInfo.UploadedVolume::uploaded)
                 .orElse(Instant.MIN);
     return Stream.concat(
             Stream.of(record.primary()), record.allArchivesExcept(record.primary()).stream())
@@ -106,7 +108,7 @@ public record BucketResolver(CatalogView view, Map<String, Reply.Volumes> replie
               ErrorInfo.of(
                       ErrorCode.UNKNOWN_SERVER,
                       "there is no archive server '%s', and no such bucket".formatted(bucket))
-                  .found(String.join(", ", archives(view)))
+                  .found(String.join(", ", allArchiveNames(view)))
                   .next("to see the group's servers and buckets: backstay status")));
     throw ErrorCode.UNKNOWN_SERVER
         .exception("%s does not use the bucket %s".formatted(candidates.getFirst(), bucket))

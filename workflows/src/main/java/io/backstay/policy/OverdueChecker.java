@@ -50,7 +50,7 @@ public record OverdueChecker(
   public record CopyKey(String archive, String volume) {}
 
   /** Returns the servers' facts about a volume; empty if a server did not respond. */
-  public interface InfoSource {
+  public interface VolumeInfoLookup {
     Optional<Reply.VolumeInfo> infoAt(String server);
 
     /** What the archives report about the bucket with this name; empty if it is not a bucket. */
@@ -61,12 +61,12 @@ public record OverdueChecker(
     /**
      * @param replies the answers of the reachable servers
      */
-    static InfoSource from(Map<String, Reply.Volumes> replies, String volume) {
-      return new InfoSource() {
+    static VolumeInfoLookup from(Map<String, Reply.Volumes> replies, String volume) {
+      return new VolumeInfoLookup() {
         @Override
         public Optional<Reply.VolumeInfo> infoAt(String server) {
           return Optional.ofNullable(replies.get(server))
-              .flatMap(all -> ActivityRpcClient.known(all, volume));
+              .flatMap(all -> ActivityRpcClient.existingVolume(all, volume));
         }
 
         @Override
@@ -98,7 +98,7 @@ public record OverdueChecker(
   }
 
   /** Whether the archives must be queried for their verification results. */
-  public static boolean needsVerifications(Collection<ScheduleRecord> schedules) {
+  public static boolean needsVerificationResults(Collection<ScheduleRecord> schedules) {
     return schedules.stream()
         .anyMatch(schedule -> !schedule.paused() && VERIFYING.contains(schedule.run()));
   }
@@ -136,16 +136,17 @@ public record OverdueChecker(
   }
 
   private static String archive(ScheduleRecord schedule, VolumeRecord record) {
-    return IdleSchedule.copyName(schedule).orElse(record.primary());
+    return IneffectiveSchedule.bucketOrArchiveName(schedule).orElse(record.primary());
   }
 
   /**
    * Points, replicas and verifications that are older than twice their schedule's interval. Paused
    * schedules do not count.
    */
-  public List<OverdueItem> findOverdue(VolumeRecord record, InfoSource infoSource, Instant now) {
+  public List<OverdueItem> findOverdue(
+      VolumeRecord record, VolumeInfoLookup infoLookup, Instant now) {
     boolean needsNoPoints =
-        infoSource
+        infoLookup
             .infoAt(record.storage())
             .map(source -> source.findProblem(ReportedProblem.Kind.DETACHED).isPresent())
             .orElse(record.retired().isPresent());
@@ -155,14 +156,14 @@ public record OverdueChecker(
       if (schedule.paused() || UNTRACKED.contains(schedule.run()) || !isOf(schedule, record))
         continue;
       String archive = archive(schedule, record);
-      if (!infoSource.bucketInfo(archive).isEmpty()) {
-        inBucket(schedule, record, infoSource, now).ifPresent(late::add);
+      if (!infoLookup.bucketInfo(archive).isEmpty()) {
+        inBucket(schedule, record, infoLookup, now).ifPresent(late::add);
         continue;
       }
-      Optional<Reply.VolumeInfo> volumeInfo = infoSource.infoAt(archive);
+      Optional<Reply.VolumeInfo> volumeInfo = infoLookup.infoAt(archive);
       boolean isReplica = schedule.run().equals("Replicate");
       if (volumeInfo.isEmpty() && !isReplica) continue;
-      if (isReplica && hasAll(volumeInfo, infoSource.infoAt(record.primary()))) continue;
+      if (isReplica && hasAll(volumeInfo, infoLookup.infoAt(record.primary()))) continue;
       boolean verifies = VERIFYING.contains(schedule.run());
       Optional<Instant> newest =
           verifies
@@ -185,16 +186,16 @@ public record OverdueChecker(
 
   /** An upload counts even if it found nothing new, because the volume may have no new points. */
   private static Optional<OverdueItem> inBucket(
-      ScheduleRecord schedule, VolumeRecord record, InfoSource infoSource, Instant now) {
+      ScheduleRecord schedule, VolumeRecord record, VolumeInfoLookup infoLookup, Instant now) {
     String bucket = archive(schedule, record);
-    List<BucketInfo> reported = infoSource.bucketInfo(bucket);
+    List<BucketInfo> reported = infoLookup.bucketInfo(bucket);
     // A read-only bucket and a volume without points have findings of their own.
     if (!reported.stream().allMatch(BucketInfo::writable)
-        || infoSource.infoAt(record.primary()).flatMap(Reply.VolumeInfo::newestPoint).isEmpty())
+        || infoLookup.infoAt(record.primary()).flatMap(Reply.VolumeInfo::newestPoint).isEmpty())
       return Optional.empty();
     Optional<Instant> last =
         reported.stream()
-            .flatMap(info -> info.findCopy(record.volume()).stream())
+            .flatMap(info -> info.findVolumeCopy(record.volume()).stream())
             .flatMap(copy ->
                 (VERIFYING.contains(schedule.run()) ? copy.verified() : copy.uploaded()).stream())
             .max(Comparator.naturalOrder());
@@ -210,7 +211,7 @@ public record OverdueChecker(
   public static Instant deadline(ScheduleRecord.Recurrence recurrence, Instant since) {
     Duration gracePeriod = recurrence.interval().multipliedBy(INTERVALS_MAX);
     return recurrence instanceof ScheduleRecord.Recurrence.Every && recurrence.window().isPresent()
-        ? recurrence.window().get().addOpenTime(gracePeriod, since)
+        ? recurrence.window().get().instantAfterOpenFor(gracePeriod, since)
         : since.plus(gracePeriod);
   }
 
@@ -235,7 +236,7 @@ public record OverdueChecker(
             seconds(due),
             newest.map(at -> "; the last one is from " + seconds(at)).orElse("; there is none yet"),
             schedule.name(),
-            describe(schedule.when()));
+            describeRecurrence(schedule.when()));
   }
 
   private static Instant seconds(Instant at) {
@@ -243,7 +244,7 @@ public record OverdueChecker(
   }
 
   /** Text like "every 1h", "every 1h from 22:00 to 06:00 UTC" or "daily at 02:30 UTC". */
-  public static String describe(ScheduleRecord.Recurrence recurrence) {
+  public static String describeRecurrence(ScheduleRecord.Recurrence recurrence) {
     return switch (recurrence) {
       case ScheduleRecord.Recurrence.Every(Duration interval, Optional<DailyWindow> window) ->
           "every "

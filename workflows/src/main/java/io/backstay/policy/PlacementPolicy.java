@@ -60,7 +60,7 @@ public final class PlacementPolicy {
         servers.all(Role.ARCHIVE), servers.all(Role.STORAGE), view.volumes(), Set.of());
   }
 
-  public PlacementPolicy without(Set<String> unresponsive) {
+  public PlacementPolicy withUnreachable(Set<String> unresponsive) {
     return new PlacementPolicy(archives, storages, volumes, unresponsive);
   }
 

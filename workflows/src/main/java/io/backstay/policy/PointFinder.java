@@ -63,7 +63,7 @@ public final class PointFinder {
    *
    * @throws BackstayException {@code point-not-found}
    */
-  public static <E extends Exception> ChosenPoint find(
+  public static <E extends Exception> ChosenPoint resolve(
       String volume, Query query, PageFetcher<E> archive)
       throws BackstayException, InterruptedException, E {
     ListPoints newest = new ListPoints(volume, 0, 1);

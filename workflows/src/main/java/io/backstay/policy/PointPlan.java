@@ -19,7 +19,7 @@ public record PointPlan(
     long sizeBytes,
     Instant pointTime,
     Optional<ChosenPoint.Gap> gap,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<BucketDownload> bucket)
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<BucketDownloadEstimate> bucket)
     implements Plan.Persistent {
   public static PointPlan of(Head head, String volume, String archive, ChosenPoint chosen) {
     Point point = chosen.point();
@@ -34,13 +34,13 @@ public record PointPlan(
         Optional.empty());
   }
 
-  public PointPlan withBucket(BucketDownload use) {
+  public PointPlan withBucket(BucketDownloadEstimate use) {
     return new PointPlan(head, volume, archive, gid, sizeBytes, pointTime, gap, Optional.of(use));
   }
 
   /** The copy that the user named: the bucket, or else the archive. */
-  public String copyName() {
-    return bucket.map(BucketDownload::name).orElse(archive);
+  public String bucketOrArchiveName() {
+    return bucket.map(BucketDownloadEstimate::name).orElse(archive);
   }
 
   @Override

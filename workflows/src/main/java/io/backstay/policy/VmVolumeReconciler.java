@@ -29,7 +29,7 @@ public record VmVolumeReconciler(CatalogView view, Map<String, Reply.Vms> replie
    *
    * @param archives for a new volume; empty to let Backstay choose
    */
-  public record Change(
+  public record VolumeChange(
       String volume, boolean isNew, ServerRecord storage, VmDisk disk, List<String> archives) {}
 
   /**
@@ -38,14 +38,14 @@ public record VmVolumeReconciler(CatalogView view, Map<String, Reply.Vms> replie
    *
    * @param isSelected tests the volume of a VM's definition
    */
-  public List<Change> nextChanges(Predicate<String> isSelected) {
+  public List<VolumeChange> nextChanges(Predicate<String> isSelected) {
     Map<String, VmVolumes> known = VmVolumes.groupByPrefix(view.volumes().values());
-    Map<String, Change> changes = new LinkedHashMap<>();
+    Map<String, VolumeChange> changes = new LinkedHashMap<>();
     new TreeMap<>(replies)
         .forEach((storage, listed) -> {
           for (VmInfo vm : listed.vms())
-            if (vm.coverage() == VmInfo.Coverage.INCLUDED
-                && isSelected.test(VmVolumes.volume(vm.prefix(), VmDisk.DEFINITION)))
+            if (vm.coverage() == VmInfo.BackupInclusion.INCLUDED
+                && isSelected.test(VmVolumes.volumeName(vm.prefix(), VmDisk.DEFINITION)))
               changesFor(view.server(storage).orElseThrow(), vm, known.get(vm.prefix()))
                   .forEach(change -> changes.putIfAbsent(change.volume(), change));
         });
@@ -55,20 +55,20 @@ public record VmVolumeReconciler(CatalogView view, Map<String, Reply.Vms> replie
   /**
    * @param volumes null if the VM has none
    */
-  private List<Change> changesFor(ServerRecord storage, VmInfo vm, VmVolumes volumes) {
+  private List<VolumeChange> changesFor(ServerRecord storage, VmInfo vm, VmVolumes volumes) {
     VmDisk definition = new VmDisk(vm.uuid(), VmDisk.DEFINITION);
-    String volume = VmVolumes.volume(vm.prefix(), VmDisk.DEFINITION);
+    String volume = VmVolumes.volumeName(vm.prefix(), VmDisk.DEFINITION);
     if (volumes == null)
-      return List.of(new Change(volume, true, storage, definition, vm.archives()));
+      return List.of(new VolumeChange(volume, true, storage, definition, vm.archives()));
     if (!volumes.isBackedUpFrom(storage.name(), definition))
       return mayTakeOver(storage, vm, volumes)
-          ? List.of(new Change(volume, false, storage, definition, List.of()))
+          ? List.of(new VolumeChange(volume, false, storage, definition, List.of()))
           : List.of();
     return vm.includedDisks().stream()
         .filter(disk -> !volumes.isBackedUpFrom(storage.name(), disk))
         .map(disk ->
-            new Change(
-                VmVolumes.volume(vm.prefix(), disk.target()),
+            new VolumeChange(
+                VmVolumes.volumeName(vm.prefix(), disk.target()),
                 !volumes.disks().containsKey(disk.target()),
                 storage,
                 disk,
@@ -81,9 +81,9 @@ public record VmVolumeReconciler(CatalogView view, Map<String, Reply.Vms> replie
    * former host confirms that it has left: otherwise, two hosts would take turns.
    */
   private boolean mayTakeOver(ServerRecord storage, VmInfo vm, VmVolumes volumes) {
-    if (volumes.storage().equals(storage.name())) return true;
-    return volumes.uuid().equals(vm.uuid())
-        && Optional.ofNullable(replies.get(volumes.storage()))
+    if (volumes.storageServer().equals(storage.name())) return true;
+    return volumes.vmUuid().equals(vm.uuid())
+        && Optional.ofNullable(replies.get(volumes.storageServer()))
             .filter(former -> former.error().isEmpty() && former.find(vm.uuid()).isEmpty())
             .isPresent();
   }
@@ -108,7 +108,7 @@ public record VmVolumeReconciler(CatalogView view, Map<String, Reply.Vms> replie
     for (VmVolumes vm : VmVolumes.groupByPrefix(view.volumes().values()).values())
       vm.disks()
           .forEach((target, record) -> {
-            if (!vm.isBackedUpFrom(vm.storage(), new VmDisk(vm.uuid(), target)))
+            if (!vm.isBackedUpFrom(vm.storageServer(), new VmDisk(vm.vmUuid(), target)))
               detached.add(record.volume());
           });
     return detached;

@@ -90,7 +90,7 @@ public final class BackstayWorker implements AutoCloseable {
   private final WakeSignal closing;
   private final List<PeriodicTask> tasks = new CopyOnWriteArrayList<>();
   private volatile boolean closed;
-  private volatile boolean isSearchable;
+  private volatile boolean hasSearchAttributes;
   private volatile List<StuckRun> stuckRuns = List.of();
   private volatile Optional<String> error = Optional.of("not connected yet");
 
@@ -129,7 +129,7 @@ public final class BackstayWorker implements AutoCloseable {
     this.failover =
         new PrimaryFailover(
             servers,
-            PrimaryFailover.workflowsOf(TemporalRunClient.forNamespace(namespace, env)),
+            PrimaryFailover.workflowAccess(TemporalRunClient.forNamespace(namespace, env)),
             env);
     OpenRunReconciler open = new OpenRunReconciler(servers, temporal, settings.namespace(), env);
     this.runTracker = new RunTrackingInterceptor(open, env);
@@ -137,7 +137,7 @@ public final class BackstayWorker implements AutoCloseable {
     Worker worker = factory.newWorker(settings.taskQueue(), workerOptions(settings.temporal()));
     WorkerRegistrar.registerWorkflows(worker);
     WorkerRegistrar.registerActivities(
-        worker, servers, open.liveness(), diagnoser, () -> isSearchable, registry, env);
+        worker, servers, open.liveness(), diagnoser, () -> hasSearchAttributes, registry, env);
   }
 
   /** Returns immediately; {@link #error} says whether the connection works. */
@@ -229,7 +229,7 @@ public final class BackstayWorker implements AutoCloseable {
    */
   private void reconcileSchedules() throws BackstayException, IOException, InterruptedException {
     maintainNamespace();
-    if (namespace.isLeaving(env.now())) schedules.removeFromTemporal();
+    if (namespace.isMigrating(env.now())) schedules.removeFromTemporal();
     else schedules.reconcile();
   }
 
@@ -238,7 +238,7 @@ public final class BackstayWorker implements AutoCloseable {
     try {
       if (!namespace.requireOwned()) namespace.ensureExists();
       // Runs cannot continue without the namespace and the search attributes that they set.
-      isSearchable = attributes.ensureRegistered();
+      hasSearchAttributes = attributes.ensureRegistered();
     } catch (BackstayException e) {
       factory.suspendPolling();
       reportError(e.getMessage());
@@ -252,7 +252,7 @@ public final class BackstayWorker implements AutoCloseable {
     while (!closed) {
       try {
         namespace.ensureExists();
-        isSearchable = attributes.ensureRegistered();
+        hasSearchAttributes = attributes.ensureRegistered();
         factory.start();
         error = Optional.empty();
         LOG.info(
@@ -314,8 +314,8 @@ public final class BackstayWorker implements AutoCloseable {
   }
 
   /** Whether search attributes are set on runs; false until connected. */
-  public boolean isSearchable() {
-    return isSearchable;
+  public boolean hasSearchAttributes() {
+    return hasSearchAttributes;
   }
 
   /** Stops polling and watching. Operations on the servers keep running. */

@@ -67,7 +67,7 @@ public final class CatalogScheduleStore {
       throws BackstayException, IOException, InterruptedException {
     List<ScheduleRecord> schedules = all();
     List<OperationReport> reports = new ArrayList<>();
-    if (OverdueChecker.needsVerifications(schedules))
+    if (OverdueChecker.needsVerificationResults(schedules))
       for (ServerRecord archive : servers.catalog().servers(Role.ARCHIVE))
         try {
           if (servers.call(archive.name(), new Command.ListOperations(Filter.LAST_PROOFS))

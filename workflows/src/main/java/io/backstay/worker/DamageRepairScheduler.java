@@ -38,7 +38,7 @@ final class DamageRepairScheduler {
     CatalogView catalog = servers.catalog();
     Map<String, Reply.Volumes> archives = new TreeMap<>();
     for (ServerRecord archive : catalog.servers(Role.ARCHIVE))
-      archives.put(archive.name(), LateVolumeGauge.query(servers, archive.name()));
+      archives.put(archive.name(), LateVolumeGauge.queryVolumes(servers, archive.name()));
     for (String archive : archives.keySet()) startRepair(catalog, archives, archive);
   }
 

@@ -45,9 +45,9 @@ final class EncryptionInterceptor implements ClientInterceptor {
   private static final String MESSAGE = "message";
   private static final String STACK_TRACE = "stack_trace";
 
-  private final PayloadKey key;
+  private final PayloadCipher key;
 
-  EncryptionInterceptor(PayloadKey key) {
+  EncryptionInterceptor(PayloadCipher key) {
     this.key = key;
   }
 

@@ -28,7 +28,8 @@ final class GapBackupScheduler {
   void startDue() throws BackstayException, IOException, InterruptedException {
     CatalogView catalog = servers.catalog();
     for (ServerRecord storage : catalog.servers(Role.STORAGE))
-      for (Reply.VolumeInfo info : LateVolumeGauge.query(servers, storage.name()).volumes()) {
+      for (Reply.VolumeInfo info :
+          LateVolumeGauge.queryVolumes(servers, storage.name()).volumes()) {
         VolumeRecord record = catalog.volumes().get(info.volume());
         if (record == null || !record.storage().equals(storage.name()) || !info.running().isEmpty())
           continue;
@@ -40,7 +41,7 @@ final class GapBackupScheduler {
 
   /** Without a point, there is nothing to compare with, and a full backup is needed. */
   private boolean hasPoint(VolumeRecord record) throws IOException, InterruptedException {
-    return LateVolumeGauge.query(servers, record.primary())
+    return LateVolumeGauge.queryVolumes(servers, record.primary())
         .find(record.volume())
         .flatMap(Reply.VolumeInfo::newestPoint)
         .isPresent();

@@ -129,7 +129,7 @@ final class GroupNamespace {
    *
    * @throws StatusRuntimeException if Temporal cannot be reached
    */
-  void markLeaving(Instant until) {
+  void markMigrating(Instant until) {
     temporal
         .blockingStub()
         .updateNamespace(
@@ -143,7 +143,7 @@ final class GroupNamespace {
   }
 
   /** Whether the group is moving to another Temporal server. */
-  boolean isLeaving(Instant now) {
+  boolean isMigrating(Instant now) {
     try {
       String until = describe().getNamespaceInfo().getDataOrDefault(LEAVING, "");
       return !until.isEmpty() && now.isBefore(Instant.parse(until));

@@ -48,13 +48,15 @@ final class LateVolumeGauge {
     OverdueChecker overdueChecker = new CatalogScheduleStore(servers).overdueChecker();
     CatalogView catalog = servers.catalog();
     Map<String, Reply.Volumes> reported =
-        overdueChecker.schedules().isEmpty() ? Map.of() : query(catalog.servers(Role.ARCHIVE));
+        overdueChecker.schedules().isEmpty()
+            ? Map.of()
+            : queryVolumes(catalog.servers(Role.ARCHIVE));
     Instant now = env.now();
     List<MultiGauge.Row<?>> rows = new ArrayList<>();
     for (VolumeRecord record : catalog.volumes().values())
       for (OverdueChecker.OverdueItem item :
           overdueChecker.findOverdue(
-              record, OverdueChecker.InfoSource.from(reported, record.volume()), now))
+              record, OverdueChecker.VolumeInfoLookup.from(reported, record.volume()), now))
         rows.add(
             MultiGauge.Row.of(
                 Tags.of("volume", record.volume(), "schedule", item.schedule()),
@@ -62,15 +64,15 @@ final class LateVolumeGauge {
     late.register(rows, true);
   }
 
-  private Map<String, Reply.Volumes> query(List<ServerRecord> archives)
+  private Map<String, Reply.Volumes> queryVolumes(List<ServerRecord> archives)
       throws IOException, InterruptedException {
     Map<String, Reply.Volumes> reported = new HashMap<>();
     for (ServerRecord archive : archives)
-      reported.put(archive.name(), query(servers, archive.name()));
+      reported.put(archive.name(), queryVolumes(servers, archive.name()));
     return reported;
   }
 
-  static Reply.Volumes query(ServerRpc servers, String server)
+  static Reply.Volumes queryVolumes(ServerRpc servers, String server)
       throws IOException, InterruptedException {
     try {
       if (servers.call(server, new Command.ListVolumes()) instanceof Reply.Volumes volumes)

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
  * long as before. The last run's outcome is read from Temporal, so it also counts after the worker
  * restarts.
  */
-final class NewCopyBackoff implements NewCopyPolicy.Permission {
+final class NewCopyBackoff implements NewCopyPolicy.EligibilityCheck {
   static final Duration DELAY_MIN = Duration.ofMinutes(2);
   private static final Duration DELAY_MAX = Duration.ofHours(6);
 
@@ -82,7 +82,8 @@ final class NewCopyBackoff implements NewCopyPolicy.Permission {
   }
 
   @Override
-  public Optional<NewCopyPolicy.Deferred> check(String volume, List<String> lost, int replaced) {
+  public Optional<NewCopyPolicy.Deferred> findDeferral(
+      String volume, List<String> lost, int replaced) {
     Instant now = env.now();
     return Stream.concat(global.stream(), Stream.ofNullable(byVolume.get(volume)))
         .filter(pause -> pause.until().isAfter(now))

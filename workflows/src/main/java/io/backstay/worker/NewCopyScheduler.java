@@ -125,7 +125,7 @@ final class NewCopyScheduler {
             .flatMap(TemporalRunClient.ActiveRun::input);
 
     NewCopyPolicy.GroupState group = planner.collectState(view, up, new Command.ListVolumes());
-    NewCopyPolicy.Permission unattended =
+    NewCopyPolicy.EligibilityCheck unattended =
         NewCopyPolicy.permitAfterDelay(
                 new CatalogScheduleStore(servers).all(), downtime.downtimes())
             .and(NewCopyPolicy.permitIfMajorityUp(group))
@@ -138,7 +138,7 @@ final class NewCopyScheduler {
             (volume, lost, replaced) ->
                 copying.contains(volume) || covers(asked, volume)
                     ? Optional.empty()
-                    : unattended.check(volume, lost, replaced));
+                    : unattended.findDeferral(volume, lost, replaced));
 
     List<Decision> others =
         needs.stream().filter(decision -> !copying.contains(decision.volume())).toList();
@@ -182,7 +182,7 @@ final class NewCopyScheduler {
   private List<ActiveCopy> inFlight() throws UnreachableException {
     List<ActiveCopy> copies = new ArrayList<>();
     Map<String, Duration> silent = downtime.downtimes();
-    for (String id : runs.openIds(NewCopyWorkflow.TYPE)) {
+    for (String id : runs.openWorkflowIds(NewCopyWorkflow.TYPE)) {
       Optional<TemporalRunClient.ActiveRun> open = runs.findOpen(id);
       if (!(open.flatMap(TemporalRunClient.ActiveRun::input).orElse(null)
           instanceof NewCopyWorkflow.Input copy)) continue;

@@ -17,8 +17,8 @@ import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ServerRpc;
 import io.backstay.workflow.RunType;
-import io.backstay.workflow.core.RunAttributes;
 import io.backstay.workflow.core.RunPayloads;
+import io.backstay.workflow.core.RunSearchAttributes;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.temporal.api.common.v1.Memo;
@@ -83,7 +83,7 @@ final class OpenRunReconciler {
   private static boolean isOwnRun(ExecutionInfo run) {
     boolean isIndependent =
         !run.startEvent().hasParentWorkflowExecution()
-            || run.startEvent().getMemo().containsFields(RunAttributes.MEMO_INDEPENDENT);
+            || run.startEvent().getMemo().containsFields(RunSearchAttributes.MEMO_INDEPENDENT);
     return isIndependent
         && RunType.byName(run.startEvent().getWorkflowType().getName()).isPresent();
   }
@@ -111,8 +111,8 @@ final class OpenRunReconciler {
         new RunLister(temporal, namespace, env).listOpen(),
         run -> {
           if (!run.hasParentExecution()
-              || run.getMemo().containsFields(RunAttributes.MEMO_INDEPENDENT))
-            record(TemporalRunClient.key(run.getExecution()), Optional.empty());
+              || run.getMemo().containsFields(RunSearchAttributes.MEMO_INDEPENDENT))
+            record(TemporalRunClient.toRunKey(run.getExecution()), Optional.empty());
         });
   }
 
@@ -238,7 +238,7 @@ final class OpenRunReconciler {
   private void restart(OpenRun run) throws IOException {
     Memo.Builder memo =
         Memo.newBuilder().putFields(OpenRun.MEMO_ORIGINAL_RUN, payload(run.originalRunId()));
-    run.plan().ifPresent(plan -> memo.putFields(RunAttributes.MEMO_PLAN, payload(plan)));
+    run.plan().ifPresent(plan -> memo.putFields(RunSearchAttributes.MEMO_PLAN, payload(plan)));
     try {
       temporal
           .blockingStub()

@@ -70,7 +70,7 @@ final class PrimaryFailover {
     this.downtime = new DowntimeTracker(env);
   }
 
-  static WorkflowAccess workflowsOf(TemporalRunClient runs) {
+  static WorkflowAccess workflowAccess(TemporalRunClient runs) {
     return new WorkflowAccess() {
       @Override
       public Optional<RunInput<?>> input(String workflowId) throws IOException {

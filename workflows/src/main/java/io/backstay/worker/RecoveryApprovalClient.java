@@ -65,7 +65,7 @@ public final class RecoveryApprovalClient {
     for (RunListEntry row :
         runs.list(Optional.of(volume), TemporalRunClient.ListFilter.OPEN, LISTED_MAX))
       if (ASKING.contains(row.workflowType())) return row.run();
-    return runs.find(new RecoverWorkflow.Input(volume, null).workflowId());
+    return runs.requireLatestRun(new RecoverWorkflow.Input(volume, null).workflowId());
   }
 
   private Optional<RecoverWorkflow.ApprovalRequest> pendingRequest(RunKey run) {

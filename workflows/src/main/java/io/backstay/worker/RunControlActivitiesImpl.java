@@ -104,7 +104,7 @@ final class RunControlActivitiesImpl implements RunControlActivities {
         TemporalRunClient.forNamespace(
             client().getWorkflowServiceStubs(), client().getOptions().getNamespace(), env);
     try {
-      RunKey run = runs.find(workflowId);
+      RunKey run = runs.requireLatestRun(workflowId);
       Optional<RunOutcome> outcome;
       while ((outcome = runs.await(run, HEARTBEAT_INTERVAL)).isEmpty())
         Activity.getExecutionContext().heartbeat(null);

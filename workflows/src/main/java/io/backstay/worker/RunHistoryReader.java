@@ -91,7 +91,7 @@ final class RunHistoryReader {
     return latest
         .filter(found -> !found.execution().getRunId().equals(run.runId()))
         .filter(found -> was.isPresent() && found.originalRunId().equals(was.get().originalRunId()))
-        .map(found -> TemporalRunClient.key(found.execution()));
+        .map(found -> TemporalRunClient.toRunKey(found.execution()));
   }
 
   private RunOutcome outcome(RunKey run, HistoryEvent last) {
@@ -132,7 +132,9 @@ final class RunHistoryReader {
       if (cause instanceof ApplicationFailure application) {
         Optional<ErrorInfo> error = ApplicationFailures.error(application);
         if (error.isPresent()) {
-          found = new RunOutcome.Failed(run, error.get(), ApplicationFailures.holder(application));
+          found =
+              new RunOutcome.Failed(
+                  run, error.get(), ApplicationFailures.blockingReservation(application));
         }
       }
     }

@@ -5,7 +5,7 @@ import io.backstay.activity.ExecutionInfo;
 import io.backstay.model.StuckRun;
 import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
-import io.backstay.workflow.core.RunAttributes;
+import io.backstay.workflow.core.RunSearchAttributes;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.temporal.api.common.v1.Payload;
@@ -198,7 +198,7 @@ final class RunLister {
 
   private RunListEntry toEntry(WorkflowExecutionInfo info, Set<StuckRun.Cause> flags) {
     return new RunListEntry(
-        TemporalRunClient.key(info.getExecution()),
+        TemporalRunClient.toRunKey(info.getExecution()),
         info.getType().getName(),
         state(info.getStatus()),
         volumeOf(info),
@@ -226,10 +226,10 @@ final class RunLister {
     Payload attribute =
         info.getMemo()
             .getFieldsOrDefault(
-                RunAttributes.MEMO_VOLUME,
+                RunSearchAttributes.MEMO_VOLUME,
                 info.getSearchAttributes()
                     .getIndexedFieldsMap()
-                    .get(RunAttributes.VOLUME.getName()));
+                    .get(RunSearchAttributes.VOLUME.getName()));
     if (attribute != null) {
       try {
         return Optional.of(
@@ -259,7 +259,7 @@ final class RunLister {
       flags.add(StuckRun.Cause.TASKS_FAILING);
     }
     String queue = described.getExecutionConfig().getTaskQueue().getName();
-    if (!polled.computeIfAbsent(queue, this::isPolled)) flags.add(StuckRun.Cause.NO_POLLERS);
+    if (!polled.computeIfAbsent(queue, this::hasRecentPoller)) flags.add(StuckRun.Cause.NO_POLLERS);
     if (flags.isEmpty() && isWaiting(described.getPendingWorkflowTask()))
       flags.add(StuckRun.Cause.NOT_PICKED_UP);
     if (described.getPendingActivitiesList().stream().anyMatch(PendingActivityInfo::getPaused))
@@ -273,7 +273,7 @@ final class RunLister {
   }
 
   /** Whether a worker has polled that queue within the last minute or so. */
-  boolean isPolled(String queue) {
+  boolean hasRecentPoller(String queue) {
     try {
       var response =
           temporal

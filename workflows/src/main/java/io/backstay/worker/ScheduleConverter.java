@@ -7,7 +7,7 @@ import io.backstay.policy.BatchRunId;
 import io.backstay.wire.Cbor;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import io.backstay.workflow.core.RunPayloads;
-import io.backstay.workflow.core.SummaryText;
+import io.backstay.workflow.core.SummaryTruncator;
 import io.temporal.api.common.v1.Memo;
 import io.temporal.api.common.v1.Payload;
 import io.temporal.api.common.v1.Payloads;
@@ -54,7 +54,7 @@ final class ScheduleConverter {
         new ForEachVolumeWorkflow.Input(
             record.volumes(), record.run(), record.with(), record.concurrency().orElse(null));
     return Schedule.newBuilder()
-        .setSpec(ScheduleTimes.toSpec(record.when(), record.since()))
+        .setSpec(ScheduleTimeConverter.toSpec(record.when(), record.since()))
         .setAction(
             ScheduleAction.newBuilder()
                 .setStartWorkflow(
@@ -66,13 +66,14 @@ final class ScheduleConverter {
                         .setMemo(Memo.newBuilder().putFields(VERSION, payload(record.version())))
                         .setUserMetadata(
                             UserMetadata.newBuilder()
-                                .setSummary(payload(SummaryText.of(input.summary())))
+                                .setSummary(payload(SummaryTruncator.of(input.summary())))
                                 .setDetails(payload("Started by the schedule " + record.name())))))
         .setPolicies(
             SchedulePolicies.newBuilder()
                 .setOverlapPolicy(ScheduleOverlapPolicy.SCHEDULE_OVERLAP_POLICY_ALLOW_ALL)
                 .setCatchupWindow(
-                    Durations.fromMillis(ScheduleTimes.catchUpWindow(record.when()).toMillis())))
+                    Durations.fromMillis(
+                        ScheduleTimeConverter.catchUpWindow(record.when()).toMillis())))
         .setState(
             ScheduleState.newBuilder()
                 .setPaused(record.paused())
@@ -83,7 +84,7 @@ final class ScheduleConverter {
   }
 
   /** The record version that the schedule was created from; 0 if Backstay did not create it. */
-  static long version(Schedule there) {
+  static long recordVersion(Schedule there) {
     Payload version =
         there.getAction().getStartWorkflow().getMemo().getFieldsOrDefault(VERSION, NOTHING);
     try {

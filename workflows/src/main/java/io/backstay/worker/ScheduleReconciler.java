@@ -80,13 +80,13 @@ public final class ScheduleReconciler {
       return;
     }
     Schedule there = found.get().getSchedule();
-    boolean isNewest = ScheduleConverter.version(there) == record.version();
+    boolean isNewest = ScheduleConverter.recordVersion(there) == record.version();
     boolean isPaused = there.getState().getPaused();
     if (isNewest && isPaused != record.paused()) {
       LOG.info("schedule {} was {} in Temporal", record.name(), isPaused ? "paused" : "resumed");
       temporal.update(catalog.write(record.paused(isPaused, env.now())));
     } else if (!ScheduleConverter.isEquivalent(there, record) || isPaused != record.paused()) {
-      if (isNewest || ScheduleConverter.version(there) == 0)
+      if (isNewest || ScheduleConverter.recordVersion(there) == 0)
         LOG.warn("schedule {} was changed in Temporal; reverting the change", record.name());
       temporal.update(record);
     }
@@ -95,14 +95,14 @@ public final class ScheduleReconciler {
   private void create(ScheduleRecord record, Optional<Instant> began)
       throws BackstayException, UnreachableException {
     Instant asked = env.now();
-    temporal.create(record, ScheduleTimes.missedPeriod(record, began, asked));
+    temporal.create(record, ScheduleTimeConverter.missedPeriod(record, began, asked));
     LOG.info("schedule {} was added to Temporal", record.name());
 
     // Temporal may take seconds to activate a new schedule, and skips any run that is due in that
     // time. The query below blocks until the schedule is active, so we can backfill such a run.
     temporal.find(record.name());
-    Optional<ScheduleTimes.BackfillPeriod> skipped =
-        ScheduleTimes.backfillPeriod(record, asked, env.now());
+    Optional<ScheduleTimeConverter.BackfillPeriod> skipped =
+        ScheduleTimeConverter.backfillPeriod(record, asked, env.now());
     if (skipped.isPresent())
       temporal.backfill(record.name(), skipped.get().from(), skipped.get().to());
   }

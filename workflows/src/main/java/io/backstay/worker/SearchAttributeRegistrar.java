@@ -1,6 +1,6 @@
 package io.backstay.worker;
 
-import io.backstay.workflow.core.RunAttributes;
+import io.backstay.workflow.core.RunSearchAttributes;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.temporal.api.enums.v1.IndexedValueType;
@@ -52,7 +52,7 @@ final class SearchAttributeRegistrar {
           .log(
               "cannot register the search attributes {} ({}): runs still work, but the web UI"
                   + " cannot filter them by volume or server",
-              RunAttributes.ALL.stream().map(key -> key.getName()).toList(),
+              RunSearchAttributes.ALL.stream().map(key -> key.getName()).toList(),
               e.getMessage());
       return false;
     }
@@ -65,14 +65,14 @@ final class SearchAttributeRegistrar {
             .listSearchAttributes(
                 ListSearchAttributesRequest.newBuilder().setNamespace(namespace).build())
             .getCustomAttributesMap();
-    return RunAttributes.ALL.stream()
+    return RunSearchAttributes.ALL.stream()
         .allMatch(key -> found.get(key.getName()) == IndexedValueType.INDEXED_VALUE_TYPE_KEYWORD);
   }
 
   private void register() {
     AddSearchAttributesRequest.Builder request =
         AddSearchAttributesRequest.newBuilder().setNamespace(namespace);
-    RunAttributes.ALL.forEach(key ->
+    RunSearchAttributes.ALL.forEach(key ->
         request.putSearchAttributes(key.getName(), IndexedValueType.INDEXED_VALUE_TYPE_KEYWORD));
     try {
       operator.blockingStub().addSearchAttributes(request.build());

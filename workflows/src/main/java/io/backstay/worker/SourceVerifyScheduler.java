@@ -76,14 +76,15 @@ final class SourceVerifyScheduler {
     Map<String, Reply.Volumes> archives = new HashMap<>();
     Map<Batch, Map<String, Attempt>> due = new HashMap<>();
     for (ServerRecord storage : catalog.servers(Role.STORAGE))
-      for (Reply.VolumeInfo source : LateVolumeGauge.query(servers, storage.name()).volumes()) {
+      for (Reply.VolumeInfo source :
+          LateVolumeGauge.queryVolumes(servers, storage.name()).volumes()) {
         String volume = source.volume();
         VolumeRecord record = catalog.volumes().get(volume);
         boolean isExposed = source.log().flatMap(Reply.LogInfo::exposedUntil).isPresent();
         if (!isExposed || record == null || !record.storage().equals(storage.name())) continue;
         for (String archive : record.archives()) {
           if (!archives.containsKey(archive))
-            archives.put(archive, LateVolumeGauge.query(servers, archive));
+            archives.put(archive, LateVolumeGauge.queryVolumes(servers, archive));
           archives
               .get(archive)
               .find(volume)

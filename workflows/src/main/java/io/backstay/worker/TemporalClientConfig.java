@@ -40,7 +40,7 @@ import javax.net.ssl.SSLSession;
  * @param payloadKey encrypts the payloads that the server stores; empty for no encryption
  */
 public record TemporalClientConfig(
-    String address, Optional<TlsIdentity> member, String name, Optional<PayloadKey> payloadKey) {
+    String address, Optional<TlsIdentity> member, String name, Optional<PayloadCipher> payloadKey) {
   /** A host name found only in the certificate of the group's own Temporal server. */
   public static final String SERVER_NAME = "temporal";
 
@@ -67,7 +67,7 @@ public record TemporalClientConfig(
     return new TemporalClientConfig(address, Optional.empty());
   }
 
-  TemporalClientConfig withPayloadKey(PayloadKey newKey) {
+  TemporalClientConfig withPayloadKey(PayloadCipher newKey) {
     return new TemporalClientConfig(address, member, name, Optional.of(newKey));
   }
 
@@ -84,7 +84,7 @@ public record TemporalClientConfig(
     return options
         .setSslContext(
             sslContext(
-                SslContextBuilder.forClient().keyManager(new MemberKeyProvider(member.get())),
+                SslContextBuilder.forClient().keyManager(new TlsKeyProvider(member.get())),
                 member.get().authority()))
         .setChannelInitializer(channel -> more.accept(channel.overrideAuthority(name)));
   }
@@ -94,7 +94,7 @@ public record TemporalClientConfig(
    * without that key is refused as a member of another group.
    */
   String ownerId(String group) {
-    return payloadKey.map(key -> "%s-encrypted-%s".formatted(group, key.id())).orElse(group);
+    return payloadKey.map(key -> "%s-encrypted-%s".formatted(group, key.keyId())).orElse(group);
   }
 
   /** The options for Temporal's own command line. */
@@ -116,7 +116,7 @@ public record TemporalClientConfig(
    */
   public static NettyServerBuilder mutualTlsServer(int port, TlsIdentity server) {
     SslContextBuilder builder =
-        SslContextBuilder.forServer(new MemberKeyProvider(server)).clientAuth(ClientAuth.REQUIRE);
+        SslContextBuilder.forServer(new TlsKeyProvider(server)).clientAuth(ClientAuth.REQUIRE);
     return NettyServerBuilder.forAddress(new InetSocketAddress("127.0.0.1", port))
         .sslContext(sslContext(builder, server.authority()))
         .intercept(new AuthInterceptor());

@@ -10,7 +10,7 @@ import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.core.RunPayloads;
 import io.backstay.workflow.core.RunStatus;
-import io.backstay.workflow.core.SummaryText;
+import io.backstay.workflow.core.SummaryTruncator;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.temporal.api.common.v1.WorkflowExecution;
@@ -127,7 +127,7 @@ public final class TemporalRunClient implements AutoCloseable {
   }
 
   /** Preloads the connection classes. Call it in the background to speed up a command. */
-  public static void preload() {
+  public static void preloadClasses() {
     connect(TemporalClientConfig.unauthenticated("127.0.0.1:1"), "preload", "", Env.system())
         .close();
   }
@@ -164,11 +164,12 @@ public final class TemporalRunClient implements AutoCloseable {
   /** Whether a worker polls for tasks. */
   public boolean hasPollers() throws UnreachableException {
     return call(
-        "asking for workers", () -> new RunLister(temporal, namespace, env).isPolled(TASK_QUEUE));
+        "asking for workers",
+        () -> new RunLister(temporal, namespace, env).hasRecentPoller(TASK_QUEUE));
   }
 
   /** The schedules of the group. */
-  public ScheduleReconciler schedules(ServerRpc servers) {
+  public ScheduleReconciler scheduleReconciler(ServerRpc servers) {
     return new ScheduleReconciler(
         new CatalogScheduleStore(servers), new TemporalScheduleStore(groupNamespace, env), env);
   }
@@ -195,7 +196,7 @@ public final class TemporalRunClient implements AutoCloseable {
     try {
       groupNamespace.ensureExists();
       new SearchAttributeRegistrar(temporal, namespace).ensureRegistered();
-      if (groupNamespace.isLeaving(env.now())) groupNamespace.markLeaving(Instant.EPOCH);
+      if (groupNamespace.isMigrating(env.now())) groupNamespace.markMigrating(Instant.EPOCH);
     } catch (StatusRuntimeException e) {
       throw unreachable("making namespace " + namespace, e);
     }
@@ -209,13 +210,14 @@ public final class TemporalRunClient implements AutoCloseable {
   public void leaveNamespace(ServerRpc servers)
       throws BackstayException, IOException, InterruptedException {
     try {
-      groupNamespace.markLeaving(FOREVER);
+      groupNamespace.markMigrating(FOREVER);
     } catch (StatusRuntimeException e) {
       throw unreachable("leaving namespace " + namespace, e);
     }
-    schedules(servers).removeFromTemporal();
+    scheduleReconciler(servers).removeFromTemporal();
     for (var run : call("listing runs", () -> new RunLister(temporal, namespace, env).listOpen()))
-      terminate(key(run.getExecution()), "the run continues on the group's new Temporal server");
+      terminate(
+          toRunKey(run.getExecution()), "the run continues on the group's new Temporal server");
   }
 
   /**
@@ -240,11 +242,11 @@ public final class TemporalRunClient implements AutoCloseable {
       throws UnreachableException {
     return latest(workflowId, "")
         .filter(run -> run.originalRunId().equals(originalRunId))
-        .map(run -> key(run.execution()));
+        .map(run -> toRunKey(run.execution()));
   }
 
   private void requireNotMoved(RunInput<?> input) throws BackstayException, UnreachableException {
-    if (!call("looking up the namespace", () -> groupNamespace.isLeaving(env.now()))) return;
+    if (!call("looking up the namespace", () -> groupNamespace.isMigrating(env.now()))) return;
     throw ErrorCode.WRONG_STATE
         .exception("the group has moved to another Temporal server")
         .attempted("start " + input.summary())
@@ -289,7 +291,7 @@ public final class TemporalRunClient implements AutoCloseable {
    * @param starter who asked for the run, for the web UI
    * @return empty if another run was first
    */
-  public Optional<RunKey> startIfLatest(
+  public Optional<RunKey> startIfNoNewerRun(
       Optional<RunKey> previous, String workflowId, RunInput<?> input, String starter)
       throws BackstayException, UnreachableException {
     requireOwnNamespace();
@@ -339,8 +341,8 @@ public final class TemporalRunClient implements AutoCloseable {
         .setTaskQueue(TASK_QUEUE)
         .setWorkflowId(workflowId)
         .setWorkflowIdConflictPolicy(WorkflowIdConflictPolicy.WORKFLOW_ID_CONFLICT_POLICY_FAIL)
-        .setStaticSummary(SummaryText.of(input.summary()))
-        .setStaticDetails(RunInputs.staticDetails(input, workflowId, starter));
+        .setStaticSummary(SummaryTruncator.of(input.summary()))
+        .setStaticDetails(RunInputReader.staticDetails(input, workflowId, starter));
   }
 
   /** Empty if a run with this id is already running. */
@@ -348,7 +350,7 @@ public final class TemporalRunClient implements AutoCloseable {
       throws UnreachableException {
     WorkflowStub stub = client.newUntypedWorkflowStub(input.workflowType(), options.build());
     try {
-      RunKey run = key(stub.start(input));
+      RunKey run = toRunKey(stub.start(input));
       return Optional.of(new StartResult(run, StartResult.Mode.STARTED, input.inputHash()));
     } catch (WorkflowExecutionAlreadyStarted e) {
       return Optional.empty();
@@ -371,15 +373,15 @@ public final class TemporalRunClient implements AutoCloseable {
 
   private static StartResult attach(RunInput<?> input, ExecutionInfo running)
       throws BackstayException {
-    Optional<String> hash = RunInputs.read(running).map(RunInput::inputHash);
+    Optional<String> hash = RunInputReader.read(running).map(RunInput::inputHash);
     if (hash.equals(Optional.of(input.inputHash()))) {
       return new StartResult(
-          key(running.execution()), StartResult.Mode.ATTACHED, input.inputHash());
+          toRunKey(running.execution()), StartResult.Mode.ATTACHED, input.inputHash());
     }
     throw ErrorCode.ALREADY_RUNNING
         .exception("%s is already running with a different input".formatted(input.workflowId()))
         .attempted("start " + input.summary())
-        .found("input of the existing run: " + RunInputs.withoutGrant(running))
+        .found("input of the existing run: " + RunInputReader.withoutGrant(running))
         .next(
             "wait for it (backstay run wait %1$s) or cancel it (backstay run cancel %1$s)"
                 .formatted(input.workflowId()));
@@ -405,7 +407,7 @@ public final class TemporalRunClient implements AutoCloseable {
       RunOutcome.Failed failed, Reservation holder, Duration timeout) throws UnreachableException {
     Optional<ExecutionInfo> run = latest(holder.workflowId(), "");
     return run.isPresent() && run.get().originalRunId().equals(holder.originalRunId())
-        ? await(key(run.get().execution()), timeout)
+        ? await(toRunKey(run.get().execution()), timeout)
         : Optional.of(failed);
   }
 
@@ -458,8 +460,8 @@ public final class TemporalRunClient implements AutoCloseable {
    *
    * @throws BackstayException {@code not-found}
    */
-  public RunKey find(String workflowId) throws BackstayException, UnreachableException {
-    return key(latest(workflowId, "").orElseThrow(() -> notFound(workflowId)).execution());
+  public RunKey requireLatestRun(String workflowId) throws BackstayException, UnreachableException {
+    return toRunKey(latest(workflowId, "").orElseThrow(() -> notFound(workflowId)).execution());
   }
 
   /**
@@ -518,7 +520,9 @@ public final class TemporalRunClient implements AutoCloseable {
   public Optional<ActiveRun> findOpen(String workflowId) throws UnreachableException {
     return latest(workflowId, "")
         .filter(ExecutionInfo::isOpen)
-        .map(run -> new ActiveRun(key(run.execution()), run.originalRunId(), RunInputs.read(run)));
+        .map(run ->
+            new ActiveRun(
+                toRunKey(run.execution()), run.originalRunId(), RunInputReader.read(run)));
   }
 
   /**
@@ -535,13 +539,13 @@ public final class TemporalRunClient implements AutoCloseable {
     ExecutionInfo latest =
         latest(wanted.workflowId(), wanted.runId())
             .orElseThrow(() -> notFound(wanted.workflowId() + " " + wanted.runId()));
-    RunKey run = key(latest.execution());
+    RunKey run = toRunKey(latest.execution());
     try {
       RunListEntry row = new RunLister(temporal, namespace, env).toEntry(latest);
       return new RunDescription(
           row,
           latest.originalRunId(),
-          RunInputs.withoutGrant(latest),
+          RunInputReader.withoutGrant(latest),
           latest.isOpen() && row.flags().isEmpty() ? status(run) : Optional.empty(),
           new PendingActivityReader(temporal, namespace).read(latest),
           latest.isOpen() ? Optional.empty() : histories.awaitOutcome(run, RPC_TIMEOUT));
@@ -582,7 +586,7 @@ public final class TemporalRunClient implements AutoCloseable {
   }
 
   /** The workflow ids of the open runs of one type. A new run may appear with a short delay. */
-  List<String> openIds(String workflowType) throws UnreachableException {
+  List<String> openWorkflowIds(String workflowType) throws UnreachableException {
     return call("listing runs", () -> new RunLister(temporal, namespace, env).listOpen()).stream()
         .filter(run -> run.getType().getName().equals(workflowType))
         .map(run -> run.getExecution().getWorkflowId())
@@ -626,7 +630,7 @@ public final class TemporalRunClient implements AutoCloseable {
     }
   }
 
-  static RunKey key(WorkflowExecution run) {
+  static RunKey toRunKey(WorkflowExecution run) {
     return new RunKey(run.getWorkflowId(), run.getRunId());
   }
 

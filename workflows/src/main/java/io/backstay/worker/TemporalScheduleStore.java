@@ -133,7 +133,7 @@ public final class TemporalScheduleStore {
   /**
    * @param missed a round that was due in this period is started at once
    */
-  void create(ScheduleRecord record, Optional<ScheduleTimes.BackfillPeriod> missed)
+  void create(ScheduleRecord record, Optional<ScheduleTimeConverter.BackfillPeriod> missed)
       throws BackstayException, UnreachableException {
     SchedulePatch.Builder first = SchedulePatch.newBuilder();
     missed.ifPresent(period -> first.addBackfillRequest(backfill(period.from(), period.to())));

@@ -1,7 +1,7 @@
 package io.backstay.worker;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.backstay.workflow.core.RunAttributes;
+import io.backstay.workflow.core.RunSearchAttributes;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.temporal.api.common.v1.WorkflowExecution;
@@ -193,7 +193,7 @@ public final class TemporalValidator implements AutoCloseable {
   }
 
   private void checkSearchAttributes() {
-    List<String> names = RunAttributes.ALL.stream().map(key -> key.getName()).toList();
+    List<String> names = RunSearchAttributes.ALL.stream().map(key -> key.getName()).toList();
     try {
       if (new SearchAttributeRegistrar(temporal, groupNamespace.name()).areRegistered()) {
         recordPassed(CheckKind.SEARCH_ATTRIBUTES, String.join(", ", names));

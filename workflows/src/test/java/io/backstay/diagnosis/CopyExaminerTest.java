@@ -430,7 +430,7 @@ class CopyExaminerTest {
     replies.remove("a0");
     replies.remove("a1");
     catalog = CopyCondition.UNREACHABLE;
-    Problem.Fallback gone =
+    Problem.ServerLossRemedy gone =
         diagnosis().fallbackIfLost(Set.of("c0", "a0", "a1"), "a0").orElseThrow();
     assertThat(gone.remedy().kind()).isNotEqualTo(RemedyKind.RECOVER_CATALOG);
     assertThat(gone.remedy().loses()).contains("all earlier points");
@@ -439,7 +439,7 @@ class CopyExaminerTest {
   @Test
   void theOtherArchiveTakesOverIfThePrimaryNeverReturns() {
     replies.remove("a0");
-    Problem.Fallback gone = diagnosis().fallbackIfLost(Set.of("a0"), "a0").orElseThrow();
+    Problem.ServerLossRemedy gone = diagnosis().fallbackIfLost(Set.of("a0"), "a0").orElseThrow();
     assertThat(gone.remedy().command()).isEqualTo("backstay replica promote vol0 a1");
     assertThat(gone.remedy().loses()).isEmpty();
   }

@@ -21,7 +21,7 @@ class RemedyTest {
   @Test
   void quotedArgumentsReachTheOtherHostAsOneWord() {
     RemedyStep ended = new RemedyStep.TerminateRun("full-backup/my vol");
-    assertThat(new RemedyStep.Remote("h1", ended).command())
+    assertThat(new RemedyStep.OnOtherHost("h1", ended).command())
         .isEqualTo("ssh h1 \"%s\"".formatted(ended.command()))
         .contains("'full-backup/my vol'");
   }

@@ -12,7 +12,7 @@ import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.OverdueChecker;
 import io.backstay.policy.PlacementPolicy;
-import io.backstay.policy.RetentionSchedules;
+import io.backstay.policy.RetentionScheduleResolver;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Reply;
 import io.backstay.wire.Reply.RetentionInfo;
@@ -35,7 +35,7 @@ class ScheduledRetentionTest {
   private static final Optional<RetentionPolicy> POLICY =
       Optional.of(new RetentionPolicy(0, Duration.ofDays(2), 0, 14, 0, 0, 0, ZoneId.of("UTC")));
   private static final ScheduleRecord AUTOMATIC =
-      RetentionSchedules.newAutomatic("a0", List.of(), NOW);
+      RetentionScheduleResolver.newAutomatic("a0", List.of(), NOW);
   private static final RetentionInfo UNSCHEDULED =
       new RetentionInfo(POLICY, Optional.empty(), Optional.empty());
   private static final RetentionInfo DUE = dueFrom(NOW.minusSeconds(1));
@@ -102,24 +102,29 @@ class ScheduledRetentionTest {
                 info("cleared", DUE)));
     List<VolumeRecord> records =
         Stream.of("due", "new", "old", "none", "own").map(ScheduledRetentionTest::record).toList();
-    RetentionSchedules schedules = new RetentionSchedules(List.of(AUTOMATIC, paused("x", "ow*")));
+    RetentionScheduleResolver schedules =
+        new RetentionScheduleResolver(List.of(AUTOMATIC, paused("x", "ow*")));
     assertThat(schedules.dueVolumes("a0", records, there, NOW)).containsExactly("due");
   }
 
   @Test
   void theFirstRunIsADayLater() {
-    assertThat(RetentionSchedules.firstRun(AUTOMATIC, NOW.plus(Duration.ofHours(23))))
+    assertThat(
+            RetentionScheduleResolver.firstAutomaticRunTime(
+                AUTOMATIC, NOW.plus(Duration.ofHours(23))))
         .contains(Instant.parse("2026-12-23T08:00:00Z"));
-    assertThat(RetentionSchedules.firstRun(AUTOMATIC, NOW.plus(Duration.ofHours(25))))
+    assertThat(
+            RetentionScheduleResolver.firstAutomaticRunTime(
+                AUTOMATIC, NOW.plus(Duration.ofHours(25))))
         .contains(Instant.parse("2026-12-24T08:00:00Z"));
   }
 
   @Test
   void theAutomaticScheduleAvoidsNamesThatAreTakenAndServesOneArchive() {
     ScheduleRecord next =
-        RetentionSchedules.newAutomatic("a0", List.of(paused("retain-a0", "db")), NOW);
+        RetentionScheduleResolver.newAutomatic("a0", List.of(paused("retain-a0", "db")), NOW);
     assertThat(next.name()).isEqualTo("retain-a0-2");
-    RetentionSchedules schedules = new RetentionSchedules(List.of(next));
+    RetentionScheduleResolver schedules = new RetentionScheduleResolver(List.of(next));
     assertThat(schedules.forNewPolicy(record("vol0"), "a0")).contains(next);
     assertThat(schedules.forNewPolicy(record("vol0"), "a1")).isEmpty();
   }
@@ -189,7 +194,9 @@ class ScheduledRetentionTest {
       replies.put(
           server,
           new Reply.Volumes(
-              record.dependsOn(server) ? List.of(info("vol0", RetentionInfo.NONE)) : List.of()));
+              record.dependsOnServer(server)
+                  ? List.of(info("vol0", RetentionInfo.NONE))
+                  : List.of()));
     VolumeEvidence evidence =
         new VolumeEvidence("c0", CopyCondition.HEALTHY, record, replies, Map.of(), NOW);
     return new VolumeDiagnosis(evidence, RemedyContext.UNKNOWN)

@@ -116,7 +116,7 @@ class PlacementPolicyTest {
 
   @Test
   void anUnreachableArchiveIsChosenLast() throws Exception {
-    PlacementPolicy group = group("a0 n0 - -, a1 n1 - -, a2 n0 - -").without(Set.of("a1"));
+    PlacementPolicy group = group("a0 n0 - -, a1 n1 - -, a2 n0 - -").withUnreachable(Set.of("a1"));
     assertThat(chosen(group, 2, null)).containsExactly("a0", "a2");
     assertThat(chosen(group, 3, null)).contains("a1");
   }

@@ -82,7 +82,7 @@ class VmVolumeReconcilerTest {
             "web",
             uuid,
             true,
-            VmInfo.Coverage.INCLUDED,
+            VmInfo.BackupInclusion.INCLUDED,
             "web",
             List.of(),
             disks,
@@ -122,7 +122,7 @@ class VmVolumeReconcilerTest {
   @Test
   void aVmChangesHostsOnlyIfItsFormerHostConfirmsThatItHasLeft() {
     Reply.Vms there = web(UUID, "vda");
-    var blind = Reply.Vms.unknown("libvirt is down", true, List.of());
+    var blind = Reply.Vms.unavailable("libvirt is down", true, List.of());
 
     assertThat(changes(Map.of("s1", there))).isEmpty();
     assertThat(changes(Map.of("s0", blind, "s1", there))).isEmpty();

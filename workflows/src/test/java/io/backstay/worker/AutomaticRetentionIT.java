@@ -3,7 +3,7 @@ package io.backstay.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.ScheduleRecord;
-import io.backstay.policy.RetentionSchedules;
+import io.backstay.policy.RetentionScheduleResolver;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import java.time.Instant;
 import java.util.List;
@@ -20,7 +20,7 @@ class AutomaticRetentionIT {
   }
 
   private static String done() throws Exception {
-    ScheduleRecord daily = RetentionSchedules.newAutomatic("a0", List.of(), Instant.EPOCH);
+    ScheduleRecord daily = RetentionScheduleResolver.newAutomatic("a0", List.of(), Instant.EPOCH);
     var input = new ForEachVolumeWorkflow.Input(daily.volumes(), daily.run(), daily.with());
     RunOutcome outcome = GROUP.await(GROUP.runs.start(input));
     assertThat(outcome).isInstanceOf(RunOutcome.Completed.class);

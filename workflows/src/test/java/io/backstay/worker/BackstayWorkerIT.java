@@ -73,7 +73,7 @@ class BackstayWorkerIT {
       StartResult started = runs.start(INPUT);
       assertThat(runs.await(started, Duration.ofSeconds(60)))
           .containsInstanceOf(RunOutcome.Completed.class);
-      assertThat(worker.isSearchable()).isFalse();
+      assertThat(worker.hasSearchAttributes()).isFalse();
       assertThat(worker.error()).isEmpty();
     }
     assertThat(runs.list(Optional.of("vol0"), TemporalRunClient.ListFilter.ALL, 5))

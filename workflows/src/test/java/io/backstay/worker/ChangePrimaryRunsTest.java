@@ -53,7 +53,7 @@ class ChangePrimaryRunsTest {
 
   @Test
   void theOldPrimaryMayBeDown() throws Exception {
-    group.servers.protect(record("c0", "log0").withArchive("a1"));
+    group.servers.protect(record("c0", "log0").withAddedArchive("a1"));
     group.servers.stop("a0");
     assertThat(change("log0", "a1").primary()).isEqualTo("a1");
     assertThat(record("s0", "log0").primary()).isEqualTo("a1");
@@ -90,14 +90,14 @@ class ChangePrimaryRunsTest {
   void anArchiveBecomesThePrimaryOfAllVolumesThatHaveACopyThere() throws Exception {
     group.servers.protectLogged("log1", 4);
     group.servers.protectLogged("log2", 4);
-    group.servers.protect(record("c0", "log0").withArchive("a1"));
+    group.servers.protect(record("c0", "log0").withAddedArchive("a1"));
     group.servers.protect(record("c0", "log1").withReplica("a1"));
     var all = new ForEachVolumeWorkflow.Input("*", "ChangePrimary", Map.of("to", "a1"));
     ErrorInfo error = group.expectError(all);
     assertThat(error.message()).isEqualTo("1 of 2 failed");
     assertThat(error.found()).contains("log1: a1 cannot become").contains("synchronize log1");
     assertThat(record("s0", "log0").primary()).isEqualTo("a1");
-    group.servers.protect(record("c0", "log1").withArchive("a1"));
+    group.servers.protect(record("c0", "log1").withAddedArchive("a1"));
     assertThat(group.expectResult(all, ForEachVolumeWorkflow.Result.class).done())
         .containsExactlyInAnyOrder("log0", "log1");
     assertThat(record("s0", "log1").primary()).isEqualTo("a1");

@@ -78,7 +78,7 @@ class DamageRepairSchedulerTest {
     check();
 
     RunOutcome outcome = group.awaitOutcome(id);
-    RunKey run = group.runs.find(id);
+    RunKey run = group.runs.requireLatestRun(id);
     check();
 
     assertThat(((RunOutcome.Failed) outcome).error().message())
@@ -87,7 +87,7 @@ class DamageRepairSchedulerTest {
         .hasSize(6)
         .containsSequence(OperationKind.HEAL, OperationKind.HASH_BACKUP, OperationKind.HEAL);
     assertThat(group.duration(id).toDays()).isEqualTo(2);
-    assertThat(group.runs.find(id)).as("it is not started again").isEqualTo(run);
+    assertThat(group.runs.requireLatestRun(id)).as("it is not started again").isEqualTo(run);
   }
 
   @Test

@@ -79,7 +79,7 @@ class DrainRunsIT {
   void volumesWithAnotherCopyAreMovedOffADeadArchive() throws Exception {
     group.servers.forget("vol0");
     for (String volume : List.of("log0", "log1"))
-      group.servers.protect(record(volume).withArchive("a1"));
+      group.servers.protect(record(volume).withAddedArchive("a1"));
     group.servers.stop("a0");
     assertThat(drain("a0", null).moved()).containsExactlyInAnyOrder("log0", "log1");
     assertThat(record("log0").allArchives()).isEqualTo(List.of("a1"));
@@ -101,7 +101,7 @@ class DrainRunsIT {
 
   @Test
   void aVolumeIsMovedOffADeadArchiveAlthoughItsSourceIsLostToo() throws Exception {
-    group.servers.protect(record("log0").withArchive("a1"));
+    group.servers.protect(record("log0").withAddedArchive("a1"));
     group.servers.loseSource("log0");
     group.servers.stop("a0");
 

@@ -49,14 +49,14 @@ class GapBackupSchedulerTest {
         .isEmpty();
     group.awaitOutcome(first);
     group.awaitOutcome(BACKUP);
-    RunKey gap = group.runs.find(first);
-    RunKey backup = group.runs.find(BACKUP);
+    RunKey gap = group.runs.requireLatestRun(first);
+    RunKey backup = group.runs.requireLatestRun(BACKUP);
 
     check();
-    assertThat(group.runs.find(first)).isEqualTo(gap);
+    assertThat(group.runs.requireLatestRun(first)).isEqualTo(gap);
 
     group.awaitOutcome(overflow(200));
-    assertThat(group.runs.find(BACKUP)).isNotEqualTo(backup);
+    assertThat(group.runs.requireLatestRun(BACKUP)).isNotEqualTo(backup);
   }
 
   @Test

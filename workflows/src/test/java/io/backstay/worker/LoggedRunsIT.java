@@ -93,11 +93,11 @@ class LoggedRunsIT {
     group.expectResult(
         new ReplicateWorkflow.Input("log0", "a1", null, null, null),
         ReplicateWorkflow.Result.class);
-    RunKey first = group.runs.find("replicate/log0/a1");
+    RunKey first = group.runs.requireLatestRun("replicate/log0/a1");
     group.servers.stop("a1");
     group.expectResult(
         new FullBackupWorkflow.Input("log0", null, null), FullBackupWorkflow.Result.class);
-    RunKey second = group.runs.find("replicate/log0/a1");
+    RunKey second = group.runs.requireLatestRun("replicate/log0/a1");
     assertThat(second).isNotEqualTo(first);
     group.servers.restart("a1");
     AtomicReference<RunOutcome> outcome = new AtomicReference<>();

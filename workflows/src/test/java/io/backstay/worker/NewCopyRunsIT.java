@@ -56,7 +56,7 @@ class NewCopyRunsIT {
   void protect() {
     group.servers.protectLogged("log0", 4);
     for (String archive : List.of("a1", "a2", "a3", "a4")) group.servers.addArchive(archive);
-    group.servers.protect(record("log0").withArchive("a1"));
+    group.servers.protect(record("log0").withAddedArchive("a1"));
     group.servers.protect(record("vol0").withReplica("a1"));
   }
 
@@ -84,7 +84,7 @@ class NewCopyRunsIT {
   }
 
   private RunKey awaitAutomaticRun() throws Exception {
-    RunKey run = group.runs.find(AUTOMATIC);
+    RunKey run = group.runs.requireLatestRun(AUTOMATIC);
     assertThat(group.runs.await(run, TestGroup.LONG_ENOUGH)).isPresent();
     return run;
   }
@@ -155,7 +155,7 @@ class NewCopyRunsIT {
     repair = newWorker();
     pollAfter(Duration.ZERO);
     assertThat(pollAfter(HOUR.multipliedBy(9)).completed()).isOne();
-    assertThat(group.runs.find(AUTOMATIC)).as("no second run").isEqualTo(run);
+    assertThat(group.runs.requireLatestRun(AUTOMATIC)).as("no second run").isEqualTo(run);
     assertThat(record("log0").substitutes()).containsExactly("a2");
     assertThat(record("vol0").substitutes()).isEmpty();
   }
@@ -188,7 +188,7 @@ class NewCopyRunsIT {
     ReplicaRepairInfo paused = pollAfter(Duration.ZERO);
     assertThat(paused.completed()).isOne();
     assertThat(paused.waiting().getFirst().message()).contains("it is stopped");
-    assertThat(group.runs.find(AUTOMATIC)).isEqualTo(first);
+    assertThat(group.runs.requireLatestRun(AUTOMATIC)).isEqualTo(first);
 
     group.servers.clearCallHooks();
     pollAfter(HOUR);

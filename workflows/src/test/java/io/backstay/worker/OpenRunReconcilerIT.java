@@ -115,7 +115,7 @@ class OpenRunReconcilerIT {
     RunKey second = emptied.runs.findContinuation(BACKUP.workflowId(), original).orElseThrow();
     emptied.runs.recordInCatalog(second, group.servers);
     emptied.openRuns().reconcile();
-    assertThat(emptied.runs.find(BACKUP.workflowId())).isEqualTo(second);
+    assertThat(emptied.runs.requireLatestRun(BACKUP.workflowId())).isEqualTo(second);
 
     try (TestGroup third = emptied.inEmptyTemporal()) {
       third.openRuns().reconcile();

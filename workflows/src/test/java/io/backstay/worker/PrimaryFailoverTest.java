@@ -18,7 +18,7 @@ class PrimaryFailoverTest {
   private final TestGroup group = TestGroup.start();
   private final ManualEnv clock = new ManualEnv(Instant.EPOCH, 1);
   private final PrimaryFailover failover =
-      new PrimaryFailover(group.servers, PrimaryFailover.workflowsOf(group.runs), clock);
+      new PrimaryFailover(group.servers, PrimaryFailover.workflowAccess(group.runs), clock);
   private final HashBackupWorkflow.Input backup = new HashBackupWorkflow.Input("vol0", null, null);
 
   @BeforeEach

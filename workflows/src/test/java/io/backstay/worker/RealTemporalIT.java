@@ -74,7 +74,7 @@ class RealTemporalIT {
     command.addAll(List.of("--task-queue", "backstay", "--workflow-id", id));
     command.addAll(List.of(input));
     temporal("shared", command.toArray(String[]::new));
-    return shared.await(shared.runs.find(id));
+    return shared.await(shared.runs.requireLatestRun(id));
   }
 
   @Test
@@ -97,12 +97,12 @@ class RealTemporalIT {
   void onlyOneRunStartsAfterAGivenRunEvenIfItHasAlreadyFinished() throws Exception {
     String id = "console/vol0/verify";
     var input = new VerifyRestoreWorkflow.Input("vol0", null);
-    Optional<RunKey> first = shared.runs.startIfLatest(Optional.empty(), id, input, "ann");
+    Optional<RunKey> first = shared.runs.startIfNoNewerRun(Optional.empty(), id, input, "ann");
     shared.await(first.orElseThrow());
 
-    assertThat(shared.runs.startIfLatest(Optional.empty(), id, input, "bob")).isEmpty();
+    assertThat(shared.runs.startIfNoNewerRun(Optional.empty(), id, input, "bob")).isEmpty();
     assertThat(shared.runs.findLatestEntry(id).map(RunListEntry::run)).isEqualTo(first);
-    shared.await(shared.runs.startIfLatest(first, id, input, "bob").orElseThrow());
+    shared.await(shared.runs.startIfNoNewerRun(first, id, input, "bob").orElseThrow());
   }
 
   /** Rule N10. */
@@ -140,7 +140,7 @@ class RealTemporalIT {
   @Test
   void theOperatorsOfATemporalServerCannotReadEncryptedPayloads() throws Exception {
     TemporalClientConfig access =
-        temporal.access().withPayloadKey(new PayloadKey(PayloadKey.deriveSecret(KEY)));
+        temporal.access().withPayloadKey(new PayloadCipher(PayloadCipher.deriveSecret(KEY)));
     try (RealTemporalGroup group = RealTemporalGroup.start(access, "encrypted");
         RealTemporalGroup without = new RealTemporalGroup(temporal, "encrypted")) {
       RunKey done = group.runs.start(INPUT).run();
@@ -241,7 +241,8 @@ class RealTemporalIT {
           "FirstWorkflowTask",
           "--reason",
           "the disk is back");
-      assertThat(group.await(group.runs.find(RUN))).isInstanceOf(RunOutcome.Completed.class);
+      assertThat(group.await(group.runs.requireLatestRun(RUN)))
+          .isInstanceOf(RunOutcome.Completed.class);
       assertThat(group.servers.points("vol0")).hasSize(3);
     }
   }
@@ -389,7 +390,7 @@ class RealTemporalIT {
         .contains("720h0m0s");
     temporal("short", "operator", "namespace", "create", "-n", "short", "--retention", "24h");
     try (RealTemporalGroup group = RealTemporalGroup.start(temporal, "short")) {
-      assertThat(group.worker().isSearchable()).isTrue();
+      assertThat(group.worker().hasSearchAttributes()).isTrue();
       assertThat(temporal("short", "operator", "namespace", "describe", "-n", "short").text())
           .contains("720h0m0s");
     }
@@ -404,7 +405,7 @@ class RealTemporalIT {
           "full", "operator", "search-attribute", "create", "--name", "K" + i, "--type", "Keyword");
     }
     try (RealTemporalGroup group = RealTemporalGroup.start(temporal, "full")) {
-      assertThat(group.worker().isSearchable()).isFalse();
+      assertThat(group.worker().hasSearchAttributes()).isFalse();
       assertThat(group.await(group.runs.start(INPUT).run()))
           .isInstanceOf(RunOutcome.Completed.class);
       assertThat(group.runs.list(Optional.of("vol0"), TemporalRunClient.ListFilter.ALL, 5))

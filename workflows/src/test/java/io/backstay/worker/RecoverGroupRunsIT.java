@@ -99,7 +99,8 @@ class RecoverGroupRunsIT {
     assertThat(result.recovered()).containsExactly("log0", "log1");
     for (String volume : result.recovered()) {
       var child =
-          new StartResult(group.runs.find("recover/" + volume), StartResult.Mode.ATTACHED, "");
+          new StartResult(
+              group.runs.requireLatestRun("recover/" + volume), StartResult.Mode.ATTACHED, "");
       assertThat(result.lost())
           .contains(
               volume
@@ -171,7 +172,7 @@ class RecoverGroupRunsIT {
             Problem.Kind.POOL_REBUILDING,
             Problem.Subject.server("a9"),
             "a disk has failed",
-            Remedy.lossless(RemedyKind.REBUILD, new RemedyStep.StartRepair("a9"))));
+            Remedy.lossless(RemedyKind.REBUILD, new RemedyStep.ExpeditePoolRepair("a9"))));
 
     Result result = group.expectResult(attend(), Result.class);
 
@@ -205,7 +206,8 @@ class RecoverGroupRunsIT {
 
     assertThat(
             group.details(
-                new StartResult(group.runs.find("recover/log0"), StartResult.Mode.ATTACHED, "")))
+                new StartResult(
+                    group.runs.requireLatestRun("recover/log0"), StartResult.Mode.ATTACHED, "")))
         .contains("**Procedure:** log overflow, because s0 discarded");
   }
 

@@ -101,7 +101,8 @@ class RecoverRunsTest {
   @Test
   void anArchiveThatLostItsFilesGetsThemFromTheOther() throws Exception {
     group.servers.addArchive("a1");
-    group.servers.protect(group.servers.recordAt("c0", "log0").orElseThrow().withArchive("a1"));
+    group.servers.protect(
+        group.servers.recordAt("c0", "log0").orElseThrow().withAddedArchive("a1"));
     group.servers.stop("a0");
     assertThat(recover("log0").steps())
         .singleElement()
@@ -174,7 +175,8 @@ class RecoverRunsTest {
   @Test
   void anotherArchiveHealsADamagedPointBeforeTheRestoreIsRetried() throws Exception {
     group.servers.addArchive("a1");
-    group.servers.protect(group.servers.recordAt("c0", "log0").orElseThrow().withArchive("a1"));
+    group.servers.protect(
+        group.servers.recordAt("c0", "log0").orElseThrow().withAddedArchive("a1"));
     group.servers.approve(true);
     group.servers.refuse(
         (_, command) ->

@@ -49,7 +49,7 @@ class ScheduleReconcilerIT {
   private static Map<String, TemporalScheduleStore.ScheduleStatus> found(RealTemporalGroup group) {
     Map<String, TemporalScheduleStore.ScheduleStatus> found = new HashMap<>();
     try {
-      ScheduleReconciler schedules = group.runs.schedules(group.servers);
+      ScheduleReconciler schedules = group.runs.scheduleReconciler(group.servers);
       for (String name : List.of("nightly", "offsite"))
         schedules.findState(name).ifPresent(schedule -> found.put(name, schedule));
       return found;
@@ -73,7 +73,7 @@ class ScheduleReconcilerIT {
         catalog.write(
             record(
                 "nightly", new Recurrence.Daily(LocalTime.of(2, 30), ZoneId.of("Europe/Berlin"))));
-        ScheduleReconciler schedules = group.runs.schedules(group.servers);
+        ScheduleReconciler schedules = group.runs.scheduleReconciler(group.servers);
         schedules.reconcile();
         assertThat(found(group)).containsOnlyKeys("nightly", "offsite");
         assertThat(found(group).get("nightly").next()).isPresent();
@@ -133,7 +133,7 @@ class ScheduleReconcilerIT {
       catalog.write(
           record("window", new Recurrence.Every(Duration.ofHours(1), Optional.of(night))));
       catalog.write(record("nightly", new Recurrence.Daily(LocalTime.of(2, 30), berlin)));
-      ScheduleReconciler schedules = group.runs.schedules(group.servers);
+      ScheduleReconciler schedules = group.runs.scheduleReconciler(group.servers);
       schedules.reconcile();
       Map<String, DescribeScheduleResponse> made = described(group);
       schedules.reconcile();
@@ -189,7 +189,7 @@ class ScheduleReconcilerIT {
 
   private static Map<String, DescribeScheduleResponse> described(RealTemporalGroup group)
       throws IOException, BackstayException {
-    TemporalScheduleStore temporal = group.runs.schedules(group.servers).temporalStore();
+    TemporalScheduleStore temporal = group.runs.scheduleReconciler(group.servers).temporalStore();
     Map<String, DescribeScheduleResponse> found = new HashMap<>();
     for (String name : List.of("offsite", "window", "nightly", "own"))
       temporal
@@ -209,7 +209,7 @@ class ScheduleReconcilerIT {
               record(
                   "nightly",
                   new Recurrence.Daily(LocalTime.of(2, 30), ZoneId.of("Europe/Berlin"))));
-      group.runs.schedules(group.servers).reconcile();
+      group.runs.scheduleReconciler(group.servers).reconcile();
       group.until(() -> found(group).containsKey("nightly"));
       WorkflowServiceStubs stubs =
           WorkflowServiceStubs.newServiceStubs(temporal.access().stubOptions().build());

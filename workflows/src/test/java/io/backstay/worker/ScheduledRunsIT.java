@@ -64,7 +64,7 @@ class ScheduledRunsIT {
   private void schedule(String name, Recurrence recurrence, Instant since) throws Exception {
     new CatalogScheduleStore(group.servers)
         .write(new ScheduleRecord(name, 0, "none*", "Retain", Map.of(), recurrence, false, since));
-    group.runs.schedules(group.servers).reconcile();
+    group.runs.scheduleReconciler(group.servers).reconcile();
   }
 
   private ScheduleInfo notified(String name) {
@@ -118,7 +118,8 @@ class ScheduledRunsIT {
     group.until(() -> notified("missed").getNumActions() > 0);
     ScheduleActionResult round = notified("missed").getRecentActions().getFirst();
     assertThat(round.getScheduledAt().truncatedTo(ChronoUnit.MINUTES)).isEqualTo(due);
-    RunKey run = group.runs.schedules(group.servers).findState("missed").get().lastRun().get();
+    RunKey run =
+        group.runs.scheduleReconciler(group.servers).findState("missed").get().lastRun().get();
     group.runs.recordInCatalog(run, group.servers);
     group.runs.terminate(run, "further rounds would wait for this one");
     assertThat(notified("missed").getNumActions()).isEqualTo(1);
@@ -128,7 +129,7 @@ class ScheduledRunsIT {
     try (RealTemporalGroup next = new RealTemporalGroup(temporal, "next")) {
       next.runs.prepareNamespace();
       schedule("witness", daily, Instant.EPOCH);
-      ScheduleReconciler schedules = next.runs.schedules(group.servers);
+      ScheduleReconciler schedules = next.runs.scheduleReconciler(group.servers);
       schedules.reconcile();
       group.until(() -> notified("next", "witness").getNumActions() > 0);
       assertThat(notified("next", "missed").getNumActions()).isZero();
@@ -170,7 +171,7 @@ class ScheduledRunsIT {
         .write(
             new ScheduleRecord(
                 "often", 0, "*", "FullBackup", Map.of(), often, false, Instant.EPOCH));
-    group.runs.schedules(group.servers).reconcile();
+    group.runs.scheduleReconciler(group.servers).reconcile();
 
     group.until(() -> group.servers.points("vol0").size() >= 2 + 3);
 
@@ -193,7 +194,7 @@ class ScheduledRunsIT {
     group.until(() -> !madeUp(back).isEmpty());
     assertThat(madeUp(back)).hasSize(1);
     TemporalScheduleStore.ScheduleStatus scheduleStatus =
-        group.runs.schedules(group.servers).findState("often").get();
+        group.runs.scheduleReconciler(group.servers).findState("often").get();
     assertThat(scheduleStatus.next()).isPresent();
     assertThat(group.await(scheduleStatus.lastRun().get()))
         .isInstanceOfSatisfying(

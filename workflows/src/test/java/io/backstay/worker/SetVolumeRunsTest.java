@@ -73,7 +73,7 @@ class SetVolumeRunsTest {
             new Change("on-log-full", "block", "overflow"));
     assertThat(atTheStorage())
         .isEqualTo(
-            before.withSettings(
+            before.withLogSettings(
                 before.log().orElseThrow().withOptions(LogFullPolicy.OVERFLOW, 60),
                 new ShippingSettings(
                     List.of("p0"),

@@ -119,7 +119,8 @@ class TemporalRunClientIT {
     assertThatThrownBy(() -> runs.describe("full-backup/vol7"))
         .asInstanceOf(type(BackstayException.class))
         .satisfies(e -> assertThat(e.error().code()).isEqualTo(ErrorCode.NOT_FOUND));
-    assertThatThrownBy(() -> runs.find("full-backup/vol7")).isInstanceOf(BackstayException.class);
+    assertThatThrownBy(() -> runs.requireLatestRun("full-backup/vol7"))
+        .isInstanceOf(BackstayException.class);
     assertThatThrownBy(() -> runs.cancel(new RunKey("full-backup/vol7", ""), "x"))
         .isInstanceOf(BackstayException.class);
   }

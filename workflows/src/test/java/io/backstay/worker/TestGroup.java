@@ -16,9 +16,9 @@ import io.backstay.model.WriteLogConfig;
 import io.backstay.planning.GroupDiagnoser;
 import io.backstay.platform.Env;
 import io.backstay.wire.UnreachableException;
-import io.backstay.workflow.core.RunAttributes;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.core.RunPayloads;
+import io.backstay.workflow.core.RunSearchAttributes;
 import io.backstay.workflow.core.RunStatus;
 import io.backstay.workflow.placement.ChangePrimaryWorkflow;
 import io.backstay.workflow.placement.DrainVolumeWorkflow;
@@ -112,7 +112,7 @@ final class TestGroup implements AutoCloseable {
                 WorkflowClientOptions.newBuilder()
                     .setDataConverter(RunPayloads.converter())
                     .build());
-    RunAttributes.ALL.forEach(key ->
+    RunSearchAttributes.ALL.forEach(key ->
         options.registerSearchAttribute(
             key.getName(), IndexedValueType.INDEXED_VALUE_TYPE_KEYWORD));
     return TestWorkflowEnvironment.newInstance(options.build());
@@ -217,7 +217,7 @@ final class TestGroup implements AutoCloseable {
     servers
         .recordAt("c0", change.volume())
         .filter(record -> !record.allArchives().contains(change.to()))
-        .ifPresent(record -> servers.protect(record.withArchive(change.to())));
+        .ifPresent(record -> servers.protect(record.withAddedArchive(change.to())));
   }
 
   /**
@@ -335,7 +335,7 @@ final class TestGroup implements AutoCloseable {
       return last.hasWorkflowExecutionCompletedEventAttributes()
           || last.hasWorkflowExecutionFailedEventAttributes();
     });
-    return await(new StartResult(runs.find(workflowId), StartResult.Mode.ATTACHED, ""));
+    return await(new StartResult(runs.requireLatestRun(workflowId), StartResult.Mode.ATTACHED, ""));
   }
 
   /** How long a finished run took on Temporal's clock. */

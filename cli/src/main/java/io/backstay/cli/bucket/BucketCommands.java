@@ -53,7 +53,7 @@ public final class BucketCommands {
   }
 
   /** A command that changes a bucket's settings. */
-  abstract static class Change extends ShellCommand {
+  abstract static class SettingsChangeCommand extends ShellCommand {
     @Parameters(index = "0", paramLabel = "NAME", description = "Name of the bucket in this group.")
     String name;
 
@@ -94,7 +94,7 @@ public final class BucketCommands {
         "  backstay bucket add ceph s3://backups --endpoint https://rgw.example.com",
         "  backstay bucket add usb /media/usb/backstay --server a0"
       })
-  static final class Add extends Change {
+  static final class Add extends SettingsChangeCommand {
     @Parameters(index = "1", paramLabel = "URL", description = URL)
     private String url;
 
@@ -120,14 +120,15 @@ public final class BucketCommands {
     public Integer call() throws Exception {
       BucketAddress address = store.parseAddress(url);
       Optional<Duration> locked = Optional.ofNullable(lock).map(Add::parseLock);
-      BucketAdmin setup = shell.localGroup().buckets();
+      BucketAdmin setup = shell.localGroup().bucketAdmin();
       Optional<BucketCredentials> credentials = store.credentials(shell, address);
       if (credentials.flatMap(BucketCredentials::sessionToken).isPresent())
         throw new IllegalArgumentException(
             "temporary credentials would expire; the archives need an access key without a session token");
       var addRequest = new BucketAdmin.AddRequest(name, address, credentials, locked, archives);
       return awaitKitUpload(
-          setup.add(addRequest, passphrase.groupKey(shell, "add the bucket " + name)),
+          setup.addOrUpdate(
+              addRequest, passphrase.unlockOrCreateKitKey(shell, "add the bucket " + name)),
           "backstay replicate VOLUME --to %1$s, or: backstay policy add --copy %1$s"
               .formatted(name));
     }
@@ -197,11 +198,11 @@ public final class BucketCommands {
       description =
           "Let the group write to a bucket again. A group that was restarted from a recovery kit or a copy of its catalog only reads its buckets, because it may be a rehearsal. The next upload of each volume is a full image.",
       footer = "  backstay bucket resume cloud")
-  static final class Resume extends Change {
+  static final class Resume extends SettingsChangeCommand {
     @Override
     public Integer call() throws Exception {
       return awaitKitUpload(
-          shell.localGroup().buckets().resume(name),
+          shell.localGroup().bucketAdmin().resume(name),
           "schedules upload again by themselves; to upload now: backstay replicate VOLUME --to "
               + name);
     }
@@ -212,10 +213,10 @@ public final class BucketCommands {
       description =
           "Stop using a bucket, and end the uploads to it. Nothing in it is deleted, and it can still be restored from or added again. Its locks are no longer extended.",
       footer = "  backstay bucket remove cloud")
-  static final class Remove extends Change {
+  static final class Remove extends SettingsChangeCommand {
     @Override
     public Integer call() throws Exception {
-      Map<String, String> missed = shell.localGroup().buckets().remove(name);
+      Map<String, String> missed = shell.localGroup().bucketAdmin().remove(name);
       print(
           new RemoveResult(name),
           _ ->

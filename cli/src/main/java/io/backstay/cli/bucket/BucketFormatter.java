@@ -71,7 +71,7 @@ final class BucketFormatter {
                 .orElse("not checked yet")));
   }
 
-  private static String volumes(List<BucketStatus.Volume> volumes) {
+  private static String volumes(List<BucketStatus.VolumeUploads> volumes) {
     Table table =
         new Table(
             "volume",
@@ -82,7 +82,7 @@ final class BucketFormatter {
             "needed",
             "expired",
             "verified");
-    for (BucketStatus.Volume volume : volumes.subList(0, Math.min(ROWS_MAX, volumes.size())))
+    for (BucketStatus.VolumeUploads volume : volumes.subList(0, Math.min(ROWS_MAX, volumes.size())))
       table.addRow(
           volume.volume(),
           volume.archive(),

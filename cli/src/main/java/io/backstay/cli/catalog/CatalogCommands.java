@@ -271,8 +271,8 @@ public final class CatalogCommands {
     public Integer call() throws Exception {
       CatalogRecovery recovery =
           new CatalogRecovery(shell.localGroup(), shell.env(), shell::printProgress);
-      var request = new CatalogRecovery.Request(Set.copyOf(lost), Set.copyOf(without), export);
-      CatalogRecovery.Plan plan = recovery.plan(request);
+      var options = new CatalogRecovery.Options(Set.copyOf(lost), Set.copyOf(without), export);
+      CatalogRecovery.Plan plan = recovery.plan(options);
       if (dryRun.isSet()) {
         print(
             new Result(plan, false, List.of()), shown -> CatalogFormatter.formatPlan(shown.plan()));
@@ -284,7 +284,7 @@ public final class CatalogCommands {
             .confirm("catalog", "any changes to the catalog that this state lacks");
         // A leader may have been elected, or may have committed changes, while the question was
         // open.
-        plan = recovery.plan(request);
+        plan = recovery.plan(options);
       }
       print(
           new Result(plan, true, recovery.run(plan)),

@@ -95,14 +95,14 @@ public final class CommandInvocation {
       GroupFile group = GroupFile.read(shell.layout());
       AuditEntry entry =
           new AuditEntry(startedAt, shell.user(), group.host(), redactedLine(), exit);
-      if (group.isOperatorHost()) local.client(group).servers().audit(entry);
+      if (group.isOperatorHost()) local.client(group).servers().recordAuditEntry(entry);
       else {
         new FileAuditLog(shell.layout()).add(entry);
         if (group.isFirstHost()
-            && group.localNode().isPresent()
+            && group.localCatalogNode().isPresent()
             && new CatalogLossHandler(shell.layout(), group).usesRaft()
             && local.controller().isRunning(group))
-          local.client(group).servers().auditOnNodes(entry);
+          local.client(group).servers().auditOnCatalogNodes(entry);
       }
     } catch (IOException | BackstayException e) {
       shell.output().printMessage("backstay: this command was not logged: " + e.getMessage());

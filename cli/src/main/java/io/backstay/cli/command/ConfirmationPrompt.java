@@ -1,7 +1,7 @@
 package io.backstay.cli.command;
 
 import io.backstay.cli.terminal.TerminalEscaper;
-import io.backstay.client.server.DisksInUse;
+import io.backstay.client.server.NbdOutageImpact;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
@@ -77,7 +77,7 @@ public final class ConfirmationPrompt {
    * @throws BackstayException {@code in-use} if there is no terminal; {@code cancelled} if the
    *     answer is not "yes"
    */
-  public void confirmDisconnect(DisksInUse used, String attempted)
+  public void confirmClientDisconnect(NbdOutageImpact used, String attempted)
       throws BackstayException, IOException {
     List<String> lines = used.lines();
     if (lines.isEmpty()) return;

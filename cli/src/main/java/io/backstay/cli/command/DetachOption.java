@@ -13,7 +13,7 @@ public final class DetachOption {
     return detach;
   }
 
-  public RunPrinter.WaitMode stay() {
+  public RunPrinter.WaitMode waitMode() {
     return detach ? RunPrinter.WaitMode.DETACH : RunPrinter.WaitMode.FOLLOW;
   }
 }

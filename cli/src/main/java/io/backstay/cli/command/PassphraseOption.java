@@ -56,7 +56,8 @@ public final class PassphraseOption {
    * The key for the group's recovery kits. If a passphrase is set, the user must know it, so that a
    * typo cannot replace it. Otherwise, the user chooses one.
    */
-  public KitKey groupKey(Shell shell, String attempted) throws IOException, BackstayException {
+  public KitKey unlockOrCreateKitKey(Shell shell, String attempted)
+      throws IOException, BackstayException {
     Optional<KitKey> stored = KitKey.read(shell.layout().directory());
     List<byte[]> kits =
         stored.isPresent() ? List.of() : KitCopyStore.readProtectedKits(shell.layout());

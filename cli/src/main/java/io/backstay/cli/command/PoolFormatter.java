@@ -3,8 +3,8 @@ package io.backstay.cli.command;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.status.PoolStatus;
 import io.backstay.diagnosis.RemedyStep;
-import io.backstay.diagnosis.RemedyStep.ChangeDisk.Action;
-import io.backstay.model.ObjectCheckReport;
+import io.backstay.diagnosis.RemedyStep.ChangePoolDisk.Action;
+import io.backstay.model.PoolFileCheckReport;
 import io.backstay.model.PoolNames;
 import io.backstay.model.PoolWork;
 import io.backstay.model.WorkResult;
@@ -33,10 +33,11 @@ public final class PoolFormatter {
             .formatted(
                 pool.healthy() ? "the pool is healthy" : pool.reason(),
                 toleranceText(pool.tolerance())));
-    if (pool.waitingFiles() > 0) lines.add(waitingText(pool.waitingFiles()));
-    if (pool.lostFiles() > 0) lines.add(filesText(pool.lostFiles()) + " cannot be read completely");
+    if (pool.waitingFiles() > 0) lines.add(noDiskForShardsText(pool.waitingFiles()));
+    if (pool.lostFiles() > 0)
+      lines.add(fileCountText(pool.lostFiles()) + " cannot be read completely");
     if (r.change() == PoolWork.DiskAction.FAIL && pool.waitingFiles() + pool.lostFiles() > 0)
-      lines.add("next: " + replacingText(r.archive(), r.path()));
+      lines.add("next: " + replaceDiskHint(r.archive(), r.path()));
     else if (!pool.healthy() || r.isPartial())
       lines.add("next: backstay disk status " + r.archive());
     return String.join("\n", lines);
@@ -48,40 +49,40 @@ public final class PoolFormatter {
     return PoolStatus.pluralize(disks, "more disk") + " may fail";
   }
 
-  public static String waitingText(long files) {
-    return "the missing shards of %s have no disk to go to".formatted(filesText(files));
+  public static String noDiskForShardsText(long files) {
+    return "the missing shards of %s have no disk to go to".formatted(fileCountText(files));
   }
 
-  public static String replacingText(String archive, String path) {
+  public static String replaceDiskHint(String archive, String path) {
     return "mount a new, blank disk there, then run: %s && %s"
         .formatted(diskCommand(Action.INIT, archive, path), diskCommand(Action.ADD, archive, path));
   }
 
   /** Quotes the path if a shell would misread it. */
   public static String diskCommand(Action action, String archive, String path) {
-    return new RemedyStep.ChangeDisk(action, archive, path).command();
+    return new RemedyStep.ChangePoolDisk(action, archive, path).command();
   }
 
-  public static String filesText(long count) {
+  public static String fileCountText(long count) {
     return PoolStatus.pluralize(count, "file");
   }
 
   static String format(CheckObjectsWorkflow.Result r) {
     WorkResult.ObjectsChecked found = r.found();
     List<String> lines = new ArrayList<>();
-    for (ObjectCheckReport report : found.reports()) lines.add(format(report) + "\n");
+    for (PoolFileCheckReport report : found.reports()) lines.add(format(report) + "\n");
     long unlisted = found.damaged() + found.repaired() - found.reports().size();
-    if (unlisted > 0) lines.add("... and %s more\n".formatted(filesText(unlisted)));
+    if (unlisted > 0) lines.add("... and %s more\n".formatted(fileCountText(unlisted)));
     lines.add(
         "%s on %s: %s checked (%s), %s%d damaged; recoverable: %s"
             .formatted(
                 r.object(),
                 r.archive(),
-                filesText(found.files()),
+                fileCountText(found.files()),
                 UnitFormat.bytes(found.bytes()),
                 r.repair() ? found.repaired() + " repaired, " : "",
                 found.damaged(),
-                found.lost() == 0 ? "yes" : "no (%s)".formatted(filesText(found.lost()))));
+                found.lost() == 0 ? "yes" : "no (%s)".formatted(fileCountText(found.lost()))));
     if (found.lost() > 0)
       lines.add(
           "next: mount any missing disks again (backstay disk status %s); if none are missing: backstay recover run %s"
@@ -93,12 +94,13 @@ public final class PoolFormatter {
     return String.join("\n", lines);
   }
 
-  private static String format(ObjectCheckReport report) {
+  private static String format(PoolFileCheckReport report) {
     List<String> lines = new ArrayList<>();
     lines.add(
         "%s (%s)"
-            .formatted(PoolNames.objectOf(report.path()), UnitFormat.bytes(report.sizeBytes())));
-    for (ObjectCheckReport.Shard shard : report.shards()) lines.add("  " + format(shard));
+            .formatted(
+                PoolNames.objectNameOf(report.path()), UnitFormat.bytes(report.sizeBytes())));
+    for (PoolFileCheckReport.Shard shard : report.shards()) lines.add("  " + format(shard));
     long intact = report.shards().stream().filter(shard -> shard.state().isIntact()).count();
     if (report.lostStripes() > 0)
       lines.add(
@@ -112,7 +114,7 @@ public final class PoolFormatter {
     return String.join("\n", lines);
   }
 
-  private static String format(ObjectCheckReport.Shard shard) {
+  private static String format(PoolFileCheckReport.Shard shard) {
     List<String> details = new ArrayList<>();
     if (shard.state().isIntact()) details.add("crc: 0x%08X".formatted(shard.crc32c()));
     if (shard.badUnits() > 0) details.add("bad units: " + shard.badUnits());

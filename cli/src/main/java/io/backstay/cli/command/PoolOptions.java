@@ -1,6 +1,6 @@
 package io.backstay.cli.command;
 
-import io.backstay.host.group.DiskOptions;
+import io.backstay.host.group.PoolDiskOptions;
 import io.backstay.model.ErasureScheme;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -28,8 +28,8 @@ public final class PoolOptions {
           "With --disks: store K data and M parity shards, so that any M disks may fail. Needs at least K+M disks, and cannot be changed later. Default: 4+2.")
   private Optional<String> code = Optional.empty();
 
-  public DiskOptions options() {
-    List<DiskOptions.DiskArgument> given = new ArrayList<>();
+  public PoolDiskOptions options() {
+    List<PoolDiskOptions.DiskArgument> given = new ArrayList<>();
     for (String text : disks) {
       Matcher named = NAMED.matcher(text);
       Optional<String> archive = named.matches() ? Optional.of(named.group(1)) : Optional.empty();
@@ -37,10 +37,10 @@ public final class PoolOptions {
         if (path.isEmpty())
           throw new IllegalArgumentException("--disks '%s' contains an empty path".formatted(text));
         given.add(
-            new DiskOptions.DiskArgument(
+            new PoolDiskOptions.DiskArgument(
                 archive, Path.of(path).toAbsolutePath().normalize().toString()));
       }
     }
-    return new DiskOptions(given, code.map(ErasureScheme::parse));
+    return new PoolDiskOptions(given, code.map(ErasureScheme::parse));
   }
 }

@@ -10,7 +10,7 @@ import io.backstay.model.Names;
 import io.backstay.model.WorkResult;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.DurationFormatter;
-import io.backstay.policy.PointSource;
+import io.backstay.policy.RestoreArchiveChoice;
 import io.backstay.workflow.backup.CloseGapWorkflow;
 import io.backstay.workflow.backup.CommonSnapshotWorkflow;
 import io.backstay.workflow.backup.FullBackupWorkflow;
@@ -439,7 +439,7 @@ public final class ResultFormatter {
   }
 
   public static String text(RestoreWorkflow.Result r) {
-    PointSource.NewerPoint newer = r.newer();
+    RestoreArchiveChoice.NewerPoint newer = r.newer();
     return "%s at gid %d (%s%s) was restored to %s: %s, %s written, %s"
             .formatted(
                 r.volume(),
@@ -454,7 +454,9 @@ public final class ResultFormatter {
             ? ""
             : "\n%s has a newer point: gid %d (%s); omit --archive to restore that point"
                 .formatted(newer.archive(), newer.gid(), time(newer.time())))
-        + (r.unreachable() == null ? "" : "\n" + PointSource.unreachableWarning(r.unreachable()));
+        + (r.unreachable() == null
+            ? ""
+            : "\n" + RestoreArchiveChoice.unreachableWarning(r.unreachable()));
   }
 
   private static String text(RestoreVmWorkflow.Result r) {

@@ -28,9 +28,9 @@ public final class RetentionPrinter {
     }
   }
 
-  static List<String> lines(List<RetentionClient.CopyPolicy> copies) {
+  static List<String> lines(List<RetentionClient.CopyRetentionEntry> copies) {
     Map<String, List<String>> alike = new LinkedHashMap<>();
-    for (RetentionClient.CopyPolicy copy : copies) {
+    for (RetentionClient.CopyRetentionEntry copy : copies) {
       String words = copy.retention().map(CopyRetention::description).orElse("does not answer");
       alike
           .computeIfAbsent(copy.archive() + " " + words, _ -> new ArrayList<>())

@@ -10,7 +10,7 @@ import io.backstay.host.attach.AttachmentRegistry;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.ProcessLauncher;
-import io.backstay.host.group.ServerUser;
+import io.backstay.host.group.ServerSystemUser;
 import io.backstay.model.BackstayException;
 import io.backstay.platform.Env;
 import java.io.IOException;
@@ -102,7 +102,7 @@ public final class Shell {
     // The package's launcher sets BACKSTAY_DIR for root.
     Path found =
         fromEnvironment()
-            .filter(ServerUser.PACKAGED_GROUP::equals)
+            .filter(ServerSystemUser.PACKAGED_GROUP::equals)
             .orElseGet(this::defaultDirectory);
     return layout().equals(new GroupLayout(found));
   }
@@ -125,7 +125,7 @@ public final class Shell {
    *
    * @throws BackstayException see {@link LocalGroup#requireRunning}
    */
-  public GroupFile group() throws BackstayException, IOException {
+  public GroupFile requireRunningGroup() throws BackstayException, IOException {
     return localGroup().requireRunning();
   }
 

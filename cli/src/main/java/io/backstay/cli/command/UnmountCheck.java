@@ -19,7 +19,7 @@ public final class UnmountCheck {
       throws BackstayException, InterruptedException {
     String found;
     try {
-      ServedVolumeClient serving = shell.client().volumes().servedVolume(volume, null);
+      ServedVolumeClient serving = shell.client().volumes().servedVolumeClient(volume, null);
       boolean isStalled =
           serving
               .attachment()

@@ -4,10 +4,10 @@ import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.OutputFormat;
 import io.backstay.client.GroupClient;
 import io.backstay.client.connection.PartialResult;
-import io.backstay.client.console.ConsoleClient;
+import io.backstay.client.console.AccessTokenClient;
 import io.backstay.model.AccessToken;
+import io.backstay.model.ConsoleEndpoint;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.WebAddress;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import picocli.CommandLine.Command;
@@ -32,21 +32,22 @@ public final class ConsoleCommand extends ShellCommand {
   @Override
   public Integer call() throws Exception {
     GroupClient client = shell.client();
-    PartialResult<ConsoleClient.SignInLink> result =
+    PartialResult<AccessTokenClient.SignInLink> result =
         client
-            .console()
+            .accessTokens()
             .issueLink(
                 options.tokenRequest(shell, AccessToken.Kind.LINK),
                 client.probe().host().servers().stream().map(ServerRecord::name).toList());
-    ConsoleClient.SignInLink link = result.value();
+    AccessTokenClient.SignInLink link = result.value();
     if (shell.isStderrTerminal() && shell.output().format() == OutputFormat.TEXT)
       shell.err().writeBytes(QrCode.render(link.url()).getBytes(StandardCharsets.UTF_8));
-    print(link, ConsoleClient.SignInLink::url);
+    print(link, AccessTokenClient.SignInLink::url);
     link.otherUrls().forEach(url -> shell.printProgress("or, at another gateway: " + url));
     shell.printProgress(
         "open the link within 5 minutes; it works once. " + TokenOptions.describe(link.claims()));
     URI address = URI.create(link.url());
-    if (WebAddress.isLoopback(ServerRecord.hostOf(address.getAuthority())) && address.getPort() > 0)
+    if (ConsoleEndpoint.isLoopback(ServerRecord.hostOf(address.getAuthority()))
+        && address.getPort() > 0)
       shell.printProgress(
           "to open it on another computer, first run there: ssh -N -L %1$s:%1$s HOST"
               .formatted(address.getAuthority()));

@@ -3,7 +3,7 @@ package io.backstay.cli.console;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.Table;
-import io.backstay.client.console.ConsoleClient;
+import io.backstay.client.console.AccessTokenClient;
 import io.backstay.model.AccessToken;
 import io.backstay.model.Names;
 import java.util.List;
@@ -41,9 +41,12 @@ public final class TokenCommands {
 
     @Override
     public Integer call() throws Exception {
-      ConsoleClient.IssuedToken token =
-          shell.client().console().issueToken(options.tokenRequest(shell, AccessToken.Kind.SCRIPT));
-      print(token, ConsoleClient.IssuedToken::token);
+      AccessTokenClient.IssuedToken token =
+          shell
+              .client()
+              .accessTokens()
+              .issueToken(options.tokenRequest(shell, AccessToken.Kind.SCRIPT));
+      print(token, AccessTokenClient.IssuedToken::token);
       shell.printProgress(TokenOptions.describe(token.claims()));
       return 0;
     }
@@ -57,7 +60,7 @@ public final class TokenCommands {
   static final class ListAll extends ShellCommand {
     @Override
     public Integer call() throws Exception {
-      List<AccessToken> tokens = shell.client().console().listTokens();
+      List<AccessToken> tokens = shell.client().accessTokens().listTokens();
       Table table = new Table("id", "name", "use", "volumes", "may");
       tokens.forEach(token ->
           table.addRow(
@@ -91,12 +94,12 @@ public final class TokenCommands {
     public Integer call() throws Exception {
       if (all == (idOrName != null))
         throw new IllegalArgumentException("specify either the id or name of a token, or --all");
-      ConsoleClient console = shell.client().console();
+      AccessTokenClient console = shell.client().accessTokens();
       print(all ? console.revokeAll() : console.revoke(idOrName), this::text);
       return 0;
     }
 
-    private String text(ConsoleClient.RevokeResult revoked) {
+    private String text(AccessTokenClient.RevokeResult revoked) {
       if (all) return "revoked all tokens";
       if (revoked.tokens().isEmpty()) return "revoked %s, which was not in use".formatted(idOrName);
       return "revoked "

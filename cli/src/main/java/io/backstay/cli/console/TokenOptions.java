@@ -2,7 +2,7 @@ package io.backstay.cli.console;
 
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.terminal.UnitFormat;
-import io.backstay.client.console.ConsoleClient;
+import io.backstay.client.console.AccessTokenClient;
 import io.backstay.model.AccessToken;
 import io.backstay.workflow.core.DurationParser;
 import java.util.ArrayList;
@@ -44,7 +44,7 @@ final class TokenOptions {
           "End the token after this time, such as 15m, 8h or 7d. Default: as long as allowed.")
   private String lifetime;
 
-  ConsoleClient.TokenRequest tokenRequest(Shell shell, AccessToken.Kind kind) {
+  AccessTokenClient.TokenRequest tokenRequest(Shell shell, AccessToken.Kind kind) {
     Set<AccessToken.Right> wanted =
         !rights.isEmpty()
             ? rights.stream().map(TokenOptions::right).collect(Collectors.toSet())
@@ -55,7 +55,7 @@ final class TokenOptions {
     if (kind == AccessToken.Kind.LINK && !wanted.contains(AccessToken.Right.SEE))
       throw new IllegalArgumentException("a link needs the right 'see'; add it to --may");
     String user = shell.user().replaceAll("[^A-Za-z0-9_-]", "-").replaceFirst("^[_-]+", "");
-    return new ConsoleClient.TokenRequest(
+    return new AccessTokenClient.TokenRequest(
         name != null ? name : user,
         wanted,
         volumes,

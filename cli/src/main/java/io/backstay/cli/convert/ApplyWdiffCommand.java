@@ -3,7 +3,7 @@ package io.backstay.cli.convert;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.device.LinuxDeviceProvider;
-import io.backstay.host.group.HostFiles;
+import io.backstay.host.group.SharedHostPaths;
 import io.backstay.model.ErrorCode;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.DeviceProvider;
@@ -45,7 +45,7 @@ public final class ApplyWdiffCommand extends ShellCommand {
               "create the image first, with the same size as the volume: truncate -s SIZE "
                   + image);
     DeviceProvider devices = new LinuxDeviceProvider(shell.env());
-    HostFiles.requireUnused(path, devices);
+    SharedHostPaths.requireUnused(path, devices);
     try (BlockDevice device = devices.openExclusive(path, DeviceProvider.CacheMode.CACHED);
         FileProgressPrinter progress = new FileProgressPrinter(shell)) {
       WdiffApplier.Result result = WdiffApplier.apply(image.toString(), device, wdiffs, progress);

@@ -22,7 +22,7 @@ final class DiffFormatOptions {
               + "from 0 to 9, such as zstd:3. Default: ${DEFAULT-VALUE}.")
   private String compression;
 
-  DiffEncoder form(Shell shell) {
+  DiffEncoder toEncoder(Shell shell) {
     return new DiffEncoder(
         indexed ? Format.INDEXED : Format.SORTED, Compression.parse(compression), shell.env());
   }

@@ -28,7 +28,8 @@ public final class MergeWdiffCommand extends ShellCommand {
   @Override
   public Integer call() throws Exception {
     try (FileProgressPrinter progress = new FileProgressPrinter(shell)) {
-      WdiffMerger.Result result = WdiffMerger.merge(wdiffs, to, encoding.form(shell), progress);
+      WdiffMerger.Result result =
+          WdiffMerger.merge(wdiffs, to, encoding.toEncoder(shell), progress);
       progress.close();
       shell.output().printObject(result, () -> text(result));
       return 0;

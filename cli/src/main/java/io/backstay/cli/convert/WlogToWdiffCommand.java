@@ -34,7 +34,7 @@ public final class WlogToWdiffCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    DiffEncoder wanted = form.form(shell);
+    DiffEncoder wanted = form.toEncoder(shell);
     boolean stdin = wlog.toString().equals("-");
     if (!stdin) WdiffOpener.requireExists(wlog, "wlog");
     try (ReadableByteChannel in =

@@ -5,7 +5,7 @@ import io.backstay.diff.MergingDiffReader;
 import io.backstay.model.BackstayException;
 import io.backstay.wlog.LogRecord;
 import io.backstay.wlog.MalformedLogException;
-import io.backstay.wlog.PackReader.PaddingMode;
+import io.backstay.wlog.PackHeaderReader.PaddingMode;
 import io.backstay.wlog.SessionUuid;
 import io.backstay.wlog.WlogFault;
 import io.backstay.wlog.WlogItem;
@@ -139,7 +139,7 @@ public final class WlogToWdiffConverter {
   }
 
   private void hold(LogRecord record, ByteBuffer blocks) throws IOException, BackstayException {
-    if (record.dataBytes() > held.remaining() || builder.size() >= HELD_EXTENTS_MAX) spill();
+    if (record.dataBytes() > held.remaining() || builder.extentCount() >= HELD_EXTENTS_MAX) spill();
     ByteBuffer data = held.slice(held.position(), record.dataBytes());
     held.put(blocks.slice(0, record.dataBytes()));
     builder.add(record, data);

@@ -116,10 +116,10 @@ final class Demo {
       demoPrinter.printStep(
           "creating a disk image" + (hasPrograms ? " with an ext4 file system" : ""));
       disk.extend(DISK_BYTES);
-      if (hasPrograms) ext.format(disk);
+      if (hasPrograms) ext.createFileSystem(disk);
     }
     Optional<String> problem =
-        hasPrograms ? ext.checkUsable(disk) : Optional.of("e2fsprogs is not installed");
+        hasPrograms ? ext.unusableReason(disk) : Optional.of("e2fsprogs is not installed");
     if (problem.isEmpty()) return ext;
     demoPrinter.printDetail(
         "%s, so the demo appends %s for its own files"

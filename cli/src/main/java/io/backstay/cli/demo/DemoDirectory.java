@@ -74,7 +74,7 @@ public final class DemoDirectory implements Closeable {
   /** Whether {@link #prepare} could delete the file with this real path. */
   static boolean wouldDelete(Path file) {
     for (Path parent = file.getParent(); parent != null; parent = parent.getParent())
-      if (isLeftover(parent)) return true;
+      if (isLeftoverDemo(parent)) return true;
     return false;
   }
 
@@ -114,7 +114,7 @@ public final class DemoDirectory implements Closeable {
       throws IOException, InterruptedException, BackstayException {
     Path directory = wanted.toAbsolutePath().normalize();
     if (Files.exists(directory.resolve(MARKER_FILE))) {
-      if (!isLeftover(directory.toRealPath()))
+      if (!isLeftoverDemo(directory.toRealPath()))
         throw ErrorCode.NOT_EMPTY
             .exception("the directory belongs to another demo")
             .attempted("run the demo in " + directory)
@@ -150,7 +150,7 @@ public final class DemoDirectory implements Closeable {
       throws IOException, InterruptedException {
     try (DirectoryStream<Path> demos = Files.newDirectoryStream(tempRoot(), PREFIX + "*")) {
       for (Path demo : demos) {
-        if (!isLeftover(demo)) continue;
+        if (!isLeftoverDemo(demo)) continue;
         onProgress.accept("removing the files left by an interrupted demo in " + demo);
         remove(shell, demo);
       }
@@ -158,7 +158,7 @@ public final class DemoDirectory implements Closeable {
   }
 
   /** Links are not followed: anybody can create one in the temporary directory. */
-  static boolean isLeftover(Path demo) {
+  static boolean isLeftoverDemo(Path demo) {
     try {
       String user = System.getProperty("user.name");
       if (!Files.isDirectory(demo, LinkOption.NOFOLLOW_LINKS)
@@ -174,7 +174,7 @@ public final class DemoDirectory implements Closeable {
   private static void remove(Shell shell, Path demo) throws IOException, InterruptedException {
     try (DirectoryStream<Path> hosts = Files.newDirectoryStream(demo, GROUP + "*")) {
       for (Path host : hosts)
-        new GroupController(new GroupLayout(host), shell.launcher(), shell.env()).kill();
+        new GroupController(new GroupLayout(host), shell.launcher(), shell.env()).killProcess();
     }
     deleteTree(demo);
   }

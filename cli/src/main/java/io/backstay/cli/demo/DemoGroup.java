@@ -47,7 +47,7 @@ final class DemoGroup {
     return group.env();
   }
 
-  void show(String... arguments) {
+  void printCommand(String... arguments) {
     demoPrinter.printStep("$ backstay " + String.join(" ", arguments));
   }
 
@@ -57,7 +57,7 @@ final class DemoGroup {
    * @throws BackstayException if its exit code is not 0
    */
   JsonNode runCommand(String... arguments) throws BackstayException {
-    show(arguments);
+    printCommand(arguments);
     return group.runChecked(arguments);
   }
 

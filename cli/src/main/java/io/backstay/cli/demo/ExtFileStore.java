@@ -37,12 +37,12 @@ final class ExtFileStore implements DemoFileStore {
     this.directory = directory;
   }
 
-  void format(DiskImage image) throws IOException, InterruptedException {
+  void createFileSystem(DiskImage image) throws IOException, InterruptedException {
     programRunner.run("mke2fs", "-q", "-F", "-t", "ext4", "-b", "4096", image.path().toString());
   }
 
   /** Why the files cannot be stored in this image; empty if they can. */
-  Optional<String> checkUsable(DiskImage image) throws IOException, InterruptedException {
+  Optional<String> unusableReason(DiskImage image) throws IOException, InterruptedException {
     ByteBuffer head = image.readHead(2048).order(ByteOrder.LITTLE_ENDIAN);
     if (head.getShort(MAGIC) != (short) 0xef53)
       return Optional.of("the image does not begin with an ext2, ext3 or ext4 file system");

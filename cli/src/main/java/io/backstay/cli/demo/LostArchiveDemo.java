@@ -35,10 +35,10 @@ final class LostArchiveDemo {
     demo.runCommand("replicate", ResumedBackupDemo.VOLUME, "--to", DemoGroup.REPLICA);
 
     demoPrinter.printStep("disaster: deleting every file of the archive server " + archive);
-    DemoDirectory.deleteTree(demo.group().loseServer(archive));
+    DemoDirectory.deleteTree(demo.group().simulateServerLoss(archive));
     String finding = Problem.Kind.ARCHIVE_LOST.externalName();
     demo.group().awaitFindings(finding, kinds -> kinds.contains(finding));
-    demo.show("doctor");
+    demo.printCommand("doctor");
     demo.group().run("doctor").out().lines().forEach(demoPrinter::printDetail);
 
     double start = demoPrinter.elapsedSeconds();

@@ -47,7 +47,7 @@ final class ResumedBackupDemo {
     List<Long> mebibytes = disk.dataOffsets();
     String rate = mebibytes.size() / BACKUP_SECONDS + "MiB/s";
     long killOffset = mebibytes.get(mebibytes.size() / 4);
-    demo.show("backup", "full", VOLUME, "--rate-limit", rate);
+    demo.printCommand("backup", "full", VOLUME, "--rate-limit", rate);
     FullBackupWorkflow.Result backup =
         demo.client()
             .runs()

@@ -49,17 +49,19 @@ final class DiagnosisFormatter {
     add(lines, "loses", finding.loses());
     add(lines, "first", finding.first());
     add(lines, "next", finding.next());
-    List<Finding.Fallback> otherwise = finding.otherwise();
+    List<Finding.ServerLossRemedy> otherwise = finding.otherwise();
     if (!otherwise.isEmpty()) lines.add("  if it is permanently lost:");
-    for (Finding.Fallback fallback : otherwise.subList(0, Math.min(VOLUMES_MAX, otherwise.size())))
+    for (Finding.ServerLossRemedy lossRemedy :
+        otherwise.subList(0, Math.min(VOLUMES_MAX, otherwise.size())))
       lines.add(
           "    %s: %s; loses: %s"
               .formatted(
-                  fallback.volume(),
-                  fallback
+                  lossRemedy.volume(),
+                  lossRemedy
                       .next()
-                      .orElse(fallback.loses().isPresent() ? "no command helps" : "nothing to do"),
-                  fallback.loses().map(UnitFormat::localizeTimes).orElse("nothing")));
+                      .orElse(
+                          lossRemedy.loses().isPresent() ? "no command helps" : "nothing to do"),
+                  lossRemedy.loses().map(UnitFormat::localizeTimes).orElse("nothing")));
     if (otherwise.size() > VOLUMES_MAX)
       lines.add("    and %d more volumes: -o json".formatted(otherwise.size() - VOLUMES_MAX));
     return lines;

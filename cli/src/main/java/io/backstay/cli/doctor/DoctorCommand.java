@@ -1,6 +1,6 @@
 package io.backstay.cli.doctor;
 
-import io.backstay.archive.guestfs.GuestFileSystems;
+import io.backstay.archive.guestfs.GuestFileSystemProvider;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.connection.CommandError;
 import io.backstay.client.status.DoctorReport;
@@ -35,8 +35,9 @@ public final class DoctorCommand extends ShellCommand {
     shell.output().printObject(shown, () -> DiagnosisFormatter.format(shown));
     // Only a note: backups and whole restores work without these programs.
     if (shown.findings().isEmpty()
-        && shell.group().servers().stream().anyMatch(server -> server.role() == Role.ARCHIVE))
-      GuestFileSystems.unavailableReason(new ProgramRunner(shell.searchPath()))
+        && shell.requireRunningGroup().servers().stream()
+            .anyMatch(server -> server.role() == Role.ARCHIVE))
+      GuestFileSystemProvider.unavailableReason(new ProgramRunner(shell.searchPath()))
           .ifPresent(shell::printProgress);
     return shown.findings().isEmpty() ? 0 : CommandError.EXIT_FINDINGS;
   }

@@ -46,7 +46,7 @@ final class RecoverySession implements AutoCloseable {
   private final Optional<String> volume;
   private final boolean acceptsAllLoss;
   private final boolean isDetached;
-  private final ServerRepairRunner servers;
+  private final ServerRemedyRunner servers;
 
   /** The run has a connection of its own, because starting servers closes the shell's. */
   private final LocalGroup group;
@@ -63,7 +63,7 @@ final class RecoverySession implements AutoCloseable {
     this.volume = volume;
     this.acceptsAllLoss = acceptsAllLoss;
     this.isDetached = isDetached;
-    this.servers = new ServerRepairRunner(shell, acceptsAllLoss);
+    this.servers = new ServerRemedyRunner(shell, acceptsAllLoss);
     this.group = LocalGroup.of(shell.layout().directory());
   }
 
@@ -183,7 +183,7 @@ final class RecoverySession implements AutoCloseable {
 
   /** One volume's missing point must not stop the recovery of the others. */
   private void printDownloadEstimates(Problem problem) throws IOException, InterruptedException {
-    for (ReplicateWorkflow.Input copy : GroupRecoveryPlanner.replications(problem)) {
+    for (ReplicateWorkflow.Input copy : GroupRecoveryPlanner.remedyReplications(problem)) {
       try {
         new DownloadNotice(shell)
             .printEstimate(copy.volume(), copy.archive(), copy.pointSelector());
@@ -219,7 +219,7 @@ final class RecoverySession implements AutoCloseable {
         .filter(problem ->
             !problem.isCopyProblem()
                 && !isEndedRun(problem)
-                && GroupRecoveryPlanner.diskRepair(problem).isEmpty())
+                && GroupRecoveryPlanner.safePoolRepair(problem).isEmpty())
         .toList();
   }
 

@@ -116,14 +116,14 @@ public final class RepairCommands {
       if (volumes.size() != 1 || pool != null)
         throw new IllegalArgumentException(
             "--archive and --from need exactly one volume, and cannot be combined with --pool");
-      return run(new HealWorkflow.Input(volumes.getFirst(), archive, from), detach.stay());
+      return run(new HealWorkflow.Input(volumes.getFirst(), archive, from), detach.waitMode());
     }
 
     private int repairPool() throws BackstayException, IOException, InterruptedException {
       if (!volumes.isEmpty())
         throw new IllegalArgumentException("--pool repairs a whole pool: do not name volumes");
       PoolClient pools = shell.client().pools();
-      pools.repairNow(pool);
+      pools.expediteRepair(pool);
       print(
           new RepairStatus(Optional.empty(), List.of(new PoolStatus(pool, pools.info(pool)))),
           _ -> repairStartedText(pool));
@@ -132,7 +132,7 @@ public final class RepairCommands {
 
     private int repairAll() throws BackstayException, IOException, InterruptedException {
       PoolClient pools = shell.client().pools();
-      pools.requireOperator();
+      pools.requireOperatorKey();
       var input = new NewCopiesWorkflow.Input(volumes, false);
       int exit = 0;
       for (PoolStatus pool : pools.list().value())
@@ -141,7 +141,7 @@ public final class RepairCommands {
       for (HealWorkflow.Input heal : selectHeals()) exit = Math.max(exit, heal(heal, healed::add));
       if (detach.isSet()) return Math.max(exit, run(input, RunPrinter.WaitMode.DETACH));
       var copies = new RunPrinter(shell).follow(shell.client().runs().start(input));
-      print(new Repaired(copies, healed), Repaired::text);
+      print(new RepairStartResult(copies, healed), RepairStartResult::text);
       return Math.max(exit, RunPrinter.exitCode(copies));
     }
 
@@ -151,7 +151,7 @@ public final class RepairCommands {
       List<Problem> problems = shell.client().status().diagnose(Optional.empty()).problems();
       List<HealWorkflow.Input> heals = new ArrayList<>();
       for (String volume : volumes)
-        heals.addAll(HealSelector.select(shell.client().volumes().record(volume), problems));
+        heals.addAll(HealSelector.select(shell.client().volumes().catalogRecord(volume), problems));
       return heals;
     }
 
@@ -174,7 +174,7 @@ public final class RepairCommands {
     /** A pool that cannot repair itself must not prevent the new copies of its volumes. */
     private boolean repairNow(PoolClient pools, String server) throws InterruptedException {
       try {
-        pools.repairNow(server);
+        pools.expediteRepair(server);
         shell.printProgress(repairStartedText(server));
         return true;
       } catch (BackstayException | IOException e) {
@@ -195,7 +195,7 @@ public final class RepairCommands {
    *
    * @param heals one entry for each copy that was searched for damage
    */
-  record Repaired(
+  record RepairStartResult(
       @JsonUnwrapped CompletedRun<NewCopiesWorkflow.Result> copies,
       List<HealWorkflow.Result> heals) {
     String text() {

@@ -8,7 +8,7 @@ import io.backstay.dqlite.ClusterMember;
 import io.backstay.dqlite.ClusterRebuilder;
 import io.backstay.dqlite.DamagedFileException;
 import io.backstay.dqlite.MembersYaml;
-import io.backstay.dqlite.NodeCopy;
+import io.backstay.dqlite.NodeDirectoryCopy;
 import io.backstay.dqlite.RecoverableState;
 import io.backstay.dqlite.RecoverableState.Completeness;
 import io.backstay.model.BackstayException;
@@ -58,7 +58,7 @@ public final class DqliteCommands {
 
     @Override
     public Integer call() throws Exception {
-      List<NodeCopy> copies = ClusterCopyLoader.read(directories);
+      List<NodeDirectoryCopy> copies = NodeDirectoryLoader.read(directories);
       Optional<RecoverableState> newest = RecoverableState.assemble(copies);
       InspectReport report = InspectReport.of(copies, newest);
       shell.output().printObject(report, () -> DqliteReportFormatter.format(report));
@@ -132,14 +132,16 @@ public final class DqliteCommands {
             .next("specify another path with --to");
       Optional<ClusterConfiguration> wanted = Optional.empty();
       if (cluster.isPresent()) wanted = Optional.of(members(cluster.get()));
-      List<NodeCopy> copies = ClusterCopyLoader.read(directories.stream().map(Path::of).toList());
+      List<NodeDirectoryCopy> copies =
+          NodeDirectoryLoader.read(directories.stream().map(Path::of).toList());
       RecoverableState recoverableState =
           RecoverableState.assemble(copies)
               .orElseThrow(() ->
                   ErrorCode.CORRUPT
                       .exception("none of the copies has usable data")
                       .found(
-                          DqliteReportFormatter.damages(InspectReport.of(copies, Optional.empty())))
+                          DqliteReportFormatter.formatDamages(
+                              InspectReport.of(copies, Optional.empty())))
                       .next("look for copies of other nodes, or for older copies"));
       recoverableState.requireOneCluster();
       ClusterConfiguration configuration = wanted.orElseGet(recoverableState::configuration);

@@ -12,7 +12,7 @@ final class DqliteReportFormatter {
 
   static String format(InspectReport report) {
     Table copies = new Table("copy", "node", "last term", "last index", "snapshot", "damage");
-    for (InspectReport.CopyInfo copy : report.copies()) {
+    for (InspectReport.NodeCopyInfo copy : report.copies()) {
       copies.addRow(
           copy.directory(),
           copy.node() == null ? null : copy.node().address(),
@@ -36,14 +36,14 @@ final class DqliteReportFormatter {
       lines.add(
           "address of the node, such as copies/10.0.0.1:8443, so that the node's vote is counted.");
     }
-    String damages = damages(report);
+    String damages = formatDamages(report);
     if (!damages.isEmpty()) lines.addAll(List.of("", "Found in the copies:", damages));
     return String.join(System.lineSeparator(), lines);
   }
 
-  static String damages(InspectReport report) {
+  static String formatDamages(InspectReport report) {
     List<String> lines = new ArrayList<>();
-    for (InspectReport.CopyInfo copy : report.copies())
+    for (InspectReport.NodeCopyInfo copy : report.copies())
       for (NodeFileDamage damage : copy.damages())
         lines.add(
             "  %s/%s: %s%s"

@@ -1,7 +1,7 @@
 package io.backstay.cli.dqlite;
 
 import io.backstay.dqlite.ClusterMember;
-import io.backstay.dqlite.NodeCopy;
+import io.backstay.dqlite.NodeDirectoryCopy;
 import io.backstay.dqlite.NodeFileDamage;
 import io.backstay.dqlite.NodeRole;
 import io.backstay.dqlite.RaftPosition;
@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param newest the newest state that can be built by combining all copies; null if there is none
  */
-record InspectReport(@Nullable ClusterState newest, List<CopyInfo> copies) {
+record InspectReport(@Nullable ClusterState newest, List<NodeCopyInfo> copies) {
 
   /**
    * @param directories directories of the copies that contain this state
@@ -44,9 +44,9 @@ record InspectReport(@Nullable ClusterState newest, List<CopyInfo> copies) {
               .toList(),
           recoverableState.configuration().members().stream().map(Node::of).toList(),
           recoverableState.completeness(),
-          recoverableState.votersNeeded(),
+          recoverableState.voterCopiesNeeded(),
           recoverableState.intactVoters().stream().map(ClusterMember::address).toList(),
-          recoverableState.split().map(Divergence::of).orElse(null));
+          recoverableState.detectSplitCluster().map(Divergence::of).orElse(null));
     }
   }
 
@@ -62,7 +62,7 @@ record InspectReport(@Nullable ClusterState newest, List<CopyInfo> copies) {
       return new Divergence(split.index(), names(split.recovered()), names(split.old()));
     }
 
-    private static List<String> names(List<NodeCopy> copies) {
+    private static List<String> names(List<NodeDirectoryCopy> copies) {
       return copies.stream().map(copy -> copy.directory().toString()).toList();
     }
   }
@@ -82,7 +82,7 @@ record InspectReport(@Nullable ClusterState newest, List<CopyInfo> copies) {
    * @param snapshotIndex null without a snapshot
    * @param log first and last index of each readable part of the log
    */
-  record CopyInfo(
+  record NodeCopyInfo(
       String directory,
       @Nullable Node node,
       long electionTerm,
@@ -92,9 +92,9 @@ record InspectReport(@Nullable ClusterState newest, List<CopyInfo> copies) {
       String log,
       boolean isDamaged,
       List<NodeFileDamage> damages) {
-    static CopyInfo of(NodeCopy copy) {
+    static NodeCopyInfo of(NodeDirectoryCopy copy) {
       RaftPosition end = copy.endPosition();
-      return new CopyInfo(
+      return new NodeCopyInfo(
           copy.directory().toString(),
           copy.node().map(Node::of).orElse(null),
           copy.term(),
@@ -107,15 +107,17 @@ record InspectReport(@Nullable ClusterState newest, List<CopyInfo> copies) {
     }
   }
 
-  static InspectReport of(List<NodeCopy> copies, Optional<RecoverableState> newest) {
+  static InspectReport of(List<NodeDirectoryCopy> copies, Optional<RecoverableState> newest) {
     return new InspectReport(
         newest.map(ClusterState::of).orElse(null),
-        newest.map(RecoverableState::copies).orElse(copies).stream().map(CopyInfo::of).toList());
+        newest.map(RecoverableState::copies).orElse(copies).stream()
+            .map(NodeCopyInfo::of)
+            .toList());
   }
 
   boolean isGood() {
     return newest != null
         && List.of(Completeness.ALL, Completeness.UNCONFIRMED).contains(newest.acknowledged())
-        && copies.stream().noneMatch(CopyInfo::isDamaged);
+        && copies.stream().noneMatch(NodeCopyInfo::isDamaged);
   }
 }

@@ -105,7 +105,7 @@ final class Drill {
     long recovered = group.env().nanoTime();
     if (!client.isWriting()) client.start();
     client.awaitMoreWrites(WRITES);
-    volume.compareCopies(onProgress);
+    volume.restoreAndCompareArchives(onProgress);
     return new Result(
         kind.externalName(),
         startedAt,

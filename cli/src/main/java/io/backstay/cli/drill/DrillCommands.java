@@ -183,10 +183,10 @@ public final class DrillCommands {
     @Mixin private ArchiveOrBucketOption archive;
 
     @ArgGroup(exclusive = false)
-    private Vm vm;
+    private VmOptions vm;
 
     /** The options of 'drill restore --vm'. */
-    static final class Vm {
+    static final class VmOptions {
       @Option(
           names = "--vm",
           required = true,

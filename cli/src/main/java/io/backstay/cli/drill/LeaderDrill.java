@@ -68,7 +68,7 @@ final class LeaderDrill {
         "doctor found %s; taking a snapshot and restoring it without %s"
             .formatted(FINDING, leader));
     client.awaitMoreWrites(Drill.WRITES);
-    volume.compareCopies(onProgress);
+    volume.restoreAndCompareArchives(onProgress);
 
     onProgress.accept("starting %s again, and waiting for it to catch up".formatted(leader));
     long revived = group.env().nanoTime();

@@ -49,7 +49,7 @@ final class SimulatedFailureCommands {
   record ActiveFailures(List<SimulatedFailure> simulated) {
     static int print(Shell shell) throws IOException {
       ActiveFailures now =
-          new ActiveFailures(shell.layout().simulatedFailures().activeAt(shell.env().now()));
+          new ActiveFailures(shell.layout().simulatedFailureStore().activeAt(shell.env().now()));
       shell.output().printObject(now, now::text);
       return 0;
     }
@@ -85,14 +85,14 @@ final class SimulatedFailureCommands {
             .attempted(attempted)
             .found("--duration " + duration)
             .next("specify a duration such as 5m");
-      requireTestGroup(shell.group(), attempted);
+      requireTestGroup(shell.requireRunningGroup(), attempted);
       List<String> servers = new ArrayList<>();
       for (String target : targets)
         servers.add(target.equals(LEADER) ? leader(shell, attempted) : target);
       requireServers(shell, servers, attempted);
       if (disk.isPresent()) requireDisk(shell, servers.getFirst(), disk.get(), attempted);
       Instant now = shell.env().now().truncatedTo(ChronoUnit.SECONDS);
-      SimulatedFailureStore failures = shell.layout().simulatedFailures();
+      SimulatedFailureStore failures = shell.layout().simulatedFailureStore();
       failures.add(new SimulatedFailure(kind, servers, now, now.plus(length).plusSeconds(1), disk));
       awaitApplied(shell);
       return ActiveFailures.print(shell);
@@ -141,8 +141,8 @@ final class SimulatedFailureCommands {
     private static void requireServers(Shell shell, List<String> servers, String attempted)
         throws IOException, InterruptedException, BackstayException {
       if (Set.copyOf(servers).size() < servers.size()) throw twoServersRequiredError(servers);
-      GroupFile group = shell.group();
-      if (servers.stream().allMatch(group::hasServer)) return;
+      GroupFile group = shell.requireRunningGroup();
+      if (servers.stream().allMatch(group::hasLocalServer)) return;
       List<ServerRecord> all =
           group.hosts().isEmpty() ? group.servers() : shell.client().servers().list();
       List<String> names = all.stream().map(ServerRecord::name).toList();
@@ -153,7 +153,7 @@ final class SimulatedFailureCommands {
               .attempted(attempted)
               .found("the group's servers are " + String.join(", ", names))
               .next("specify one of these servers");
-      if (servers.stream().anyMatch(group::hasServer)) return;
+      if (servers.stream().anyMatch(group::hasLocalServer)) return;
       ServerRecord remote = all.get(names.indexOf(servers.getFirst()));
       throw ErrorCode.WRONG_STATE
           .exception(remote.name() + " runs on another host")
@@ -175,7 +175,7 @@ final class SimulatedFailureCommands {
     shell.env().sleep(SimulatedFailureStore.POLL_INTERVAL.multipliedBy(2));
   }
 
-  abstract static class FailOne implements Callable<Integer> {
+  abstract static class ServerFailureCommand implements Callable<Integer> {
     private final Shell shell;
     private final SimulatedFailure.Kind kind;
 
@@ -184,7 +184,7 @@ final class SimulatedFailureCommands {
 
     @CommandLine.Mixin private FailureOptions options;
 
-    FailOne(Shell shell, SimulatedFailure.Kind kind) {
+    ServerFailureCommand(Shell shell, SimulatedFailure.Kind kind) {
       this.shell = shell;
       this.kind = kind;
     }
@@ -203,7 +203,7 @@ final class SimulatedFailureCommands {
       name = "fail-server",
       description = "Kill a server, and restart it after the specified duration.",
       footer = "  backstay drill fail-server a0 --duration 5m")
-  static final class FailServer extends FailOne {
+  static final class FailServer extends ServerFailureCommand {
     FailServer(Shell shell) {
       super(shell, SimulatedFailure.Kind.SERVER);
     }
@@ -217,7 +217,7 @@ final class SimulatedFailureCommands {
         "  backstay drill fail-disk a0 --duration 1m",
         "  backstay drill fail-disk a0 /mnt/d3 --duration 5m"
       })
-  static final class FailDisk extends FailOne {
+  static final class FailDisk extends ServerFailureCommand {
     @Parameters(
         index = "1",
         arity = "0..1",

@@ -15,7 +15,7 @@ import io.backstay.device.LinuxDeviceProvider;
 import io.backstay.files.FileEntry;
 import io.backstay.files.GuestPaths;
 import io.backstay.files.Partition;
-import io.backstay.host.group.HostFiles;
+import io.backstay.host.group.SharedHostPaths;
 import io.backstay.model.BackstayException;
 import io.backstay.policy.ChosenPoint;
 import java.io.IOException;
@@ -63,9 +63,10 @@ public final class FileCommands {
 
     @Mixin private ArchiveOption archive;
 
-    LocatedPoint findPoint(Shell shell)
+    LocatedPoint resolvePoint(Shell shell)
         throws BackstayException, IOException, InterruptedException {
-      return point.find(shell, volume, shell.localGroup().prepareReading(volume, archive.name()));
+      return point.resolvePoint(
+          shell, volume, shell.localGroup().prepareArchiveAccess(volume, archive.name()));
     }
   }
 
@@ -108,7 +109,7 @@ public final class FileCommands {
     @Override
     public Integer call() throws Exception {
       String wanted = GuestPaths.normalize(path);
-      LocatedPoint point = source.findPoint(shell);
+      LocatedPoint point = source.resolvePoint(shell);
       FileClient.Listing found =
           shell.client().files().list(point, source.partition, path, ENTRIES_MAX);
       Result result =
@@ -201,8 +202,8 @@ public final class FileCommands {
           directory
               + "/"
               + (wanted.isEmpty() ? source.volume : wanted.substring(wanted.lastIndexOf('/') + 1));
-      HostFiles.requireUnused(copy, new LinuxDeviceProvider(shell.env()));
-      LocatedPoint point = source.findPoint(shell);
+      SharedHostPaths.requireUnused(copy, new LinuxDeviceProvider(shell.env()));
+      LocatedPoint point = source.resolvePoint(shell);
       FileClient.ExtractResult found =
           shell.client().files().extract(point, source.partition, path, directory);
       if (found.repaired())

@@ -4,7 +4,7 @@ import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.Output;
 import io.backstay.client.connection.CommandError;
-import io.backstay.client.server.DisksInUse;
+import io.backstay.client.server.NbdOutageImpact;
 import io.backstay.host.attach.AttachmentRegistry;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.supervisor.GroupController;
@@ -50,19 +50,19 @@ public final class DownCommand extends ShellCommand {
     GroupController group = shell.localGroup().controller();
     if (ifStopped) {
       // No server will come back, so unmounting would wait for a day.
-      if (!group.isRunning(file) && shell.attachments().isShuttingDown())
-        shell.attachments().disconnectAll();
+      if (!group.isRunning(file) && shell.attachments().isHostShuttingDown())
+        shell.attachments().destroyAllDevices();
       return 0;
     }
     if (!yes)
       new ConfirmationPrompt(shell)
-          .confirmDisconnect(
+          .confirmClientDisconnect(
               usedDisks(group, file), "stop the group in " + shell.layout().directory());
     AttachmentRegistry attachments = shell.attachments();
-    boolean isShutdown = attachments.isShuttingDown();
+    boolean isShutdown = attachments.isHostShuttingDown();
     if (isShutdown) attachments.unmountAll(UNMOUNT_TIMEOUT);
     List<String> left = group.down(shell::printProgress);
-    if (isShutdown) attachments.disconnectAll();
+    if (isShutdown) attachments.destroyAllDevices();
     String directory = shell.layout().directory().toString();
     output.printObject(
         new Result(directory, left), () -> left.isEmpty() ? "down: " + directory : "");
@@ -79,7 +79,7 @@ public final class DownCommand extends ShellCommand {
   }
 
   /** A server that is not running has no clients. */
-  private DisksInUse usedDisks(GroupController group, GroupFile file)
+  private NbdOutageImpact usedDisks(GroupController group, GroupFile file)
       throws IOException, InterruptedException {
     List<ServerRecord> running =
         file.servers().stream()
@@ -89,6 +89,6 @@ public final class DownCommand extends ShellCommand {
         .localGroup()
         .client(file)
         .servers()
-        .disksInUse(running, DisksInUse.OutageKind.STOP);
+        .nbdOutageImpact(running, NbdOutageImpact.OutageKind.STOP);
   }
 }

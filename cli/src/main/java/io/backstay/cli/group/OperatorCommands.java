@@ -66,14 +66,14 @@ public final class OperatorCommands {
   /** Refuses unless this is the first host, which holds the CA and the operator list. */
   private static GroupFile requireFirstHost(Shell shell, String attempted)
       throws BackstayException, IOException {
-    GroupFile group = shell.group();
+    GroupFile group = shell.requireRunningGroup();
     if (group.isFirstHost()) return group;
     throw ErrorCode.WRONG_STATE
         .exception("this command must be run on the catalog's host")
         .attempted(attempted)
         .next(
             "run it there, for example: ssh %s backstay group operator list"
-                .formatted(group.firstCatalogNode().addressHost()));
+                .formatted(group.firstHostNode().addressHost()));
   }
 
   /** Sends the updated list to all servers. Unreachable servers get it within an hour. */
@@ -166,8 +166,9 @@ public final class OperatorCommands {
       Files.move(signing.certificate(), files.signing().certificate());
       Files.move(signing.key(), files.signing().key());
       Files.copy(here.caDirectory().resolve("ca.crt"), files.ca());
-      if (Files.exists(here.clusterCaFile()))
-        AtomicFiles.replace(theirs.clusterCaFile(), Files.readAllBytes(here.clusterCaFile()));
+      if (Files.exists(here.temporalClusterCaFile()))
+        AtomicFiles.replace(
+            theirs.temporalClusterCaFile(), Files.readAllBytes(here.temporalClusterCaFile()));
       GroupFile.forJoiningHost(
               group.group(),
               name,
@@ -175,7 +176,7 @@ public final class OperatorCommands {
               group.temporal().forRemoteHost(),
               group.test(),
               HostNetworkConfig.forJoiningHost(
-                  name, HostNetworkConfig.WILDCARD_ADDRESS, group.firstCatalogNode()))
+                  name, HostNetworkConfig.WILDCARD_ADDRESS, group.firstHostNode()))
           .write(theirs);
       // The copy names all nodes of the catalog, in case the first host is down.
       for (CatalogCopyFinder.StoredCopy newest :

@@ -87,12 +87,12 @@ public class ScratchGroup {
   public JsonNode up(String... more) throws BackstayException {
     String pid = Long.toString(ProcessHandle.current().pid());
     return runChecked(
-        Stream.concat(Stream.of("up", "--while", pid), withoutGateway(more).stream())
+        Stream.concat(Stream.of("up", "--while", pid), defaultToNoGateway(more).stream())
             .toArray(String[]::new));
   }
 
   /** Options for {@code up} that save the time of starting a gateway, unless they ask for one. */
-  public static List<String> withoutGateway(String... options) {
+  public static List<String> defaultToNoGateway(String... options) {
     List<String> all = new ArrayList<>(List.of(options));
     if (!all.contains("--gateways")) all.addAll(List.of("--gateways", "0"));
     return all;
@@ -160,7 +160,7 @@ public class ScratchGroup {
    *
    * @return the directory that now holds the files
    */
-  public Path loseServer(String server) throws IOException, InterruptedException {
+  public Path simulateServerLoss(String server) throws IOException, InterruptedException {
     Path lost =
         Files.move(layout.serverDirectory(server), directory().resolveSibling("lost-" + server));
     killIfRunning(server);
@@ -185,7 +185,7 @@ public class ScratchGroup {
   }
 
   /** Reads some state of the group. */
-  public interface Query<T> {
+  public interface StateSupplier<T> {
     T get() throws BackstayException;
   }
 
@@ -194,10 +194,10 @@ public class ScratchGroup {
    *
    * @throws BackstayException after two minutes, with the last value
    */
-  public <T> void await(String description, Query<T> query, Predicate<T> isExpected)
+  public <T> void await(String description, StateSupplier<T> stateSupplier, Predicate<T> isExpected)
       throws InterruptedException, BackstayException {
     long until = env.nanoTime() + AWAIT_TIMEOUT.toNanos();
-    for (T found = query.get(); !isExpected.test(found); found = query.get()) {
+    for (T found = stateSupplier.get(); !isExpected.test(found); found = stateSupplier.get()) {
       if (env.nanoTime() > until)
         throw ErrorCode.VERIFICATION_FAILED
             .exception("the group did not reach the expected state")

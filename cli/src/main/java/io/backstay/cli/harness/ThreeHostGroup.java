@@ -79,7 +79,7 @@ public final class ThreeHostGroup {
     // The supervisor starts the server again, but it then waits for the end of this failure.
     Instant now = env.now();
     host.layout()
-        .simulatedFailures()
+        .simulatedFailureStore()
         .add(
             new SimulatedFailure(
                 SimulatedFailure.Kind.SERVER, List.of(server), now, now.plus(DOWN_MAX)));
@@ -99,7 +99,7 @@ public final class ThreeHostGroup {
 
   /** Lets the killed servers start again. Does not wait for them. */
   public void restartKilled() throws IOException {
-    for (ScratchGroup host : hosts) host.layout().simulatedFailures().clear();
+    for (ScratchGroup host : hosts) host.layout().simulatedFailureStore().clear();
   }
 
   /** Waits until a node leads and all nodes are healthy, and returns the leader's name. */

@@ -153,17 +153,17 @@ public final class VolumeWriter implements AutoCloseable {
     return storages.keySet();
   }
 
-  private interface Request {
+  private interface NbdAction {
     void sendTo(NbdClient client) throws IOException;
   }
 
-  private void send(String storage, Request request) throws IOException, InterruptedException {
+  private void send(String storage, NbdAction nbdAction) throws IOException, InterruptedException {
     long until = env.nanoTime() + REQUEST_TIMEOUT.toNanos();
     while (true) {
       StorageConnection to = storages.get(storage);
       if (to == null) return;
       try {
-        request.sendTo(to.ensureConnected());
+        nbdAction.sendTo(to.ensureConnected());
         return;
       } catch (IOException e) {
         to.disconnect();

@@ -91,7 +91,7 @@ public class WorkloadVolume implements AutoCloseable {
   }
 
   /** Restores the current state from each archive and compares every byte. Pauses the client. */
-  public void compareCopies(Consumer<String> onProgress)
+  public void restoreAndCompareArchives(Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     long gid = pauseAndSnapshot();
     for (JsonNode archive : status().path("archives")) {

@@ -106,7 +106,7 @@ public final class InviteHostCommand extends ShellCommand {
   public Integer call() throws Exception {
     Names.requireValidNew("host", host);
     HostNetworkConfig.requireValidName(address.orElse(host));
-    GroupFile group = shell.group();
+    GroupFile group = shell.requireRunningGroup();
     requireReady(group);
     GroupLayout layout = shell.layout();
     Map<String, Role> servers = existingServers(group);
@@ -132,10 +132,10 @@ public final class InviteHostCommand extends ShellCommand {
           error
               .found(
                   "only %s, the first host, can invite hosts"
-                      .formatted(group.firstCatalogNode().addressHost()))
+                      .formatted(group.firstHostNode().addressHost()))
               .next(
                   "ssh %s backstay host invite %s"
-                      .formatted(group.firstCatalogNode().addressHost(), host)));
+                      .formatted(group.firstHostNode().addressHost(), host)));
     if (group.hosts().isEmpty())
       throw new BackstayException(
           error
@@ -163,7 +163,7 @@ public final class InviteHostCommand extends ShellCommand {
     Map<String, Role> present = new TreeMap<>();
     Membership known = shell.localGroup().client(group).servers().membership();
     for (ServerRecord server : known.servers())
-      if (server.host().equals(host) && !known.hasRetired(server.name()))
+      if (server.host().equals(host) && !known.isRetiredNode(server.name()))
         present.put(server.name(), server.role());
     return present;
   }
@@ -205,7 +205,7 @@ public final class InviteHostCommand extends ShellCommand {
 
   /** The group needs workers on only two hosts. */
   private boolean hasOtherWorker() throws IOException, InterruptedException, BackstayException {
-    GroupFile group = shell.group();
+    GroupFile group = shell.requireRunningGroup();
     return shell.client().servers().list().stream()
         .anyMatch(server ->
             server.role() == Role.WORKER

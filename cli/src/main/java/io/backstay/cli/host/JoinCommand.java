@@ -10,15 +10,15 @@ import io.backstay.device.FileDirectory;
 import io.backstay.device.LinuxPoolMounts;
 import io.backstay.device.ProgramRunner;
 import io.backstay.host.connection.GroupConnection;
-import io.backstay.host.group.DiskOptions;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.HostNetworkConfig;
 import io.backstay.host.group.KitCopyStore;
-import io.backstay.host.group.OfferedInvitation;
 import io.backstay.host.group.PoolCreator;
+import io.backstay.host.group.PoolDiskOptions;
 import io.backstay.host.group.ProcessSpec;
+import io.backstay.host.group.ReceivedInvitationFile;
 import io.backstay.host.group.ServerNameAllocator;
 import io.backstay.host.join.InvitationCode;
 import io.backstay.host.join.JoinChannel;
@@ -120,7 +120,7 @@ public final class JoinCommand extends ShellCommand {
     GroupLayout layout = shell.layout();
     if (offered) {
       GroupFile own = GroupFile.read(layout);
-      line = OfferedInvitation.consume(layout, own);
+      line = ReceivedInvitationFile.consume(layout, own);
       listen = own.hosts().orElseThrow().listen();
     }
     if (line == null)
@@ -128,7 +128,7 @@ public final class JoinCommand extends ShellCommand {
     InvitationCode invitation = InvitationCode.parse(line.equals("-") ? firstLine() : line);
     Optional<GroupFile> present = existingGroup(layout);
     if (present.isPresent()) requireMatchingInvitation(present.get(), invitation, layout);
-    DiskOptions disks = pool.options();
+    PoolDiskOptions disks = pool.options();
     // Check the disks before the first request, which binds the invitation to this host.
     PoolCreator pools =
         PoolCreator.plan(
@@ -149,7 +149,7 @@ public final class JoinCommand extends ShellCommand {
             List.copyOf(joined.consoles().values()),
             shell.env().now());
     GroupController group = shell.localGroup().controller();
-    group.join(joined, shell::printProgress);
+    group.prepareJoin(joined, shell::printProgress);
     try (GroupConnection connection = new GroupConnection(layout, shell.env())) {
       GroupOptions options = new GroupOptions(Optional.empty(), Optional.empty(), ownerPid);
       group.up(options.with(console.options()).with(disks), connection, shell::printProgress);
@@ -165,7 +165,7 @@ public final class JoinCommand extends ShellCommand {
           unreached.put(
               "%s from %s".formatted(server, hostBootstrap.catalog().addressHost()), reason));
       connection
-          .servers(joined)
+          .serverRpc(joined)
           .catalog(); // cache the catalog, so that 'status' works if the first host becomes
       // unreachable
       Result response = new Result(joined.group(), joined.host(), hostBootstrap.own(), unreached);
@@ -228,8 +228,8 @@ public final class JoinCommand extends ShellCommand {
             .collect(Collectors.toMap(ServerRecord::name, server -> server));
     Set<Integer> taken = new HashSet<>(present.map(GroupFile::ports).orElse(Set.of()));
     Deque<Integer> free =
-        new ArrayDeque<>(HostNetworkConfig.freePorts(2 * invitation.servers().size(), taken));
-    SortedMap<String, JoinRequest.Server> servers = new TreeMap<>();
+        new ArrayDeque<>(HostNetworkConfig.findFreePorts(2 * invitation.servers().size(), taken));
+    SortedMap<String, JoinRequest.JoiningServer> servers = new TreeMap<>();
     for (String name : invitation.servers()) {
       Optional<ServerRecord> existing = Optional.ofNullable(known.get(name));
       boolean isNode = !ServerNameAllocator.namesOfRole(Role.CATALOG, List.of(name)).isEmpty();
@@ -237,18 +237,18 @@ public final class JoinCommand extends ShellCommand {
           existing
               .map(server -> GroupFile.parsePort(server.address()))
               .or(() -> present.filter(_ -> isNode).flatMap(JoinCommand::catalogPort));
-      Optional<JoinRequest.NodeKeys> keys = Optional.empty();
+      Optional<JoinRequest.NodeCertificateRequests> keys = Optional.empty();
       if (isNode)
         keys =
             Optional.of(
-                new JoinRequest.NodeKeys(
+                new JoinRequest.NodeCertificateRequests(
                     base64(CertificateRequest.ofSigning(name, layout.certificatesDirectory())),
                     base64(
                         CertificateRequest.of(
                             ProcessSpec.TEMPORAL, layout.certificatesDirectory()))));
       servers.put(
           name,
-          new JoinRequest.Server(
+          new JoinRequest.JoiningServer(
               base64(CertificateRequest.of(name, layout.certificatesDirectory())),
               port.orElseGet(free::removeFirst),
               existing
@@ -264,7 +264,7 @@ public final class JoinCommand extends ShellCommand {
    * then still finds it, by trying that port on every host.
    */
   private static Optional<Integer> catalogPort(GroupFile group) {
-    return Optional.of(GroupFile.parsePort(group.firstCatalogNode().address()))
+    return Optional.of(GroupFile.parsePort(group.firstHostNode().address()))
         .filter(group.hosts().orElseThrow()::isPortFree);
   }
 
@@ -315,7 +315,7 @@ public final class JoinCommand extends ShellCommand {
         layout.caDirectory().resolve("ca.crt"), bytes(hostBootstrap.authority()));
     if (hostBootstrap.cluster().isPresent())
       CertificateFiles.writeAtomically(
-          layout.clusterCaFile(), bytes(hostBootstrap.cluster().get()));
+          layout.temporalClusterCaFile(), bytes(hostBootstrap.cluster().get()));
     for (ServerRecord server : hostBootstrap.own())
       new OperatorKeyStore(FileDirectory.openOrCreate(layout.serverDirectory(server.name())))
           .write(hostBootstrap.operators());
@@ -343,7 +343,7 @@ public final class JoinCommand extends ShellCommand {
         present
             .map(GroupFile::temporal)
             .filter(
-                own -> own.embedded() && hasNode && hostBootstrap.temporal().hasOwnCertificate())
+                own -> own.embedded() && hasNode && hostBootstrap.temporal().usesGroupCertificate())
             .orElse(hostBootstrap.temporal());
     String address = HostPort.parse(hostBootstrap.own().getFirst().address()).host();
     return GroupFile.forJoiningHost(

@@ -14,16 +14,16 @@ record JoinedHost(String name, List<ServerRecord> servers) {
    * @param attempted "remove h2 from the group"
    * @throws BackstayException if this is not the first host, or if the group has no such other host
    */
-  static JoinedHost find(Shell shell, String name, String attempted)
+  static JoinedHost require(Shell shell, String name, String attempted)
       throws BackstayException, IOException, InterruptedException {
-    GroupFile group = shell.group();
+    GroupFile group = shell.requireRunningGroup();
     if (!group.isFirstHost())
       throw ErrorCode.WRONG_STATE
           .exception("this command must be run on the first host")
           .attempted(attempted)
           .next(
               "to list the hosts from there: ssh %s backstay host list"
-                  .formatted(group.firstCatalogNode().addressHost()));
+                  .formatted(group.firstHostNode().addressHost()));
     List<ServerRecord> servers =
         shell.client().servers().list().stream()
             .filter(server -> server.host().equals(name))

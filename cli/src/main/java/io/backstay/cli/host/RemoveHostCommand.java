@@ -36,10 +36,10 @@ final class RemoveHostCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    GroupFile group = shell.group();
+    GroupFile group = shell.requireRunningGroup();
     String attempted = "remove %s from the group".formatted(host);
     ServerClient servers = shell.client().servers();
-    JoinedHost other = JoinedHost.find(shell, host, attempted);
+    JoinedHost other = JoinedHost.require(shell, host, attempted);
     for (ServerRecord server : other.servers()) {
       requireLostOptionMatches(group, server, attempted);
       if (!lost) servers.requireUnused(server.name());

@@ -39,11 +39,11 @@ final class SetHostCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    GroupFile group = shell.group();
+    GroupFile group = shell.requireRunningGroup();
     HostNetworkConfig.requireValidName(address);
     String attempted = "use %s at %s".formatted(host, address);
     if (group.isFirstHost() && host.equals(group.host())) return announce(group, attempted);
-    JoinedHost other = JoinedHost.find(shell, host, attempted);
+    JoinedHost other = JoinedHost.require(shell, host, attempted);
     List<ServerRecord> moved = new ArrayList<>();
     for (ServerRecord server : other.servers())
       moved.add(

@@ -5,7 +5,7 @@ import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.GroupClient;
-import io.backstay.client.server.DisksInUse;
+import io.backstay.client.server.NbdOutageImpact;
 import io.backstay.client.status.CatalogStatus;
 import io.backstay.client.status.StatusReport;
 import io.backstay.host.LocalGroup;
@@ -91,15 +91,17 @@ final class UpgradeHostCommand extends ShellCommand {
                     .anyMatch(listed -> listed.name().equals(server.name()) && isOutdated(listed)))
             .toList();
     List<String> names = outdated.stream().map(ServerRecord::name).toList();
-    DisksInUse used = client.servers().disksInUse(outdated, DisksInUse.OutageKind.RESTART);
+    NbdOutageImpact used =
+        client.servers().nbdOutageImpact(outdated, NbdOutageImpact.OutageKind.RESTART);
     if (!dryRun.isSet()) {
-      if (!yes) new ConfirmationPrompt(shell).confirmDisconnect(used, "upgrade " + group.host());
+      if (!yes)
+        new ConfirmationPrompt(shell).confirmClientDisconnect(used, "upgrade " + group.host());
       local.up(
           GroupOptions.DEFAULT,
           List.of(),
           shell::printProgress); // Replaces the supervisor; clients are unaffected.
       if (!names.isEmpty())
-        local.controller().restart(names, local.connection(), shell::printProgress);
+        local.controller().restartServers(names, local.connection(), shell::printProgress);
     }
     print(
         new Result(
@@ -115,7 +117,7 @@ final class UpgradeHostCommand extends ShellCommand {
   private static void requireAll(List<StatusReport.Server> all) throws BackstayException {
     List<String> others = new ArrayList<>();
     for (StatusReport.Server server : all)
-      if (server.state() != StatusReport.State.UP || isOutdated(server))
+      if (server.state() != StatusReport.ProcessState.UP || isOutdated(server))
         others.add(
             "%s on %s: %s"
                 .formatted(
@@ -151,22 +153,23 @@ final class UpgradeHostCommand extends ShellCommand {
     ErrorInfo error =
         ErrorInfo.of(ErrorCode.WRONG_STATE, "another host needs attention first")
             .attempted("upgrade " + group.host());
-    String catalog = group.firstCatalogNode().name();
-    if (nodes.isPresent()) requireNextNode(group, all, nodes.get(), error);
+    String catalog = group.firstHostNode().name();
+    if (nodes.isPresent()) requireUpgradeOrder(group, all, nodes.get(), error);
     else if (!group.isFirstHost()
         && all.stream().anyMatch(server -> server.name().equals(catalog) && isOutdated(server)))
       throw new BackstayException(
           error
               .found(
                   "the catalog's host, %s, is running a different version"
-                      .formatted(group.firstCatalogNode().addressHost()))
+                      .formatted(group.firstHostNode().addressHost()))
               .next(
                   "on %s, install the new package, then run: backstay host upgrade. To roll back to an earlier version, start with this host: backstay server restart"
-                      .formatted(group.firstCatalogNode().addressHost())));
+                      .formatted(group.firstHostNode().addressHost())));
     List<StatusReport.Server> unreachable =
         all.stream()
             .filter(server ->
-                !server.host().equals(group.host()) && server.state() != StatusReport.State.UP)
+                !server.host().equals(group.host())
+                    && server.state() != StatusReport.ProcessState.UP)
             .toList();
     if (unreachable.isEmpty()) return;
     throw new BackstayException(
@@ -184,16 +187,16 @@ final class UpgradeHostCommand extends ShellCommand {
    * With several nodes, the followers come first, then the leader, then the hosts without a node. A
    * node restarts only while all others are fine, so the catalog keeps its majority.
    */
-  static void requireNextNode(
+  static void requireUpgradeOrder(
       GroupFile group, List<StatusReport.Server> all, CatalogStatus nodes, ErrorInfo error)
       throws BackstayException {
     boolean isFollower =
         group
-            .localNode()
+            .localCatalogNode()
             .filter(own -> !nodes.leader().equals(Optional.of(own.name())))
             .isPresent();
     List<CatalogStatus.Node> others =
-        nodes.nodes().stream().filter(node -> !group.hasServer(node.name())).toList();
+        nodes.nodes().stream().filter(node -> !group.hasLocalServer(node.name())).toList();
     List<String> before =
         others.stream()
             .filter(node ->
@@ -213,7 +216,7 @@ final class UpgradeHostCommand extends ShellCommand {
               .next(
                   "on %s, install the new package, then run: backstay host upgrade"
                       .formatted(before.getFirst())));
-    if (group.localNode().isPresent()
+    if (group.localCatalogNode().isPresent()
         && !nodes.isSettled(
             others.stream().map(CatalogStatus.Node::name).collect(Collectors.toSet())))
       throw new BackstayException(

@@ -5,8 +5,8 @@ import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.LogRecord;
 import io.backstay.wlog.MalformedLogException;
 import io.backstay.wlog.PackHeader;
-import io.backstay.wlog.PackReader;
-import io.backstay.wlog.PackReader.PaddingMode;
+import io.backstay.wlog.PackHeaderReader;
+import io.backstay.wlog.PackHeaderReader.PaddingMode;
 import io.backstay.wlog.RedoScanner;
 import io.backstay.wlog.SuperSector;
 import io.backstay.wlog.SuperSectorPair;
@@ -73,8 +73,8 @@ final class LogDeviceInspector {
           null,
           "the device ends here, but its ring extends to byte %d".formatted(layout.sizeBytes()));
     }
-    PackReader reader =
-        new PackReader(sector.blockBytes(), sector.salt(), PaddingMode.MAY_BE_EMPTY);
+    PackHeaderReader reader =
+        new PackHeaderReader(sector.blockBytes(), sector.salt(), PaddingMode.MAY_BE_EMPTY);
     RedoScanner.Result result =
         new RedoScanner(layout, reader, this::readRing).scan(sector.oldestLsid(), sink(layout));
     validate(layout, sector, result);

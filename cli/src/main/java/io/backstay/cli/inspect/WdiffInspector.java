@@ -98,7 +98,7 @@ final class WdiffInspector {
   }
 
   private Report report(String file, IndexedDiffReader indexed) {
-    IndexFooter index = indexed.index();
+    IndexFooter index = indexed.indexFooter();
     return new Report(
         file,
         "indexed",

@@ -1,7 +1,7 @@
 package io.backstay.cli.inspect;
 
 import io.backstay.wlog.PackHeader;
-import io.backstay.wlog.PackReader.PaddingMode;
+import io.backstay.wlog.PackHeaderReader.PaddingMode;
 import io.backstay.wlog.WlogItem;
 import io.backstay.wlog.WlogReader;
 import java.io.IOException;

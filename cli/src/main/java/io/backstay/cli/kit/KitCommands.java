@@ -66,7 +66,7 @@ public final class KitCommands {
         .addSubcommand(new Restore().withShell(shell));
   }
 
-  abstract static class Kit extends ShellCommand {
+  abstract static class KitSubcommand extends ShellCommand {
     @Mixin PassphraseOption passphrase;
 
     /**
@@ -79,13 +79,11 @@ public final class KitCommands {
       throw ErrorCode.WRONG_STATE
           .exception("the group's keys are stored only on the first host")
           .attempted(attempted)
-          .next(
-              "ssh %s backstay kit %s"
-                  .formatted(here.firstCatalogNode().addressHost(), subcommand));
+          .next("ssh %s backstay kit %s".formatted(here.firstHostNode().addressHost(), subcommand));
     }
 
     /** Returns the archives of this host that received the kit. */
-    List<String> store(KitKey key, byte[] kit) throws IOException {
+    List<String> storeAtLocalArchives(KitKey key, byte[] kit) throws IOException {
       // Store the key first: the supervisor overwrites any kit that does not match the stored key.
       key.write(shell.layout().directory());
       return new KitCopyStore(shell.layout(), shell.env()).write(kit);
@@ -112,7 +110,7 @@ public final class KitCommands {
       description =
           "Write the recovery kit. The first time, you choose its passphrase; later, you must enter the same one. The archives store copies with this passphrase and get a new copy whenever the group changes.",
       footer = "  backstay kit write /media/usb/backstay.kit")
-  static final class Write extends Kit {
+  static final class Write extends KitSubcommand {
     @Parameters(paramLabel = "FILE", description = "The file to write.")
     private Path file;
 
@@ -125,7 +123,7 @@ public final class KitCommands {
             .attempted("write a recovery kit")
             .next("choose a new file name; the older kit remains usable");
       Path group = shell.layout().directory();
-      KitKey key = passphrase.groupKey(shell, "write " + file);
+      KitKey key = passphrase.unlockOrCreateKitKey(shell, "write " + file);
       RecoveryKit kit = RecoveryKit.of(group, shell.env().now());
       byte[] content = kit.encrypt(key, shell.env().random());
       try (PathHandle directory = PathHandle.openDirectory(file.toAbsolutePath().getParent());
@@ -134,7 +132,7 @@ public final class KitCommands {
         out.force(true);
         directory.sync();
       }
-      List<String> archives = store(key, content);
+      List<String> archives = storeAtLocalArchives(key, content);
       Result result = new Result(file.toString(), kit.files().size(), archives, null, List.of());
       shell.output().printObject(result, () -> text(result));
       return 0;
@@ -161,17 +159,17 @@ public final class KitCommands {
       description =
           "Set a new passphrase for the recovery kit. The copies on archives and in buckets are replaced. Kit files that you wrote earlier keep their old passphrase. You do not need the old passphrase.",
       footer = "  backstay kit passphrase")
-  static final class ChangePassphrase extends Kit {
+  static final class ChangePassphrase extends KitSubcommand {
     @Override
     public Integer call() throws Exception {
       String attempted = "change the recovery kit's passphrase";
       requireFirstHost(attempted, "passphrase");
       List<String> buckets = new BucketSettingsStore(shell.layout()).names();
       Optional<BucketAdmin> setup =
-          buckets.isEmpty() ? Optional.empty() : Optional.of(shell.localGroup().buckets());
+          buckets.isEmpty() ? Optional.empty() : Optional.of(shell.localGroup().bucketAdmin());
       KitKey key = KitKey.of(passphrase.readNewTwice(shell, attempted), shell.env().random());
       RecoveryKit kit = RecoveryKit.of(shell.layout().directory(), shell.env().now());
-      List<String> archives = store(key, kit.encrypt(key, shell.env().random()));
+      List<String> archives = storeAtLocalArchives(key, kit.encrypt(key, shell.env().random()));
       Map<String, String> missed = setup.isPresent() ? setup.get().distributeSettings() : Map.of();
       missed.forEach((archive, reason) ->
           shell.printProgress(
@@ -203,7 +201,7 @@ public final class KitCommands {
         "  backstay kit restore /media/usb/backstay.kit",
         "  backstay kit restore s3://backups/site1"
       })
-  static final class Restore extends Kit {
+  static final class Restore extends KitSubcommand {
     @Parameters(
         arity = "0..1",
         paramLabel = "FILE|URL",
@@ -250,7 +248,7 @@ public final class KitCommands {
 
     private int moveAuthority(OpenedKit opened)
         throws IOException, InterruptedException, BackstayException {
-      String former = GroupFile.read(shell.layout()).firstCatalogNode().host();
+      String former = GroupFile.read(shell.layout()).firstHostNode().host();
       FirstHostPromotion.Result result =
           new FirstHostPromotion(
                   shell.layout(), shell.localGroup().controller(), opened.kit(), shell.env())

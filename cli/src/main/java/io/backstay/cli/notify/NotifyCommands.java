@@ -93,7 +93,7 @@ public final class NotifyCommands {
             .exception("'%s' is not a valid web URL".formatted(webhook))
             .attempted("set notifications")
             .next("specify a URL such as https://chat.example.com/hooks/x");
-      shell.group();
+      shell.requireRunningGroup();
       NotifySettings settings =
           new NotifySettings(Optional.ofNullable(command), Optional.ofNullable(webhook));
       settings.write(shell.layout());

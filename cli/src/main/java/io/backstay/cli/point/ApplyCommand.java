@@ -29,7 +29,7 @@ public final class ApplyCommand extends VolumeCommand {
     PointSelector which = point.selector(shell);
     which.requireSpecified();
     ChosenPoint chosen =
-        shell.client().points().findInArchive(volume, which, options.archive.name());
+        shell.client().points().resolveInArchive(volume, which, options.archive.name());
     long gid = chosen.point().gid();
     shell.printProgress("up to " + chosen.description());
     // Pass the gid, so that exactly the points that the user confirmed are removed.

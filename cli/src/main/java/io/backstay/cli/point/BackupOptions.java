@@ -14,6 +14,6 @@ final class BackupOptions {
   @Mixin ArchiveOption archive;
 
   RunPrinter.WaitMode waitMode() {
-    return detach.stay();
+    return detach.waitMode();
   }
 }

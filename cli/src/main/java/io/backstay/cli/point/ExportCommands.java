@@ -13,7 +13,7 @@ import io.backstay.client.connection.CommandError;
 import io.backstay.client.connection.PartialResult;
 import io.backstay.client.point.ExportClient;
 import io.backstay.client.point.LocatedPoint;
-import io.backstay.client.server.DisksInUse;
+import io.backstay.client.server.NbdOutageImpact;
 import io.backstay.host.group.GroupFile;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
@@ -80,9 +80,9 @@ public final class ExportCommands {
 
     @Override
     public Integer call() throws Exception {
-      LocatedPoint found = point.find(shell, volume, archive.name());
+      LocatedPoint found = point.resolvePoint(shell, volume, archive.name());
       ExportClient.OpenResult opened = shell.client().exports().open(found, name, writable);
-      String note = elsewhere(opened, shell.group());
+      String note = elsewhere(opened, shell.requireRunningGroup());
       print(opened, _ -> text(opened, found.chosen()) + note);
       return opened.error().isPresent() ? CommandError.EXIT_FAILED : 0;
     }
@@ -98,7 +98,7 @@ public final class ExportCommands {
     }
 
     private static String elsewhere(ExportClient.OpenResult opened, GroupFile group) {
-      return group.hasServer(opened.archive())
+      return group.hasLocalServer(opened.archive())
               || opened.nbdUri().filter(uri -> uri.startsWith("nbd+unix:")).isEmpty()
           ? ""
           : "%nthis socket is on host %s and can be used only there".formatted(opened.host());
@@ -173,7 +173,7 @@ public final class ExportCommands {
     /** Retries, because an archive that keeps crashing on an export is up only briefly. */
     @Override
     public Integer call() throws Exception {
-      shell.client().volumes().record(volume);
+      shell.client().volumes().catalogRecord(volume);
       long until = shell.env().nanoTime() + CLOSE_WITHIN.toNanos();
       for (boolean isRetry = false; ; isRetry = true) {
         try {
@@ -197,10 +197,11 @@ public final class ExportCommands {
     private int close(ConfirmationPrompt consent)
         throws BackstayException, IOException, InterruptedException {
       ExportClient exports = shell.client().exports();
-      ExportClient.ExportSummary exportSummary = exports.find(volume, name, archive.name());
+      ExportClient.ExportSummary exportSummary = exports.require(volume, name, archive.name());
       String disk = "the export %s of %s".formatted(exportSummary.name(), volume);
       if (!yes.isSet())
-        consent.confirmDisconnect(DisksInUse.of(disk, exportSummary.clients()), "close " + disk);
+        consent.confirmClientDisconnect(
+            NbdOutageImpact.of(disk, exportSummary.clients()), "close " + disk);
       if (!yes.isSet() && exportSummary.writable())
         consent.confirm(volume, "the changes in " + disk);
       exports.close(exportSummary.archive(), volume, exportSummary.name());

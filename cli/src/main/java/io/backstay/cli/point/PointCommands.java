@@ -107,7 +107,7 @@ public final class PointCommands {
       if (last != null && last < 1)
         throw new IllegalArgumentException("--last %d: must be at least 1".formatted(last));
       PointBrowser from = shell.client().points().browseArchiveOrBucket(volume, archive.name());
-      List<String> quarantined = from.quarantinedNames();
+      List<String> quarantined = from.quarantinedCopyNames();
       ListPoints.Filter which = snapshots ? ListPoints.Filter.EXPLICIT : ListPoints.Filter.ANY;
       Output.PagePrinter<Point> pages = shell.output().new PagePrinter<>(PointCommands::table);
       if (last == null) from.forEachPage(which, pages::printPage);
@@ -146,7 +146,7 @@ public final class PointCommands {
     @Override
     public Integer call() throws Exception {
       var input = new DeletePointWorkflow.Input(volume, gid);
-      shell.client().runs().requireAvailable();
+      shell.client().runs().requireCanStartRuns();
       if (!yes.isSet())
         new ConfirmationPrompt(shell)
             .confirm(volume, "the point with gid %d of %s".formatted(gid, volume));

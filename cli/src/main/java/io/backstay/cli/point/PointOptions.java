@@ -4,7 +4,7 @@ import io.backstay.cli.command.Shell;
 import io.backstay.cli.terminal.LocalTimeFormat;
 import io.backstay.client.point.LocatedPoint;
 import io.backstay.model.BackstayException;
-import io.backstay.policy.PointSource;
+import io.backstay.policy.RestoreArchiveChoice;
 import io.backstay.workflow.core.PointSelector;
 import java.io.IOException;
 import java.time.Instant;
@@ -57,15 +57,16 @@ public final class PointOptions {
   }
 
   /** Finds the point; warns if an archive other than the chosen one may have a newer point. */
-  public LocatedPoint find(Shell shell, String volume, String archive)
+  public LocatedPoint resolvePoint(Shell shell, String volume, String archive)
       throws BackstayException, IOException, InterruptedException {
     PointSelector wanted = selector(shell);
-    LocatedPoint found = shell.client().points().find(volume, wanted, archive);
+    LocatedPoint found = shell.client().points().resolve(volume, wanted, archive);
     found.source().newer().ifPresent(newer -> shell.printProgress(newer.description()));
     found
         .source()
         .unreachable()
-        .ifPresent(primary -> shell.printProgress(PointSource.unreachableWarning(primary)));
+        .ifPresent(
+            primary -> shell.printProgress(RestoreArchiveChoice.unreachableWarning(primary)));
     return found;
   }
 }

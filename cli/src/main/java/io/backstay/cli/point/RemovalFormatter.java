@@ -3,22 +3,22 @@ package io.backstay.cli.point;
 import io.backstay.cli.terminal.Table;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.point.RemovalPreview;
-import io.backstay.model.RemovalSummary;
-import io.backstay.model.RemovalSummary.PointId;
-import io.backstay.model.RemovalSummary.Row;
+import io.backstay.model.PointRemovalPreview;
+import io.backstay.model.PointRemovalPreview.PointId;
+import io.backstay.model.PointRemovalPreview.Row;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 
 /** A human-readable list of the points that an archive would remove and keep. */
-record RemovalFormatter(String volume, String archive, RemovalSummary summary) {
+record RemovalFormatter(String volume, String archive, PointRemovalPreview summary) {
   RemovalFormatter(RemovalPreview preview) {
     this(preview.volume(), preview.archive(), preview.summary());
   }
 
   static final String LIST_FROM =
       "With --dry-run: start the list at this gid. A list has at most "
-          + RemovalSummary.ROWS_MAX
+          + PointRemovalPreview.ROWS_MAX
           + " rows.";
 
   /** Maximum number of kept points that {@link #format} lists. */

@@ -51,6 +51,6 @@ final class RemovalOptions {
               "%d points of %s on %s, %s"
                   .formatted(
                       removal.summary().removed(), removal.volume(), removal.archive(), which));
-    return new RunPrinter(shell).print(client.runs().start(input), detach.stay());
+    return new RunPrinter(shell).print(client.runs().start(input), detach.waitMode());
   }
 }

@@ -14,9 +14,9 @@ import io.backstay.cli.convert.FileProgressPrinter;
 import io.backstay.client.connection.NoOperatorKeyException;
 import io.backstay.client.connection.PreconditionErrors;
 import io.backstay.client.file.ImageFileWriter;
-import io.backstay.client.point.DirectRestore;
 import io.backstay.client.point.InPlaceRestorePreview;
 import io.backstay.client.point.RestorePreview;
+import io.backstay.client.point.WorkflowlessRestore;
 import io.backstay.client.run.CompletedRun;
 import io.backstay.host.attach.LocalAttachment;
 import io.backstay.host.group.GroupFile;
@@ -116,9 +116,9 @@ public final class RestoreCommand extends VolumeCommand {
     if (destination.inPlace) return restoreInPlace(which);
     if (discard) throw new IllegalArgumentException("--discard requires --in-place");
     input(which, destination.to); // Validates the options.
-    if (shell.group().isOperatorHost() && destination.to.startsWith("/"))
+    if (shell.requireRunningGroup().isOperatorHost() && destination.to.startsWith("/"))
       return restoreToThisHost(which);
-    String to = shell.group().qualifyPath(destination.to);
+    String to = shell.requireRunningGroup().qualifyPath(destination.to);
     if (!dryRun.isSet() && !detach.isSet() && (direct || isDirectRestore()))
       return restoreDirectly(which, to);
     if (dryRun.isSet() || (overwrite && !yes.isSet())) {
@@ -130,13 +130,13 @@ public final class RestoreCommand extends VolumeCommand {
           to);
       if (dryRun.isSet()) return 0;
     }
-    return run(input(which, to), detach.stay());
+    return run(input(which, to), detach.waitMode());
   }
 
   /** Whether no run can be started, because Temporal or its host is down. */
   private boolean isDirectRestore() throws BackstayException, IOException, InterruptedException {
     try {
-      shell.client().runs().requireAvailable();
+      shell.client().runs().requireCanStartRuns();
       return false;
     } catch (UnreachableException e) {
       // While the first host is alive, it is the better place for a restore.
@@ -150,7 +150,7 @@ public final class RestoreCommand extends VolumeCommand {
   /** Restores straight from an archive. */
   private int restoreDirectly(PointSelector which, String to)
       throws BackstayException, IOException, InterruptedException {
-    GroupFile group = shell.group();
+    GroupFile group = shell.requireRunningGroup();
     HostPath hostPath = HostPath.parse("target", to);
     boolean isLocal = hostPath.host().map(group.host()::equals).orElse(true);
     if (overwrite && !isLocal)
@@ -164,15 +164,15 @@ public final class RestoreCommand extends VolumeCommand {
         .printMessage(
             (direct ? "" : "Temporal is not available. ")
                 + "This restore comes straight from an archive, and is not a durable run: if it is interrupted, repeat the command");
-    if (isLocal && (overwrite || !shell.localGroup().connection().operator().exist()))
+    if (isLocal && (overwrite || !shell.localGroup().connection().operatorCredentials().exist()))
       return restoreToFile(
           which,
           Path.of(hostPath.path()),
-          shell.localGroup().prepareReading(volume, archive.name()));
+          shell.localGroup().prepareArchiveAccess(volume, archive.name()));
     RestoreWorkflow.Result result;
     try (FileProgressPrinter progress = new FileProgressPrinter(shell)) {
       result =
-          new DirectRestore(shell.client().connection())
+          new WorkflowlessRestore(shell.client().connection())
               .run(
                   input(which, to),
                   report ->
@@ -206,9 +206,12 @@ public final class RestoreCommand extends VolumeCommand {
   /** This process writes the file itself. */
   private int restoreToFile(PointSelector which, Path file, String from)
       throws BackstayException, IOException, InterruptedException {
-    LocalRestore restore =
-        new LocalRestore(
-            shell, shell.client().points().find(volume, which, from), shell.group().host(), file);
+    ClientSideRestore restore =
+        new ClientSideRestore(
+            shell,
+            shell.client().points().resolve(volume, which, from),
+            shell.requireRunningGroup().host(),
+            file);
     if (dryRun.isSet() || (overwrite && !yes.isSet())) preview(restore.preview(), file.toString());
     if (!dryRun.isSet())
       restore.run(
@@ -255,17 +258,19 @@ public final class RestoreCommand extends VolumeCommand {
       // for it.
       if (effect.unreachable().isPresent()) input = inPlaceInput(which, effect.archive());
     }
-    return mounted.isPresent() ? runUnmounted(input, attachment.get()) : run(input, detach.stay());
+    return mounted.isPresent()
+        ? runUnmounted(input, attachment.get())
+        : run(input, detach.waitMode());
   }
 
   /** The storage server mounts the restored volume by itself, even if this command has exited. */
   private int runUnmounted(RestoreSourceWorkflow.Input input, LocalAttachment attachment)
       throws BackstayException, IOException, InterruptedException {
     UnmountCheck.requireResponsive(shell, volume);
-    attachment.release();
+    attachment.unmountAndRequireUnused();
     int exit;
     try {
-      exit = run(input, detach.stay());
+      exit = run(input, detach.waitMode());
     } catch (BackstayException e) {
       attachment.remount(); // Unless data was overwritten, the old device still exists.
       throw e;

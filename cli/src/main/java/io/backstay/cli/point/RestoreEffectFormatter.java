@@ -5,7 +5,7 @@ import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.point.InPlaceRestorePreview;
 import io.backstay.client.point.RestorePreview;
 import io.backstay.platform.DeviceInfo;
-import io.backstay.policy.PointSource;
+import io.backstay.policy.RestoreArchiveChoice;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -32,8 +32,8 @@ final class RestoreEffectFormatter {
             newer -> lines.add("          " + UnitFormat.localizeTimes(newer.description())));
     effect
         .unreachable()
-        .ifPresent(
-            unreachable -> lines.add("          " + PointSource.unreachableWarning(unreachable)));
+        .ifPresent(unreachable ->
+            lines.add("          " + RestoreArchiveChoice.unreachableWarning(unreachable)));
     effect.target().ifPresent(kind -> lines.add("  target: " + now(effect, kind)));
     lines.addAll(DryRunFormatter.formatObstacles(effect.obstacles()));
     return String.join(System.lineSeparator(), lines);
@@ -65,8 +65,8 @@ final class RestoreEffectFormatter {
                 effect.archive()));
     effect
         .unreachable()
-        .ifPresent(
-            unreachable -> lines.add("           " + PointSource.unreachableWarning(unreachable)));
+        .ifPresent(unreachable ->
+            lines.add("           " + RestoreArchiveChoice.unreachableWarning(unreachable)));
     lines.add("  data at %s:%s is REPLACED".formatted(effect.storage(), effect.device()));
     lines.add(present(effect));
     effect

@@ -78,7 +78,7 @@ public final class SnapshotCommands {
   }
 
   /** Base class of the commands that protect a point from merges or remove that protection. */
-  private abstract static sealed class Keep extends VolumeCommand {
+  private abstract static sealed class MergeProtectionCommand extends VolumeCommand {
 
     @Option(
         names = "--gid",
@@ -98,14 +98,16 @@ public final class SnapshotCommands {
 
     @Override
     public Integer call() throws Exception {
-      PointClient.KeepResult keepResult =
-          print(shell.client().points().setKept(volume, gid, isExplicit(), archive), Keep::text);
+      PointClient.MergeProtectionResult keepResult =
+          print(
+              shell.client().points().setMergeProtection(volume, gid, isExplicit(), archive),
+              MergeProtectionCommand::text);
       String attempted =
           "%s snapshot %d of %s".formatted(isExplicit() ? "enable" : "disable", gid, volume);
       return PartialResultWarning.report(shell.output(), keepResult.notDone(), attempted);
     }
 
-    private static String text(PointClient.KeepResult keepResult) {
+    private static String text(PointClient.MergeProtectionResult keepResult) {
       return "%s: point %d on %s is %s by merges"
           .formatted(
               keepResult.volume(),
@@ -119,7 +121,7 @@ public final class SnapshotCommands {
       name = "enable",
       description = "Treat a point as a snapshot, so that merges keep it.",
       footer = "  backstay snapshot enable vol0 --gid 7")
-  static final class Enable extends Keep {
+  static final class Enable extends MergeProtectionCommand {
 
     @Override
     boolean isExplicit() {
@@ -132,7 +134,7 @@ public final class SnapshotCommands {
       description =
           "Allow merges to remove a snapshot. The snapshot remains until the next" + " merge.",
       footer = "  backstay snapshot disable vol0 --gid 7")
-  static final class Disable extends Keep {
+  static final class Disable extends MergeProtectionCommand {
 
     @Override
     boolean isExplicit() {

@@ -37,6 +37,6 @@ public final class SynchronizeCommand extends VolumeCommand {
   @Override
   public Integer call() throws Exception {
     var input = new SynchronizeWorkflow.Input(volume, archive, stop, rateLimit.rate());
-    return run(input, detach.stay());
+    return run(input, detach.waitMode());
   }
 }

@@ -76,7 +76,7 @@ public final class VerifyCommand extends ShellCommand {
         new VerifyRestoreWorkflow.Input(
             volume, which.gid(), which.at(), which.label(), which.maxGap(), archive.name());
     new DownloadNotice(shell).printEstimate(volume, archive.name(), which);
-    return run(input, detach.stay());
+    return run(input, detach.waitMode());
   }
 
   private int scrub(PointSelector which) throws Exception {
@@ -85,7 +85,7 @@ public final class VerifyCommand extends ShellCommand {
           "--full reads all points, so it cannot be combined with --source, --rate-limit, --gid,"
               + " --at, --label or --max-gap");
     if (volume == null) printPoolNotes();
-    return run(new VerifyAllWorkflow.Input(volume, archive.name()), detach.stay());
+    return run(new VerifyAllWorkflow.Input(volume, archive.name()), detach.waitMode());
   }
 
   /** "No damage" says nothing about shards that were not there to be read. */
@@ -110,6 +110,7 @@ public final class VerifyCommand extends ShellCommand {
       throw new IllegalArgumentException(
           "--source compares the volume's current data, so it cannot be combined with --gid,"
               + " --at, --label or --max-gap");
-    return run(new VerifySourceWorkflow.Input(volume, archive.name(), rateLimit), detach.stay());
+    return run(
+        new VerifySourceWorkflow.Input(volume, archive.name(), rateLimit), detach.waitMode());
   }
 }

@@ -11,7 +11,7 @@ import io.backstay.client.connection.PartialResult;
 import io.backstay.client.run.RunHandle;
 import io.backstay.client.server.PoolClient;
 import io.backstay.client.status.PoolStatus;
-import io.backstay.diagnosis.RemedyStep.ChangeDisk.Action;
+import io.backstay.diagnosis.RemedyStep.ChangePoolDisk.Action;
 import io.backstay.model.BackstayException;
 import io.backstay.model.PoolNames;
 import java.io.IOException;
@@ -72,7 +72,7 @@ public final class DiskCommands {
   }
 
   /** A command about one disk. */
-  abstract static class OneDisk extends ShellCommand {
+  abstract static class SingleDiskCommand extends ShellCommand {
     @Parameters(index = "0", paramLabel = "ARCHIVE", description = "Name of the archive.")
     String archive;
 
@@ -84,11 +84,11 @@ public final class DiskCommands {
   }
 
   /** A command that changes a disk and follows the repair. */
-  abstract static class Change extends OneDisk {
+  abstract static class DiskChangeCommand extends SingleDiskCommand {
     @Mixin private DetachOption detach;
 
     final int follow(RunHandle<?> run) throws BackstayException, IOException, InterruptedException {
-      return new RunPrinter(shell).print(run, detach.stay());
+      return new RunPrinter(shell).print(run, detach.waitMode());
     }
   }
 
@@ -99,7 +99,7 @@ public final class DiskCommands {
               + " they are rebuilt when you add a disk. To remove a disk that still works, use"
               + " 'disk drain'. Exit code 9: some files are unreadable.",
       footer = "  backstay disk fail a0 /mnt/d3")
-  static final class Fail extends Change {
+  static final class Fail extends DiskChangeCommand {
 
     @Option(
         names = "--accept-loss",
@@ -116,9 +116,9 @@ public final class DiskCommands {
     @Override
     public Integer call() throws Exception {
       PoolClient client = shell.client().pools();
-      String disk = PoolNames.normalizeDisk(path);
-      client.requireOperator();
-      boolean isHealthy = client.info(archive).isHealthy(disk);
+      String disk = PoolNames.normalizeMountPoint(path);
+      client.requireOperatorKey();
+      boolean isHealthy = client.info(archive).isDiskHealthy(disk);
       String kind = isHealthy ? "healthy disk" : "disk";
       String lost = acceptLoss ? ", and the files that cannot be rebuilt without them" : "";
       if (!yes.isSet())
@@ -136,14 +136,14 @@ public final class DiskCommands {
           "Prepare a disk for 'disk add'. It must be a mounted, blank file system on a device"
               + " that no other disk of the pool uses. Otherwise it is refused and left unchanged.",
       footer = "  backstay disk init a0 /mnt/d3")
-  static final class Init extends OneDisk {
+  static final class Init extends SingleDiskCommand {
     record Result(String archive, String path) {}
 
     @Override
     public Integer call() throws Exception {
       shell.client().pools().initDisk(archive, path);
       print(
-          new Result(archive, PoolNames.normalizeDisk(path)),
+          new Result(archive, PoolNames.normalizeMountPoint(path)),
           done ->
               "%s: %s is initialized; next: %s"
                   .formatted(
@@ -161,7 +161,7 @@ public final class DiskCommands {
               + " replaces none takes new files; existing files are not moved. For a disk that is"
               + " being drained, this stops the drain. Exit code 9: some files are unreadable.",
       footer = "  backstay disk add a0 /mnt/d3")
-  static final class Add extends Change {
+  static final class Add extends DiskChangeCommand {
     @Override
     public Integer call() throws Exception {
       return follow(shell.client().pools().addDisk(archive, path));
@@ -174,7 +174,7 @@ public final class DiskCommands {
           "Move a disk's shards to the other disks, then remove it from the pool. The files keep"
               + " their redundancy meanwhile. Exit code 3: the disk still holds shards.",
       footer = "  backstay disk drain a0 /mnt/d3")
-  static final class Drain extends Change {
+  static final class Drain extends DiskChangeCommand {
     @Override
     public Integer call() throws Exception {
       return follow(shell.client().pools().drainDisk(archive, path));

@@ -4,7 +4,7 @@ import io.backstay.cli.command.PoolFormatter;
 import io.backstay.cli.terminal.Table;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.status.PoolStatus;
-import io.backstay.diagnosis.RemedyStep.ChangeDisk.Action;
+import io.backstay.diagnosis.RemedyStep.ChangePoolDisk.Action;
 import io.backstay.model.PoolNames;
 import io.backstay.policy.DurationFormatter;
 import io.backstay.wire.PoolInfo;
@@ -62,20 +62,21 @@ final class DiskStatusFormatter {
       lines.add(
           "rebuilding %s (%s)%s"
               .formatted(
-                  PoolFormatter.filesText(repair.queuedFiles()),
+                  PoolFormatter.fileCountText(repair.queuedFiles()),
                   UnitFormat.bytes(repair.queuedBytes()),
                   repair
                       .secondsLeft()
                       .map(left -> ", ETA " + DurationFormatter.format(Duration.ofSeconds(left)))
                       .orElse("")));
-    if (repair.waitingFiles() > 0) lines.add(PoolFormatter.waitingText(repair.waitingFiles()));
+    if (repair.waitingFiles() > 0)
+      lines.add(PoolFormatter.noDiskForShardsText(repair.waitingFiles()));
     if (repair.lostFiles() > 0)
       lines.add(
           "%s cannot be read completely, including: %s"
               .formatted(
-                  PoolFormatter.filesText(repair.lostFiles()),
+                  PoolFormatter.fileCountText(repair.lostFiles()),
                   repair.lostPaths().stream()
-                      .map(PoolNames::objectOf)
+                      .map(PoolNames::objectNameOf)
                       .collect(Collectors.joining(", "))));
     return lines;
   }
@@ -94,7 +95,7 @@ final class DiskStatusFormatter {
               pool.tolerance() < 0
                   ? "mount it again; do not give it up if it may return"
                   : "mount it again, or give it up: " + command.apply(Action.FAIL);
-          case FAILED -> PoolFormatter.replacingText(archive, disk.path());
+          case FAILED -> PoolFormatter.replaceDiskHint(archive, disk.path());
           case INITIALIZED -> "to use it: " + command.apply(Action.ADD);
         });
   }

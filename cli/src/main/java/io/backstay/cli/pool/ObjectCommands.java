@@ -40,7 +40,7 @@ public final class ObjectCommands {
   }
 
   /** A command about one file, or all files of a volume. */
-  abstract static class Files extends ShellCommand {
+  abstract static class PoolFilesCommand extends ShellCommand {
     @Parameters(
         paramLabel = "VOLUME[/FILE]",
         description = "One file of a volume, or a volume's name for all its files.")
@@ -52,7 +52,7 @@ public final class ObjectCommands {
       String volume = PoolNames.volumeOf(PoolNames.normalizeObject(object));
       return archive.name() != null
           ? archive.name()
-          : shell.client().volumes().record(volume).primary();
+          : shell.client().volumes().catalogRecord(volume).primary();
     }
   }
 
@@ -60,22 +60,22 @@ public final class ObjectCommands {
       name = "list",
       description = "List the files that a volume has in the pool.",
       footer = "  backstay object list vol0")
-  static final class ListObjects extends Files {
+  static final class ListObjects extends PoolFilesCommand {
     @Override
     public Integer call() throws Exception {
       String archive = archive();
       PoolClient client = shell.client().pools();
       var pages = shell.output().new PagePrinter<>(ListObjects::table);
-      List<Reply.PoolObject> page = client.listObjects(archive, object, Optional.empty());
+      List<Reply.PoolFileInfo> page = client.listFiles(archive, object, Optional.empty());
       while (!page.isEmpty()) {
         pages.printPage(page);
-        page = client.listObjects(archive, object, Optional.of(page.getLast().object()));
+        page = client.listFiles(archive, object, Optional.of(page.getLast().object()));
       }
       pages.finish("");
       return 0;
     }
 
-    private static String table(List<Reply.PoolObject> page) {
+    private static String table(List<Reply.PoolFileInfo> page) {
       Table table = new Table("object", "size");
       page.forEach(file -> table.addRow(file.object(), UnitFormat.bytes(file.sizeBytes())));
       return table.toString();
@@ -83,12 +83,13 @@ public final class ObjectCommands {
   }
 
   /** A command that reads all shards. */
-  abstract static class Check extends Files {
+  abstract static class ShardCheckCommand extends PoolFilesCommand {
     @Mixin private DetachOption detach;
 
     final int follow(CheckObjectsWorkflow.Input input)
         throws BackstayException, IOException, InterruptedException {
-      return new RunPrinter(shell).print(shell.client().pools().checkObjects(input), detach.stay());
+      return new RunPrinter(shell)
+          .print(shell.client().pools().checkFiles(input), detach.waitMode());
     }
   }
 
@@ -99,7 +100,7 @@ public final class ObjectCommands {
               + " recoverable. Changes nothing. For a volume, only faulty files are shown in"
               + " detail. Exit code 9: shards are damaged or missing.",
       footer = {"  backstay object verify vol0/image-000000.raw", "  backstay object verify vol0"})
-  static final class Verify extends Check {
+  static final class Verify extends ShardCheckCommand {
     @Override
     public Integer call() throws Exception {
       return follow(new CheckObjectsWorkflow.Input(archive(), object, false));
@@ -113,7 +114,7 @@ public final class ObjectCommands {
               + " go to spare disks. Deletes nothing. Exit code 9: shards are still damaged or"
               + " missing.",
       footer = {"  backstay object repair vol0/image-000000.raw", "  backstay object repair vol0"})
-  static final class Repair extends Check {
+  static final class Repair extends ShardCheckCommand {
     @Override
     public Integer call() throws Exception {
       return follow(new CheckObjectsWorkflow.Input(archive(), object, true));

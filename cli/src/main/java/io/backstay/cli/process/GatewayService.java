@@ -3,7 +3,7 @@ package io.backstay.cli.process;
 import io.backstay.authority.Pem;
 import io.backstay.gateway.Gateway;
 import io.backstay.model.BackstayException;
-import io.backstay.model.WebAddress;
+import io.backstay.model.ConsoleEndpoint;
 import io.backstay.platform.Env;
 import io.backstay.server.CommandAuthoriser;
 import io.backstay.server.RoleService;
@@ -23,7 +23,7 @@ final class GatewayService implements RoleService {
   private final Gateway gateway;
 
   GatewayService(ServerConfig config, ServerProcess process, Env env) throws IOException {
-    WebAddress address =
+    ConsoleEndpoint address =
         config
             .web()
             .orElseThrow(() ->
@@ -42,7 +42,7 @@ final class GatewayService implements RoleService {
                 config.group(),
                 config.catalog(),
                 address,
-                process.servers(),
+                process.serverClient(),
                 process.verifier().signatureVerifier(),
                 key,
                 process.metrics(),

@@ -86,7 +86,7 @@ public final class LogSetup extends ContextAwareBase implements Configurator {
 
   private static Appender<ILoggingEvent> appender(LoggerContext context, boolean server) {
     String file = System.getProperty(FILE);
-    if (file != null) return rolling(context, file);
+    if (file != null) return rollingAppender(context, file);
     ConsoleAppender<ILoggingEvent> console = new ConsoleAppender<>();
     console.setContext(context);
     console.setTarget(server ? "System.out" : "System.err");
@@ -95,7 +95,7 @@ public final class LogSetup extends ContextAwareBase implements Configurator {
     return console;
   }
 
-  static Appender<ILoggingEvent> rolling(LoggerContext context, String file) {
+  static Appender<ILoggingEvent> rollingAppender(LoggerContext context, String file) {
     RollingFileAppender<ILoggingEvent> appender = new RollingFileAppender<>();
     appender.setContext(context);
     appender.setFile(file);
@@ -127,7 +127,7 @@ public final class LogSetup extends ContextAwareBase implements Configurator {
       json.start();
       return json;
     }
-    return text(context);
+    return textEncoder(context);
   }
 
   /** Escapes messages, which may contain untrusted text such as run ids. */
@@ -138,7 +138,7 @@ public final class LogSetup extends ContextAwareBase implements Configurator {
     }
   }
 
-  static Encoder<ILoggingEvent> text(LoggerContext context) {
+  static Encoder<ILoggingEvent> textEncoder(LoggerContext context) {
     PatternLayout layout = new PatternLayout();
     layout.setContext(context);
     layout.getInstanceConverterMap().put("thrown", ExceptionLogConverter::new);

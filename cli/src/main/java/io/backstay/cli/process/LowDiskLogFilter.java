@@ -3,7 +3,7 @@ package io.backstay.cli.process;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.filter.Filter;
 import ch.qos.logback.core.spi.FilterReply;
-import io.backstay.wire.DiskInfo;
+import io.backstay.wire.DiskSpaceInfo;
 import java.io.File;
 
 /** Stops logging to a file while its disk is almost full, to leave space for metadata. */
@@ -24,7 +24,7 @@ final class LowDiskLogFilter extends Filter<ILoggingEvent> {
     if (Math.abs(event.getTimeStamp() - lastCheckMillis) >= POLL_INTERVAL_MILLIS) {
       lastCheckMillis = event.getTimeStamp();
       long total = directory.getTotalSpace();
-      long least = Math.min(FREE_BYTES_MIN, DiskInfo.freeBytesMin(total));
+      long least = Math.min(FREE_BYTES_MIN, DiskSpaceInfo.freeBytesMin(total));
       // Total and usable space are both 0 if the directory does not exist.
       full = total > 0 && directory.getUsableSpace() < least;
     }

@@ -4,7 +4,7 @@ import io.backstay.archive.ArchiveService;
 import io.backstay.archive.PoolKitCopier;
 import io.backstay.archive.PooledArchive;
 import io.backstay.archive.files.FileService;
-import io.backstay.archive.guestfs.GuestFileSystems;
+import io.backstay.archive.guestfs.GuestFileSystemProvider;
 import io.backstay.authority.Signer;
 import io.backstay.catalog.CatalogNode;
 import io.backstay.catalog.CatalogService;
@@ -21,14 +21,14 @@ import io.backstay.host.failure.SimulatedFailureStore;
 import io.backstay.host.group.CrashLog;
 import io.backstay.host.group.FileAuditLog;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.HostFiles;
+import io.backstay.host.group.SharedHostPaths;
 import io.backstay.host.group.Version;
 import io.backstay.host.supervisor.DirectoryLock;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Role;
 import io.backstay.nbd.NbdLimits;
-import io.backstay.nbd.UnixSocketEndpoint;
+import io.backstay.nbd.UnixSocketPublisher;
 import io.backstay.platform.BufferPool;
 import io.backstay.platform.DeviceProvider;
 import io.backstay.platform.Directory;
@@ -47,7 +47,7 @@ import io.backstay.server.ServerProcess;
 import io.backstay.space.ReserveBackedDirectory;
 import io.backstay.space.SpaceReserve;
 import io.backstay.storage.StorageService;
-import io.backstay.vm.Hypervisor;
+import io.backstay.vm.LibvirtVmHost;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Message;
 import io.backstay.wire.Network;
@@ -96,8 +96,8 @@ public final class ServerRunner {
         process.stopOnSignal();
         process.setAuditLog(auditLog());
         GroupLayout.ofServer(config.directory())
-            .ifPresent(
-                group -> process.setCrashSource(() -> new CrashLog(group).activeAt(env.now())));
+            .ifPresent(group ->
+                process.setCrashReportSupplier(() -> new CrashLog(group).activeAt(env.now())));
         new HeapTrimmer(env).start();
         Directory state = directory.child(config.role().externalName());
         directory.sync(); // Otherwise a power failure could lose the new directory.
@@ -157,12 +157,7 @@ public final class ServerRunner {
         CatalogService service =
             new CatalogService(config.group(), directory, key, env, process.metrics());
         yield new CatalogNode(
-            config.name(),
-            service,
-            directory,
-            key,
-            new ProcessNodeEnvironment(config, process),
-            env);
+            config.name(), service, directory, key, new ProcessNodeContext(config, process), env);
       }
       case STORAGE -> storage(process, directory);
       case PROXY -> new ProxyService(context(process, directory, files()));
@@ -178,10 +173,10 @@ public final class ServerRunner {
   private RoleService storage(ServerProcess process, Directory directory)
       throws IOException, BackstayException {
     var self =
-        new Hypervisor.StorageServerContext(
-            config.name(), Path.of(config.directory()), process.servers(), process.verifier());
-    Hypervisor vms = new Hypervisor(self, files(), tools(), env);
-    UnixSocketEndpoint endpoint = endpoint(process);
+        new LibvirtVmHost.StorageServerContext(
+            config.name(), Path.of(config.directory()), process.serverClient(), process.verifier());
+    LibvirtVmHost vms = new LibvirtVmHost(self, files(), tools(), env);
+    UnixSocketPublisher endpoint = endpoint(process);
     return new StorageService(
         context(process, directory, vms.devices()),
         LinuxSharedMemoryStore.ofThisHost(),
@@ -196,7 +191,7 @@ public final class ServerRunner {
         context ->
             new ArchiveService(
                 context, LinuxSharedMemoryStore.ofThisHost(), endpoint(process), fileHost());
-    PooledArchive.requireSameLayout(own);
+    PooledArchive.requireUnchangedPoolMode(own);
     if (config.pool().isEmpty()) return archive.create(own);
     ErasureCode code = IsalErasureCode.of(config.pool().get().scheme());
     LinuxPoolMounts real = new LinuxPoolMounts(tools());
@@ -208,7 +203,7 @@ public final class ServerRunner {
 
   private FileService.HostServices fileHost() {
     return new FileService.HostServices(
-        new GuestFileSystems(tools(), env, Cbor.hash(config.directory()).substring(0, 8)),
+        new GuestFileSystemProvider(tools(), env, Cbor.hash(config.directory()).substring(0, 8)),
         auditLog());
   }
 
@@ -216,9 +211,9 @@ public final class ServerRunner {
     return new ProgramRunner(System.getenv().getOrDefault("PATH", ""));
   }
 
-  private UnixSocketEndpoint endpoint(ServerProcess process) throws IOException {
-    UnixSocketEndpoint endpoint =
-        new UnixSocketEndpoint(
+  private UnixSocketPublisher endpoint(ServerProcess process) throws IOException {
+    UnixSocketPublisher endpoint =
+        new UnixSocketPublisher(
             Path.of(config.directory(), SOCKETS),
             config.role() == Role.ARCHIVE ? NbdLimits.EXPORTS : NbdLimits.DEFAULT,
             ServerProcess.credentials(config),
@@ -240,11 +235,11 @@ public final class ServerRunner {
       throws IOException, BackstayException {
     PathClaimRegistry uses =
         new PathClaimRegistry(
-            HostFiles.pathUsesDirectory(),
+            SharedHostPaths.pathClaimsDirectory(),
             devices,
             config,
             directory,
-            HostFiles.groupDirectories(config));
+            SharedHostPaths.groupDirectories(config));
     return new ServerContext(
         config,
         Version.fullVersion(),
@@ -252,7 +247,7 @@ public final class ServerRunner {
         devices,
         env,
         process.dialer(),
-        process.servers(),
+        process.serverClient(),
         process.recordVerifier(),
         process.verifier(),
         uses,

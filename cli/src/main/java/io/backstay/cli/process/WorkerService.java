@@ -5,7 +5,7 @@ import io.backstay.client.connection.ClientConnection;
 import io.backstay.client.console.ConsoleRequestHandler;
 import io.backstay.client.console.ConsoleRunStarter;
 import io.backstay.client.console.TemporalLinks;
-import io.backstay.client.status.WorkerGroupDiagnoser;
+import io.backstay.client.status.WorkerSideDiagnoser;
 import io.backstay.model.ActiveHost;
 import io.backstay.model.AuditEntry;
 import io.backstay.model.BackstayException;
@@ -19,14 +19,14 @@ import io.backstay.server.ServerConfig;
 import io.backstay.server.ServerProcess;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
-import io.backstay.wire.DiskInfo;
+import io.backstay.wire.DiskSpaceInfo;
 import io.backstay.wire.Membership;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.BackstayWorker;
-import io.backstay.worker.PayloadKey;
+import io.backstay.worker.PayloadCipher;
 import io.backstay.worker.TemporalClientConfig;
 import io.backstay.worker.TemporalRunClient;
 import io.backstay.worker.WorkerSettings;
@@ -93,8 +93,8 @@ final class WorkerService implements RoleService {
         Optional.of(
             BackstayWorker.start(
                 settings,
-                process.servers(),
-                new WorkerGroupDiagnoser(config.group(), process.servers(), env),
+                process.serverClient(),
+                new WorkerSideDiagnoser(config.group(), process.serverClient(), env),
                 process.metrics(),
                 env));
     runs =
@@ -116,7 +116,7 @@ final class WorkerService implements RoleService {
 
   private boolean isDiskFull() {
     try {
-      return process.directory().usableBytes() < DiskInfo.TEMPORAL_BYTES_MIN;
+      return process.directory().usableBytes() < DiskSpaceInfo.TEMPORAL_BYTES_MIN;
     } catch (IOException e) {
       return false;
     }
@@ -141,14 +141,14 @@ final class WorkerService implements RoleService {
     // This host's files know its own new address before the catalog does.
     String address =
         isOwn && !isHere ? group.temporalAddress(temporal.address()) : temporal.address();
-    return new TemporalAssignment(address, group.generation(), isHere, mismatch);
+    return new TemporalAssignment(address, group.activeHostGeneration(), isHere, mismatch);
   }
 
   /** Nothing of an earlier generation may survive, so the supervisor starts a new process. */
   private void stopIfMoved(ServerConfig.Temporal temporal) throws InterruptedException {
     try {
       // A worker that has never reached Temporal may have started from an outdated copy.
-      if (worker.flatMap(BackstayWorker::error).isPresent()) process.servers().catalog();
+      if (worker.flatMap(BackstayWorker::error).isPresent()) process.serverClient().catalog();
     } catch (UnreachableException e) {
       LOG.debug("the catalog cannot be reached: {}", e.getMessage());
     }
@@ -188,7 +188,10 @@ final class WorkerService implements RoleService {
             .cluster()
             .map(ServerConfig.ExternalCluster::name)
             .orElse(TemporalClientConfig.SERVER_NAME),
-        temporal.cluster().flatMap(ServerConfig.ExternalCluster::payloadKey).map(PayloadKey::new));
+        temporal
+            .cluster()
+            .flatMap(ServerConfig.ExternalCluster::payloadKey)
+            .map(PayloadCipher::new));
   }
 
   @Override
@@ -230,13 +233,13 @@ final class WorkerService implements RoleService {
     }
 
     @Override
-    public String catalogName() {
+    public String firstCatalogNodeName() {
       throw new IllegalStateException("the console's runs send no commands to the catalog");
     }
 
     @Override
     public ServerRpc servers() {
-      return process.servers();
+      return process.serverClient();
     }
 
     /** Probes first, because other calls keep trying for longer than a gateway waits. */

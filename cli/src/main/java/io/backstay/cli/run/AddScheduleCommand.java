@@ -131,7 +131,7 @@ final class AddScheduleCommand extends ShellCommand {
     ScheduleCommands.print(
         shell,
         shell.client().schedules().add(schedule, shell::printProgress),
-        "%s of %s, %s".formatted(kind, volumes, OverdueChecker.describe(recurrence)));
+        "%s of %s, %s".formatted(kind, volumes, OverdueChecker.describeRecurrence(recurrence)));
     if (recurrence instanceof Recurrence.Daily daily)
       DailyTimeParser.daylightSavingWarning(daily, shell.env().now())
           .ifPresent(shell::printProgress);

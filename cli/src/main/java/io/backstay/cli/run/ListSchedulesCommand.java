@@ -6,7 +6,7 @@ import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.connection.CommandError;
 import io.backstay.client.connection.PartialResult;
 import io.backstay.client.schedule.ScheduleSummary;
-import io.backstay.policy.RetentionSchedules;
+import io.backstay.policy.RetentionScheduleResolver;
 import io.backstay.policy.RunQueue;
 import java.util.List;
 import picocli.CommandLine.Command;
@@ -48,7 +48,8 @@ final class ListSchedulesCommand extends ShellCommand {
     StringBuilder words = new StringBuilder(row.run());
     if (row.with().containsKey("to")) words.append(" to ").append(row.with().get("to"));
     if (row.with().containsKey("archive")) words.append(" at ").append(row.with().get("archive"));
-    if (row.with().containsKey(RetentionSchedules.AUTOMATIC)) words.append(", by 'retention set'");
+    if (row.with().containsKey(RetentionScheduleResolver.AUTOMATIC))
+      words.append(", by 'retention set'");
     if (row.with().containsKey("rateLimit"))
       words.append(" at ").append(row.with().get("rateLimit"));
     if (row.with().containsKey("merge")) words.append(", merged");

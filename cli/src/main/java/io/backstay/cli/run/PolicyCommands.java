@@ -7,8 +7,8 @@ import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.DailyTimeParser;
 import io.backstay.cli.terminal.Table;
 import io.backstay.client.GroupClient;
-import io.backstay.client.schedule.PolicySpec;
-import io.backstay.client.schedule.PolicySummary;
+import io.backstay.client.schedule.BackupPolicySpec;
+import io.backstay.client.schedule.BackupPolicySummary;
 import io.backstay.client.schedule.RetentionShorthand;
 import io.backstay.model.Names;
 import io.backstay.model.RetentionPolicy;
@@ -125,9 +125,9 @@ public final class PolicyCommands {
       Optional<Duration> delay =
           Optional.ofNullable(repairAfter)
               .map(DurationParser::parse)
-              .or(() -> Optional.of(PolicySpec.REPAIR_AFTER_DEFAULT).filter(_ -> repair));
+              .or(() -> Optional.of(BackupPolicySpec.REPAIR_AFTER_DEFAULT).filter(_ -> repair));
       var policy =
-          new PolicySpec(
+          new BackupPolicySpec(
               name, volumes, DurationParser.parse(every), kept, copies, concurrency.limit(), delay);
       GroupClient client = shell.client();
       ScheduleCommands.print(
@@ -145,7 +145,7 @@ public final class PolicyCommands {
       if (kept.isPresent())
         RetentionPrinter.print(
             shell,
-            client.volumes().records().keySet().stream()
+            client.volumes().catalogRecords().keySet().stream()
                 .filter(Names.selectorPattern(volumes).asMatchPredicate())
                 .sorted()
                 .toList());
@@ -163,16 +163,16 @@ public final class PolicyCommands {
 
     @Override
     public Integer call() throws Exception {
-      List<PolicySummary> rows = shell.client().schedules().policies();
+      List<BackupPolicySummary> rows = shell.client().schedules().policies();
       shell.output().printList(rows, () -> table(rows));
       return 0;
     }
 
-    private static String table(List<PolicySummary> rows) {
+    private static String table(List<BackupPolicySummary> rows) {
       if (rows.isEmpty()) return "no policies; for examples, see: backstay policy add --help";
       Table table =
           new Table("policy", "volumes", "covers now", "when", "keeps", "copies", "repair after");
-      for (PolicySummary row : rows)
+      for (BackupPolicySummary row : rows)
         table.addRow(
             row.policy(),
             row.volumes(),

@@ -191,7 +191,7 @@ public final class RunCommands {
     @Override
     public Integer call() throws Exception {
       Optional<RecoverWorkflow.ApprovalRequest> question =
-          shell.client().recoveries().questionOfRun(id);
+          shell.client().recoveries().pendingRequestOfRun(id);
       return question.isPresent() ? approveLoss(question.get()) : approveInput();
     }
 

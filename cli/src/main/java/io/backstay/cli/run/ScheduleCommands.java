@@ -43,7 +43,7 @@ public final class ScheduleCommands {
     shell.output().printObject(changed, () -> changed.schedule() + ": " + words + later);
   }
 
-  abstract static class Change extends ShellCommand {
+  abstract static class ScheduleChangeCommand extends ShellCommand {
     @Parameters(paramLabel = "NAME", description = "Name of the schedule.")
     String name;
 
@@ -62,7 +62,7 @@ public final class ScheduleCommands {
       name = "pause",
       description = "Pause a schedule. No runs start until you use 'schedule resume'.",
       footer = "  backstay schedule pause offsite")
-  static final class Pause extends Change {
+  static final class Pause extends ScheduleChangeCommand {
     @Override
     ScheduleClient.ChangeResult change(ScheduleClient schedules)
         throws BackstayException, IOException, InterruptedException {
@@ -74,7 +74,7 @@ public final class ScheduleCommands {
       name = "resume",
       description = "Continue after a pause.",
       footer = "  backstay schedule resume offsite")
-  static final class Resume extends Change {
+  static final class Resume extends ScheduleChangeCommand {
     @Override
     ScheduleClient.ChangeResult change(ScheduleClient schedules)
         throws BackstayException, IOException, InterruptedException {
@@ -86,7 +86,7 @@ public final class ScheduleCommands {
       name = "trigger",
       description = "Run a schedule now. Volumes whose last run is still in progress are skipped.",
       footer = "  backstay schedule trigger offsite")
-  static final class Trigger extends Change {
+  static final class Trigger extends ScheduleChangeCommand {
     @Override
     ScheduleClient.ChangeResult change(ScheduleClient schedules)
         throws BackstayException, IOException, InterruptedException {
@@ -98,7 +98,7 @@ public final class ScheduleCommands {
       name = "remove",
       description = "Delete the schedule. The points and copies created by its runs are kept.",
       footer = "  backstay schedule remove offsite")
-  static final class Remove extends Change {
+  static final class Remove extends ScheduleChangeCommand {
     @Override
     ScheduleClient.ChangeResult change(ScheduleClient schedules)
         throws BackstayException, IOException, InterruptedException {

@@ -51,7 +51,7 @@ public final class DrainServerCommand extends ShellCommand {
   @Override
   public Integer call() throws Exception {
     var input = new DrainWorkflow.Input(server, to, acceptGap);
-    if (!dryRun.isSet()) return run(input, detach.stay());
+    if (!dryRun.isSet()) return run(input, detach.waitMode());
     List<DrainPreview> previews = shell.client().servers().previewDrain(input);
     shell.output().printList(previews, () -> text(previews));
     return 0;

@@ -35,7 +35,7 @@ public final class ListServersCommand extends ShellCommand {
           server.labels().isEmpty() ? null : ServerRecord.formatLabels(server.labels()),
           server.address(),
           server.state(),
-          server.state() == StatusReport.State.UP
+          server.state() == StatusReport.ProcessState.UP
               ? "now"
               : server.lastSeen().map(UnitFormat::time).orElse(null),
           server.volumes().isEmpty() ? null : Names.summarize(server.volumes()));

@@ -3,7 +3,7 @@ package io.backstay.cli.server;
 import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.GroupClient;
-import io.backstay.client.server.DisksInUse;
+import io.backstay.client.server.NbdOutageImpact;
 import io.backstay.client.status.StatusReport;
 import io.backstay.host.LocalGroup;
 import io.backstay.host.group.GroupFile;
@@ -47,16 +47,18 @@ public final class RestartServerCommand extends ShellCommand {
     GroupFile file = group.requireRunning();
     GroupClient client = group.client(file);
     List<String> wanted =
-        names.isEmpty() ? outdatedLocalServers(client.status().reportWithVolumes(), file) : names;
+        names.isEmpty()
+            ? outdatedLocalServers(client.status().reportRequiringVolumeList(), file)
+            : names;
     for (String name : wanted) requireLocal(file, name);
     List<ServerRecord> records =
         file.servers().stream().filter(server -> wanted.contains(server.name())).toList();
     if (!yes)
       new ConfirmationPrompt(shell)
-          .confirmDisconnect(
-              client.servers().disksInUse(records, DisksInUse.OutageKind.RESTART),
+          .confirmClientDisconnect(
+              client.servers().nbdOutageImpact(records, NbdOutageImpact.OutageKind.RESTART),
               "restart " + String.join(", ", wanted));
-    group.controller().restart(wanted, group.connection(), shell::printProgress);
+    group.controller().restartServers(wanted, group.connection(), shell::printProgress);
     print(new Result(wanted, Version.fullVersion()), RestartServerCommand::text);
     return 0;
   }
@@ -72,11 +74,11 @@ public final class RestartServerCommand extends ShellCommand {
 
   /** The outdated servers on this host. Servers on other hosts cannot be restarted from here. */
   public static List<String> outdatedLocalServers(StatusReport report, GroupFile group) {
-    return outdatedServers(report).stream().filter(group::hasServer).toList();
+    return outdatedServers(report).stream().filter(group::hasLocalServer).toList();
   }
 
   private static void requireLocal(GroupFile file, String name) throws BackstayException {
-    if (file.hasServer(name)) return;
+    if (file.hasLocalServer(name)) return;
     throw ErrorCode.UNKNOWN_SERVER
         .exception("there is no server '%s' on this host".formatted(name))
         .attempted("restart " + name)

@@ -54,8 +54,8 @@ public final class ServerCommands {
         .addSubcommand(new RemoveServerCommand().withShell(shell))
         .addSubcommand(new RejoinServerCommand().withShell(shell))
         .addSubcommand(new Run().withShell(shell))
-        .addSubcommand(new Admit().withShell(shell))
-        .addSubcommand(new KeepUp().withShell(shell))
+        .addSubcommand(new AdmitHosts().withShell(shell))
+        .addSubcommand(new RenewCredentials().withShell(shell))
         .addSubcommand(new Supervise().withShell(shell));
   }
 
@@ -119,7 +119,7 @@ public final class ServerCommands {
       name = "admit",
       hidden = true,
       description = "Let invited hosts join; the supervisor runs this command.")
-  static final class Admit extends ShellCommand {
+  static final class AdmitHosts extends ShellCommand {
     @Override
     public Integer call() throws Exception {
       DirectoryOwnerCheck.requireSecure(shell.layout().directory());
@@ -137,7 +137,7 @@ public final class ServerCommands {
       hidden = true,
       description =
           "Renew certificates and recovery kits on other hosts; the supervisor runs this command.")
-  static final class KeepUp extends ShellCommand {
+  static final class RenewCredentials extends ShellCommand {
     @Override
     public Integer call() throws Exception {
       DirectoryOwnerCheck.requireSecure(shell.layout().directory());

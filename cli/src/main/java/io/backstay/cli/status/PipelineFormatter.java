@@ -49,8 +49,8 @@ public final class PipelineFormatter {
 
   /** The text for an unreachable server; empty if the server responded. */
   private static Optional<String> unreachableText(
-      StatusReport.State state, Optional<Instant> since) {
-    if (state == StatusReport.State.UP) return Optional.empty();
+      StatusReport.ProcessState state, Optional<Instant> since) {
+    if (state == StatusReport.ProcessState.UP) return Optional.empty();
     return Optional.of("no answer" + since.map(at -> " since " + UnitFormat.time(at)).orElse(""));
   }
 
@@ -85,7 +85,7 @@ public final class PipelineFormatter {
         .formatted(spool.diffs(), UnitFormat.bytes(spool.bytes()), all.isEmpty() ? "" : "; " + all);
   }
 
-  private static String delivery(PipelineStatus.Delivery delivery) {
+  private static String delivery(PipelineStatus.ArchiveDelivery delivery) {
     if (delivery.diffs() == 0) return delivery.archive() + " has all";
     return "%s lacks %d, %s%s"
         .formatted(
@@ -125,7 +125,7 @@ public final class PipelineFormatter {
             .orElse("");
   }
 
-  private static String chain(PipelineStatus.Chain chain) {
+  private static String chain(PipelineStatus.DiffChainStatus chain) {
     return ", stores %d diffs (%s)%s"
         .formatted(
             chain.diffs(),

@@ -102,7 +102,7 @@ public final class StatusCommand extends ShellCommand {
     return commandError.exit();
   }
 
-  static String servers(StatusReport report) {
+  static String formatServers(StatusReport report) {
     String[] heads = {"server", "role", "pid", "address", "state", "certificate", "disk free"};
     String[] withVersion = Arrays.copyOf(heads, heads.length + 1);
     withVersion[heads.length] = "version";
@@ -144,7 +144,7 @@ public final class StatusCommand extends ShellCommand {
   private static String text(StatusReport report, int rowsMax) {
     StringBuilder text = new StringBuilder();
     text.append("group ").append(report.group()).append(" in ").append(report.directory());
-    text.append("\n\n").append(servers(report));
+    text.append("\n\n").append(formatServers(report));
     for (StatusReport.Server server : report.servers())
       server
           .pool()
@@ -170,7 +170,7 @@ public final class StatusCommand extends ShellCommand {
     text.append("\n\nTemporal: namespace ").append(temporal.namespace());
     if (!temporal.uiUrl().isEmpty()) text.append(", web UI ").append(temporal.uiUrl());
     text.append("\n\n")
-        .append(report.volumes().size() > rowsMax ? summary(report) : volumes(report));
+        .append(report.volumes().size() > rowsMax ? summary(report) : formatVolumes(report));
     scrubs(report).ifPresent(line -> text.append("\n\n").append(line));
     int deleted = report.deleted().size();
     report.deleted().stream()
@@ -213,15 +213,16 @@ public final class StatusCommand extends ShellCommand {
             trash.gid().map(gid -> " --gid " + gid).orElse(""));
   }
 
-  private static String state(StatusReport.State state, Optional<Instant> since) {
+  private static String state(StatusReport.ProcessState state, Optional<Instant> since) {
     // For an unreachable server, show when this command last reached it.
-    String word = state == StatusReport.State.UNKNOWN ? ", last seen " : " since ";
+    String word = state == StatusReport.ProcessState.UNKNOWN ? ", last seen " : " since ";
     return state + since.map(moment -> word + UnitFormat.time(moment)).orElse("");
   }
 
   private static String summary(StatusReport report) {
     List<StatusReport.Volume> volumes = report.volumes();
-    Map<StatusReport.Protection, Integer> counts = new EnumMap<>(StatusReport.Protection.class);
+    Map<StatusReport.ProtectionLevel, Integer> counts =
+        new EnumMap<>(StatusReport.ProtectionLevel.class);
     volumes.forEach(volume -> counts.merge(volume.protection(), 1, Integer::sum));
     List<StatusReport.Volume> urgent = HealthReport.unhealthyVolumes(volumes);
     StringBuilder text =
@@ -244,7 +245,7 @@ public final class StatusCommand extends ShellCommand {
     return text.append("to list all volumes: backstay status --all").toString();
   }
 
-  public static String volumes(StatusReport report) {
+  public static String formatVolumes(StatusReport report) {
     if (report.volumes().isEmpty())
       return report.catalogConfirmed().isPresent()
           ? "no volumes yet; to add one: backstay volume add --help"
@@ -276,7 +277,7 @@ public final class StatusCommand extends ShellCommand {
               .newestRestorable()
               .map(point -> "gid %d, %s".formatted(point.gid(), UnitFormat.time(point.time())))
               .orElse(null),
-          ageText(volume),
+          newestPointAgeText(volume),
           replicasText(volume));
       for (StatusReport.Standby standby : volume.standbys())
         standbys
@@ -330,7 +331,7 @@ public final class StatusCommand extends ShellCommand {
     for (PipelineStatus.ArchiveStage copy : copies(volume).toList()) {
       if (copy.server().equals(volume.primary())) continue;
       String age =
-          copy.state() == StatusReport.State.UP
+          copy.state() == StatusReport.ProcessState.UP
               ? copy.ageSeconds().map(DurationFormatter::format).orElse("no restorable point")
               : "unknown";
       others.add(
@@ -340,8 +341,8 @@ public final class StatusCommand extends ShellCommand {
   }
 
   /** The age of the newest restorable point, or the reason why it is not known. */
-  public static String ageText(StatusReport.Volume volume) {
-    if (volume.hops().archive(volume.primary()).state() != StatusReport.State.UP)
+  public static String newestPointAgeText(StatusReport.Volume volume) {
+    if (volume.hops().archive(volume.primary()).state() != StatusReport.ProcessState.UP)
       return "unknown"
           + volume.unknownSince().map(since -> ", last seen " + UnitFormat.time(since)).orElse("");
     return volume

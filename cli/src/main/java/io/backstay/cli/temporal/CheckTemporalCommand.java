@@ -40,14 +40,15 @@ public final class CheckTemporalCommand extends ShellCommand {
   @Override
   public Integer call() throws Exception {
     GroupLayout layout = shell.layout();
-    GroupFile group = shell.group();
-    OperatorCredentials member = OperatorCredentials.ofMember(layout, group);
+    GroupFile group = shell.requireRunningGroup();
+    OperatorCredentials member = OperatorCredentials.forTemporalClient(layout, group);
     GroupFile.TemporalEndpoint place =
         address.isPresent() ? options.endpoint(address.get(), layout, group) : group.temporal();
     TemporalClientConfig access =
         address.isPresent()
-            ? options.access(place, member)
-            : member.temporalAccess(layout, shell.localGroup().connection().resolveTemporal(group));
+            ? options.clientConfig(place, member)
+            : member.temporalClientConfig(
+                layout, shell.localGroup().connection().withCurrentTemporalAddress(group));
     Result result =
         new Result(
             place.address(),

@@ -65,12 +65,12 @@ public final class MoveTemporalCommand extends ShellCommand {
   @Override
   public Integer call() throws Exception {
     GroupLayout layout = shell.layout();
-    GroupFile group = shell.group();
+    GroupFile group = shell.requireRunningGroup();
     if (options.isEncrypted() && group.temporal().payloadKey().isEmpty())
       requireNoRemoteWorkers(layout, group);
     GroupFile.TemporalEndpoint place = options.endpoint(address, layout, group);
     byte[] authority = Files.readAllBytes(options.caFile());
-    requireReady(place, group, OperatorCredentials.ofMember(layout, group));
+    requireReady(place, group, OperatorCredentials.forTemporalClient(layout, group));
     GroupController processes = shell.localGroup().controller();
     if (group.isFirstHost()) activate(group, place);
     if (!place.equals(group.temporal()))
@@ -105,8 +105,8 @@ public final class MoveTemporalCommand extends ShellCommand {
 
   private static List<ServerRecord> remoteWorkers(GroupConnection connection, GroupFile group)
       throws IOException, InterruptedException {
-    return connection.servers(group).catalog().servers(Role.WORKER).stream()
-        .filter(worker -> !group.hasServer(worker.name()))
+    return connection.serverRpc(group).catalog().servers(Role.WORKER).stream()
+        .filter(worker -> !group.hasLocalServer(worker.name()))
         .toList();
   }
 
@@ -114,7 +114,7 @@ public final class MoveTemporalCommand extends ShellCommand {
   private void requireReady(
       GroupFile.TemporalEndpoint place, GroupFile group, OperatorCredentials member)
       throws BackstayException, IOException, InterruptedException {
-    TemporalClientConfig access = options.access(place, member);
+    TemporalClientConfig access = options.clientConfig(place, member);
     for (int tries = 1; ; tries++) {
       Optional<TemporalValidator.Finding> bad =
           shell.localGroup().checkTemporal(access, place.namespace()).stream()
@@ -150,7 +150,7 @@ public final class MoveTemporalCommand extends ShellCommand {
   private void activate(GroupFile group, GroupFile.TemporalEndpoint place)
       throws IOException, BackstayException, InterruptedException {
     try (GroupConnection connection = new GroupConnection(shell.layout(), shell.env())) {
-      ServerRpc servers = connection.servers(group);
+      ServerRpc servers = connection.serverRpc(group);
       Membership now = NodeListEditor.readMembership(servers);
       if (!now.active().flatMap(ActiveHost::external).equals(place.externalAddress()))
         servers.send(
@@ -158,7 +158,7 @@ public final class MoveTemporalCommand extends ShellCommand {
             new SetActiveHost(
                 new ActiveHost(
                     now.activeNode().orElseThrow().name(),
-                    now.generation() + 1,
+                    now.activeHostGeneration() + 1,
                     place.externalAddress())));
       if (group
           .temporal()
@@ -166,7 +166,7 @@ public final class MoveTemporalCommand extends ShellCommand {
           .filter(former -> !place.externalAddress().equals(Optional.of(former)))
           .isEmpty()) return;
       try {
-        connection.runs(group).leaveNamespace(servers);
+        connection.runClient(group).leaveNamespace(servers);
       } catch (UnreachableException e) {
         shell.printProgress(
             "the former server does not answer. If it returns, delete its namespace %s; no worker uses it any more"

@@ -4,7 +4,7 @@ import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.OperatorCredentials;
 import io.backstay.net.HostPort;
-import io.backstay.worker.PayloadKey;
+import io.backstay.worker.PayloadCipher;
 import io.backstay.worker.TemporalClientConfig;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -61,7 +61,7 @@ final class TemporalClusterOptions {
     Optional<String> present = group.temporal().payloadKey();
     return present.isPresent()
         ? present.get()
-        : PayloadKey.deriveSecret(Files.readAllBytes(layout.caDirectory().resolve("ca.key")));
+        : PayloadCipher.deriveSecret(Files.readAllBytes(layout.caDirectory().resolve("ca.key")));
   }
 
   /**
@@ -77,12 +77,12 @@ final class TemporalClusterOptions {
   }
 
   /** Connects with the certificate of a group member. */
-  TemporalClientConfig access(GroupFile.TemporalEndpoint place, OperatorCredentials member) {
+  TemporalClientConfig clientConfig(GroupFile.TemporalEndpoint place, OperatorCredentials member) {
     return new TemporalClientConfig(
         place.address(),
         Optional.of(
             new TemporalClientConfig.TlsIdentity(member.certificate(), member.key(), caFile())),
         place.cluster().orElseThrow(),
-        place.payloadKey().map(PayloadKey::new));
+        place.payloadKey().map(PayloadCipher::new));
   }
 }

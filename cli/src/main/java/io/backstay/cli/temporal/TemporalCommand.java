@@ -51,14 +51,15 @@ public final class TemporalCommand implements Callable<Integer> {
   public Integer call() throws Exception {
     if (arguments.isEmpty())
       throw new IllegalArgumentException("specify a command for the Temporal CLI; see --help");
-    GroupFile group = shell.group();
+    GroupFile group = shell.requireRunningGroup();
     List<String> line = new ArrayList<>();
     line.add(TemporalServerSetup.recordedBinary(shell.layout()).orElse("temporal"));
     line.addAll(arguments);
     ProcessBuilder program = new ProcessBuilder(line).inheritIO();
     TemporalClientConfig access =
         OperatorCredentials.of(shell.layout())
-            .temporalAccess(shell.layout(), shell.localGroup().connection().resolveTemporal(group));
+            .temporalClientConfig(
+                shell.layout(), shell.localGroup().connection().withCurrentTemporalAddress(group));
     program.environment().put("TEMPORAL_ADDRESS", access.address());
     program.environment().put("TEMPORAL_NAMESPACE", group.temporal().namespace());
     program.environment().putAll(access.cliEnvironment());

@@ -84,11 +84,11 @@ public final class AotTraining {
       throws IOException, InterruptedException, BackstayException {
     GroupFile group = new GroupSetup(layout, env).create(GroupOptions.DEFAULT);
     try (GroupConnection connection = new GroupConnection(layout, env)) {
-      TrainingGroup servers = start(layout, group, connection);
+      AotTrainingGroup servers = start(layout, group, connection);
       String place = PathPermission.hostPath(group.host(), source.toString());
       new GrantIssuer(connection.client(group).connection())
           .permitPaths(PlainVolumeWorkload.NAME, List.of(place));
-      new PlainVolumeWorkload(servers, source, layout.restoresDirectory()).run();
+      new PlainVolumeWorkload(servers, source, layout.unsignedRestoresDirectory()).run();
       new LoggedVolumeWorkload(servers).run();
     }
     new ScratchGroup(commands, Map.of(), layout.directory(), env).run("status");
@@ -109,10 +109,10 @@ public final class AotTraining {
     }
   }
 
-  private TrainingGroup start(GroupLayout layout, GroupFile group, GroupConnection connection)
+  private AotTrainingGroup start(GroupLayout layout, GroupFile group, GroupConnection connection)
       throws IOException, InterruptedException, BackstayException {
     for (Role role : kind.roles()) serve(layout, group.servers(role).getFirst().name());
-    TrainingGroup started = new TrainingGroup(group, connection.servers(group), env);
+    AotTrainingGroup started = new AotTrainingGroup(group, connection.serverRpc(group), env);
     started.registerServers();
     return started;
   }

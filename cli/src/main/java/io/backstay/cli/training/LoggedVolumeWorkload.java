@@ -28,10 +28,10 @@ final class LoggedVolumeWorkload {
 
   private static final int DEPTH = 16;
 
-  private final TrainingGroup group;
+  private final AotTrainingGroup group;
   private final SplittableRandom random = new SplittableRandom(2);
 
-  LoggedVolumeWorkload(TrainingGroup group) {
+  LoggedVolumeWorkload(AotTrainingGroup group) {
     this.group = group;
   }
 

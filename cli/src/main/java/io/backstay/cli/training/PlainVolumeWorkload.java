@@ -21,14 +21,14 @@ final class PlainVolumeWorkload {
   private static final int MIB = 1 << 20;
   private static final int SIZE_MIB = 4;
 
-  private final TrainingGroup group;
+  private final AotTrainingGroup group;
   private final Path source;
   private final Path restores;
 
   /**
    * @param restores a directory that restores can write to without a grant
    */
-  PlainVolumeWorkload(TrainingGroup group, Path source, Path restores) {
+  PlainVolumeWorkload(AotTrainingGroup group, Path source, Path restores) {
     this.group = group;
     this.source = source;
     this.restores = restores;

@@ -4,7 +4,7 @@ import io.backstay.cli.command.RetentionPrinter;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.SizeConverter;
-import io.backstay.client.schedule.PolicySpec;
+import io.backstay.client.schedule.BackupPolicySpec;
 import io.backstay.client.schedule.RetentionShorthand;
 import io.backstay.client.vm.AddVmRequest;
 import io.backstay.model.Names;
@@ -100,11 +100,11 @@ final class AddVmCommand extends ShellCommand {
         description = "Archives that receive a copy of each point.")
     private List<String> copies = List.of();
 
-    PolicySpec toPolicy(String name, String volumes) {
+    BackupPolicySpec toPolicy(String name, String volumes) {
       Optional<RetentionPolicy> kept =
           Optional.ofNullable(keep)
               .map(text -> RetentionShorthand.parse(text, ZoneId.systemDefault()));
-      return new PolicySpec(
+      return new BackupPolicySpec(
           name,
           volumes,
           DurationParser.parse(interval),

@@ -6,7 +6,7 @@ import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.LocalTimeFormat;
 import io.backstay.cli.terminal.UnitFormat;
-import io.backstay.client.vm.RestoreVmRequest;
+import io.backstay.client.vm.VmRestoreOptions;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.VmRestorePreview;
@@ -125,7 +125,7 @@ final class RestoreVmCommand extends ShellCommand {
   @Override
   public Integer call() throws Exception {
     var request =
-        new RestoreVmRequest(
+        new VmRestoreOptions(
             name,
             Optional.ofNullable(newName),
             inPlace,
@@ -140,7 +140,7 @@ final class RestoreVmCommand extends ShellCommand {
             without,
             Optional.ofNullable(format),
             devices);
-    RestoreVmRequest.PreparedRestore prepared = shell.client().vms().previewRestore(request);
+    VmRestoreOptions.PreparedRestore prepared = shell.client().vms().previewRestore(request);
     if (dryRun.isSet()) {
       VmRestorePreview preview =
           prepared
@@ -153,10 +153,10 @@ final class RestoreVmCommand extends ShellCommand {
     confirm(questions(prepared));
     if (prepared.replaces().isPresent())
       shell.client().runs().terminate(prepared.input().workflowId());
-    return run(prepared.input(), detach.stay());
+    return run(prepared.input(), detach.waitMode());
   }
 
-  private static String text(RestoreVmRequest.PreparedRestore prepared, VmRestorePreview preview) {
+  private static String text(VmRestoreOptions.PreparedRestore prepared, VmRestorePreview preview) {
     List<String> lines = new ArrayList<>();
     lines.add(
         "would restore %s on %s to %s"
@@ -177,7 +177,7 @@ final class RestoreVmCommand extends ShellCommand {
   }
 
   /** What the operator has not asked for, and must agree to. */
-  private static List<String> questions(RestoreVmRequest.PreparedRestore prepared) {
+  private static List<String> questions(VmRestoreOptions.PreparedRestore prepared) {
     List<String> lines = new ArrayList<>();
     prepared
         .copyReason()

@@ -227,7 +227,7 @@ public final class AddVolumeCommand extends ShellCommand {
     if (log != null && volumes.size() > 1)
       throw new IllegalArgumentException(
           "--log cannot be used with several volumes: each" + " volume needs its own log");
-    GroupFile group = shell.group();
+    GroupFile group = shell.requireRunningGroup();
     List<AddVolumeWorkflow.Input> inputs =
         volumes.stream().map(argument -> input(group, wanted, argument)).toList();
     boolean isSeveral = inputs.size() > 1 || !devices.isEmpty();

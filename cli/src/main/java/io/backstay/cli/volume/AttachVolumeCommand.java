@@ -58,11 +58,11 @@ final class AttachVolumeCommand extends VolumeCommand {
       throws BackstayException, IOException, InterruptedException {
     String volume = wanted.volume();
     VolumeClient volumes = shell.client().volumes();
-    LocalAttachment local = shell.attachments().forVolume(volumes.record(volume));
-    local.attach(wanted, volumes.servedVolume(volume, null)::attach);
+    LocalAttachment local = shell.attachments().forVolume(volumes.catalogRecord(volume));
+    local.attach(wanted, volumes.servedVolumeClient(volume, null)::attach);
     AttachmentStatus status =
         volumes
-            .servedVolume(volume, null)
+            .servedVolumeClient(volume, null)
             .attachment()
             .orElseThrow(() -> new IOException(volume + " was detached in the meantime"));
     if (status.driver().equals(Optional.of(AttachmentStatus.Driver.FUSE)))

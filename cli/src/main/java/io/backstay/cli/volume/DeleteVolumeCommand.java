@@ -55,7 +55,7 @@ public final class DeleteVolumeCommand extends VolumeCommand {
       return 0;
     }
     PreconditionErrors.requireNone(effect.obstacles());
-    client.runs().requireAvailable();
+    client.runs().requireCanStartRuns();
     shell.output().printMessage(text(effect));
     String what = "all restorable points of " + volume + (deleteData ? " and its data" : "");
     if (!yes.isSet()) new ConfirmationPrompt(shell).confirm(volume, what);

@@ -41,8 +41,8 @@ final class DetachVolumeCommand extends VolumeCommand {
 
   /** A mistyped name, or the wrong host, must not look like a volume that is already detached. */
   private void requireLocalVolume() throws BackstayException, IOException, InterruptedException {
-    String storage = shell.client().volumes().record(volume).storage();
-    if (!shell.group().hasServer(storage))
+    String storage = shell.client().volumes().catalogRecord(volume).storage();
+    if (!shell.requireRunningGroup().hasLocalServer(storage))
       throw AttachmentRegistry.wrongHostError(storage + " is on another host");
   }
 
@@ -50,13 +50,13 @@ final class DetachVolumeCommand extends VolumeCommand {
       throws BackstayException, IOException, InterruptedException {
     if (!force) {
       if (attachment.managedMountPoint().isPresent()) UnmountCheck.requireResponsive(shell, volume);
-      attachment.release();
+      attachment.unmountAndRequireUnused();
     }
     attachment.detach(storage -> {
       if (!force) return;
       shell.printProgress(
           storage + " is frozen and blocks the device; killing it, so that it is restarted");
-      shell.localGroup().controller().kill(storage);
+      shell.localGroup().controller().killProcess(storage);
     });
   }
 }

@@ -39,7 +39,7 @@ final class HookOptions {
       throws IOException, BackstayException, InterruptedException {
     if (removes && (before != null || after != null))
       throw new IllegalArgumentException("--remove-hooks cannot be combined with other options");
-    VolumeRecord record = shell.client().volumes().record(volume);
+    VolumeRecord record = shell.client().volumes().catalogRecord(volume);
     HookRegistry hooks = hooks(shell, record);
     Hook base = removes ? none(record) : find(hooks, record);
     Hook changed =
@@ -54,7 +54,7 @@ final class HookOptions {
 
   static Hook current(Shell shell, String volume)
       throws IOException, BackstayException, InterruptedException {
-    VolumeRecord record = shell.client().volumes().record(volume);
+    VolumeRecord record = shell.client().volumes().catalogRecord(volume);
     return find(hooks(shell, record), record);
   }
 

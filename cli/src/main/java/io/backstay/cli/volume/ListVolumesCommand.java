@@ -29,12 +29,12 @@ final class ListVolumesCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    StatusReport report = shell.client().status().reportWithVolumes();
+    StatusReport report = shell.client().status().reportRequiringVolumeList();
     if (deleted) {
       shell.output().printList(report.deleted(), () -> table(report.deleted()));
       return 0;
     }
-    shell.output().printList(report.volumes(), () -> StatusCommand.volumes(report));
+    shell.output().printList(report.volumes(), () -> StatusCommand.formatVolumes(report));
     return PartialResultWarning.report(
         shell.output(), unreachableServers(report), "list the volumes");
   }

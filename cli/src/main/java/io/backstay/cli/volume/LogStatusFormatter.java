@@ -8,7 +8,7 @@ import io.backstay.policy.DurationFormatter;
 final class LogStatusFormatter {
   private LogStatusFormatter() {}
 
-  static String format(StatusReport.Log log) {
+  static String format(StatusReport.WriteLogStatus log) {
     return "%s of %s used, growing by %s/s%s, session %d, %s"
         .formatted(
             UnitFormat.bytes(log.usedBytes()),
@@ -21,7 +21,7 @@ final class LogStatusFormatter {
             protectionText(log));
   }
 
-  private static String protectionText(StatusReport.Log log) {
+  private static String protectionText(StatusReport.WriteLogStatus log) {
     if (log.discarded().isPresent())
       return "discarded at " + UnitFormat.time(log.discarded().get());
     if (!log.protectedNow()) return "not sent to an archive";

@@ -30,9 +30,9 @@ final class RetireVolumeCommand extends VolumeCommand {
   public Integer call() throws Exception {
     var input = new DeleteVolumeWorkflow.Input(volume, null, true);
     GroupClient client = shell.client();
-    DeleteVolumePlan.requireRetirable(client.volumes().record(volume));
+    DeleteVolumePlan.requireRetirable(client.volumes().catalogRecord(volume));
     PreconditionErrors.requireNone(client.volumes().previewDelete(input).obstacles());
-    client.runs().requireAvailable();
+    client.runs().requireCanStartRuns();
     if (!yes.isSet()) confirm();
     print(new RunPrinter(shell).follow(client.runs().start(input)), run -> text(run.result()));
     return 0;

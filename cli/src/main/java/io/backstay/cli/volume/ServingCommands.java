@@ -24,7 +24,7 @@ abstract sealed class ServingCommands extends VolumeCommand {
   private String storage;
 
   static void addTo(CommandLine line, Shell shell) {
-    for (ServingCommands command : List.of(new Stop(), new Start(), new Reset(), new Accept()))
+    for (ServingCommands command : List.of(new Stop(), new Start(), new Reset(), new AcceptLoss()))
       line.addSubcommand(command.withShell(shell));
   }
 
@@ -35,7 +35,7 @@ abstract sealed class ServingCommands extends VolumeCommand {
   @Override
   public Integer call() throws Exception {
     ServedVolumeClient.ServingState served =
-        change(shell.client().volumes().servedVolume(volume, storage));
+        change(shell.client().volumes().servedVolumeClient(volume, storage));
     return print(served, ServingCommands::text).error().isPresent() ? CommandError.EXIT_FAILED : 0;
   }
 
@@ -64,7 +64,8 @@ abstract sealed class ServingCommands extends VolumeCommand {
     ServedVolumeClient.ServingState change(ServedVolumeClient serving)
         throws BackstayException, IOException, InterruptedException {
       if (!yes)
-        new ConfirmationPrompt(shell).confirmDisconnect(serving.clients(), "stop " + volume);
+        new ConfirmationPrompt(shell)
+            .confirmClientDisconnect(serving.stopImpact(), "stop " + volume);
       return serving.stop();
     }
   }
@@ -111,7 +112,7 @@ abstract sealed class ServingCommands extends VolumeCommand {
               + " even though it is older than the backups. Use this only if 'backstay status'"
               + " tells you to. Asks you to type the volume's name.",
       footer = "  backstay volume accept-loss vol0")
-  static final class Accept extends ServingCommands {
+  static final class AcceptLoss extends ServingCommands {
     @Mixin private YesOption yes;
 
     @Override

@@ -29,7 +29,7 @@ public final class StandbyCommands {
         .addSubcommand(new Promote().withShell(shell));
   }
 
-  private abstract static class Change extends VolumeCommand {
+  private abstract static class StandbyChangeCommand extends VolumeCommand {
     @Option(
         names = "--server",
         required = true,
@@ -54,7 +54,7 @@ public final class StandbyCommands {
         "  backstay volume standby add vol0 --server s1",
         "  backstay volume standby add vol0 --server s1 --device /dev/sdb"
       })
-  static final class Add extends Change {
+  static final class Add extends StandbyChangeCommand {
     @Option(
         names = "--device",
         paramLabel = "PATH",
@@ -79,7 +79,7 @@ public final class StandbyCommands {
         "  backstay volume standby remove vol0 --server s1",
         "  backstay volume standby remove vol0 --server s1 --gone     s1 will never come back"
       })
-  static final class Remove extends Change {
+  static final class Remove extends StandbyChangeCommand {
     @Option(
         names = "--gone",
         description = "Remove a permanently lost server without contacting it.")

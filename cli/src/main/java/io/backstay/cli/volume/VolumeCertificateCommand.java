@@ -87,7 +87,7 @@ final class VolumeCertificateCommand extends ShellCommand {
       throw new IllegalArgumentException(
           "--days %d: a certificate can be valid for 1 to %d days".formatted(days, DAYS_MAX));
     }
-    GroupFile group = shell.group();
+    GroupFile group = shell.requireRunningGroup();
     NbdClientTlsFiles files = new NbdClientTlsFiles(directory.toAbsolutePath().normalize());
     List<VolumeAccess> usable = new ArrayList<>();
     Map<String, Long> createdVersion = new HashMap<>();
@@ -104,7 +104,7 @@ final class VolumeCertificateCommand extends ShellCommand {
 
   private VolumeRecord requireServedVolume(String volume)
       throws BackstayException, IOException, InterruptedException {
-    VolumeRecord record = shell.client().volumes().record(volume);
+    VolumeRecord record = shell.client().volumes().catalogRecord(volume);
     if (record.kind() == VolumeKind.LOGGED) return record;
     throw ErrorCode.NEEDS_LOG
         .exception("Backstay does not serve plain volumes")
@@ -115,7 +115,7 @@ final class VolumeCertificateCommand extends ShellCommand {
       throws IOException, BackstayException {
     try {
       return CertificateAuthority.open(shell.layout().caDirectory(), group.group(), shell.env())
-          .issueClient(client, createdVersion, Period.ofDays(days), files)
+          .issueNbdClient(client, createdVersion, Period.ofDays(days), files)
           .getNotAfter()
           .toInstant();
     } catch (FileAlreadyExistsException e) {
@@ -134,8 +134,9 @@ final class VolumeCertificateCommand extends ShellCommand {
       throws BackstayException, IOException, InterruptedException {
     Optional<NbdAddress> address = NbdAddress.of(shell.layout(), record.storage());
     if (address.isEmpty()) return Optional.empty();
-    Optional<String> served = shell.client().volumes().servedVolume(record.volume(), null).nbdUri();
-    String export = served.map(NbdClient::exportName).orElse(record.volume());
+    Optional<String> served =
+        shell.client().volumes().servedVolumeClient(record.volume(), null).nbdUri();
+    String export = served.map(NbdClient::parseExportName).orElse(record.volume());
     return Optional.of(address.get().uri(export, files.directory()));
   }
 

@@ -80,9 +80,9 @@ public final class VolumeCommands {
                   volume.name(),
                   volume.kind().externalName(),
                   UnitFormat.bytes(volume.sizeBytes()),
-                  StatusReport.describeState(volume.state(), volume.nbdUri().isPresent())));
+                  StatusReport.describeVolumeState(volume.state(), volume.nbdUri().isPresent())));
       lines.add("  protected: " + volume.protection().description());
-      lines.add("  age:      " + StatusCommand.ageText(volume));
+      lines.add("  age:      " + StatusCommand.newestPointAgeText(volume));
       volume
           .proven()
           .ifPresent(
@@ -123,11 +123,11 @@ public final class VolumeCommands {
     /** With a plain URI, QEMU reports I/O errors whenever the storage server restarts. */
     private static String reconnectOptions(String uri) {
       return "to survive restarts, use driver=nbd,export=%s,reconnect-delay=86400"
-          .formatted(NbdClient.exportName(uri));
+          .formatted(NbdClient.parseExportName(uri));
     }
 
     private static String notServed(StatusReport.Volume volume) {
-      return volume.state().equals(StatusReport.State.UNKNOWN.name())
+      return volume.state().equals(StatusReport.ProcessState.UNKNOWN.name())
           ? "unknown, %s does not answer".formatted(volume.storage())
           : "not served";
     }
@@ -175,7 +175,7 @@ public final class VolumeCommands {
     private void explain() throws InterruptedException {
       ServedVolumeClient serving;
       try {
-        serving = shell.client().volumes().servedVolume(volume, null);
+        serving = shell.client().volumes().servedVolumeClient(volume, null);
       } catch (BackstayException | IOException e) {
         return; // It is a plain volume, or its server has just stopped. The resize has succeeded.
       }

@@ -112,10 +112,10 @@ class GuestfsApplianceIT {
 
   private final ProgramRunner programRunner = new ProgramRunner(System.getenv("PATH"));
   private final FileSystemProvider fileSystems =
-      new GuestFileSystems(programRunner, Env.system(), "appliance", 1);
+      new GuestFileSystemProvider(programRunner, Env.system(), "appliance", 1);
   private Path directory;
   private ServedDisk served;
-  private FileSystemProvider.Disk files;
+  private FileSystemProvider.GuestDisk files;
 
   @BeforeAll
   void serve(@TempDir Path given) throws Exception {
@@ -160,7 +160,7 @@ class GuestfsApplianceIT {
   }
 
   private static void assertRefused(
-      ErrorCode code, FileSystemProvider.Disk disk, String path, String partition) {
+      ErrorCode code, FileSystemProvider.GuestDisk disk, String path, String partition) {
     assertThatThrownBy(() -> disk.find(path, partition, 1000))
         .asInstanceOf(type(BackstayException.class))
         .satisfies(e -> assertThat(e.error().code()).isEqualTo(code));

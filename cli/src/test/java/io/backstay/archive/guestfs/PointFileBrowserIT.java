@@ -47,7 +47,7 @@ class PointFileBrowserIT {
   private final ProgramRunner programRunner = new ProgramRunner(System.getenv("PATH"));
   private Path directory;
   private ServedDisk served;
-  private FileSystemProvider.Disk files;
+  private FileSystemProvider.GuestDisk files;
 
   @BeforeAll
   void serve(@TempDir Path given) throws Exception {
@@ -125,7 +125,7 @@ class PointFileBrowserIT {
             "unshare",
             "partx",
             "7zz")) Files.createSymbolicLink(bin.resolve(name), Path.of(programRunner.path(name)));
-    return new GuestFileSystems(new ProgramRunner(bin.toString()), Env.system(), "test");
+    return new GuestFileSystemProvider(new ProgramRunner(bin.toString()), Env.system(), "test");
   }
 
   private void assertRefused(ErrorCode code, String path, String partition) {

@@ -11,14 +11,15 @@ import java.time.Duration;
 
 /** Serves a disk as an archive serves a point. */
 final class ServedDisk implements AutoCloseable {
-  final FileSystemProvider.Disk files;
+  final FileSystemProvider.GuestDisk files;
   private final Process server;
 
   /** Never starts an appliance, which would take too long for these tests. */
   ServedDisk(Path disk) throws Exception {
     this(
         disk,
-        new GuestFileSystems(new ProgramRunner(System.getenv("PATH")), Env.system(), "test", 0));
+        new GuestFileSystemProvider(
+            new ProgramRunner(System.getenv("PATH")), Env.system(), "test", 0));
   }
 
   ServedDisk(Path disk, FileSystemProvider fileSystems) throws Exception {
@@ -30,7 +31,7 @@ final class ServedDisk implements AutoCloseable {
     files = fileSystems.open("nbd+unix:///?socket=" + socket);
   }
 
-  static FileExtractor.CopyResult extract(FileSystemProvider.Disk from, String path, Path to)
+  static FileExtractor.CopyResult extract(FileSystemProvider.GuestDisk from, String path, Path to)
       throws Exception {
     FileSystemProvider.LookupResult lookupResult = from.find(path, null, 1);
     String name = path.substring(path.lastIndexOf('/') + 1);

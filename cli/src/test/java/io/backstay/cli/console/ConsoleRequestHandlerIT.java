@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.backstay.activity.MemoryServers;
 import io.backstay.authority.Signer;
 import io.backstay.client.connection.ClientConnection;
-import io.backstay.client.console.ConsoleClient;
+import io.backstay.client.console.AccessTokenClient;
 import io.backstay.client.console.ConsoleRequestHandler;
 import io.backstay.client.console.ConsoleRunStarter;
 import io.backstay.client.console.TemporalLinks;
@@ -18,11 +18,11 @@ import io.backstay.model.AuditEntry;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Role;
-import io.backstay.model.RunAction;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ScheduleRecord.Recurrence;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.SignedContent;
+import io.backstay.model.TokenRunKind;
 import io.backstay.platform.DeviceProvider;
 import io.backstay.platform.Env;
 import io.backstay.platform.ForwardingEnv;
@@ -115,11 +115,11 @@ class ConsoleRequestHandlerIT {
         Optional.of(new TemporalLinks("http://127.0.0.1:233", "default")));
   }
 
-  private ConsoleClient.IssuedToken token(String volumes, Right... rights) throws Exception {
+  private AccessTokenClient.IssuedToken token(String volumes, Right... rights) throws Exception {
     return group
         .console()
         .issueToken(
-            new ConsoleClient.TokenRequest("bob", Set.of(rights), volumes, Optional.empty()));
+            new AccessTokenClient.TokenRequest("bob", Set.of(rights), volumes, Optional.empty()));
   }
 
   private HttpResult get(String volumes, String path) throws Exception {
@@ -148,7 +148,7 @@ class ConsoleRequestHandlerIT {
     assertThatThrownBy(() ->
             workers
                 .get("w0")
-                .handle(new Command.StartRun(token, "vol0", RunAction.BACKUP, Optional.empty())))
+                .handle(new Command.StartRun(token, "vol0", TokenRunKind.BACKUP, Optional.empty())))
         .isInstanceOfSatisfying(
             BackstayException.class,
             e -> {
@@ -157,13 +157,13 @@ class ConsoleRequestHandlerIT {
             });
   }
 
-  private SignedContent signed(ConsoleClient.IssuedToken token) {
+  private SignedContent signed(AccessTokenClient.IssuedToken token) {
     return group.signer().sign(Cbor.write(token.claims()));
   }
 
   @Test
   void theWorkerItselfChecksTheToken() throws Exception {
-    ConsoleClient.IssuedToken good = token("vol0", Right.RUN, Right.SEE);
+    AccessTokenClient.IssuedToken good = token("vol0", Right.RUN, Right.SEE);
     SignedContent narrow = signed(token("payroll", Right.RUN));
 
     assertWorkerRefuses(
@@ -185,7 +185,7 @@ class ConsoleRequestHandlerIT {
   @Test
   void anActionIsRefusedForTenMinutesEvenByARestartedWorker() throws Exception {
     assertThat(begin("verify", "vol0").status()).isEqualTo(202);
-    runs.terminate(runs.find("console/vol0/verify"), "test");
+    runs.terminate(runs.requireLatestRun("console/vol0/verify"), "test");
     workers.clear();
     workers.put("w1", worker());
     group.later = Duration.ofMinutes(9);
@@ -387,8 +387,8 @@ class ConsoleRequestHandlerIT {
     }
 
     @Override
-    public String catalogName() {
-      return group.catalogName();
+    public String firstCatalogNodeName() {
+      return group.firstCatalogNodeName();
     }
 
     @Override

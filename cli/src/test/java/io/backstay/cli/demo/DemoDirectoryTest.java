@@ -21,8 +21,8 @@ class DemoDirectoryTest {
   void aLinkIsNotTreatedAsALeftoverRuleU5() throws IOException {
     Path demo = Files.createDirectory(temporary.resolve("backstay-demo-1"));
     Files.writeString(demo.resolve("backstay-demo"), NOBODY);
-    assertThat(DemoDirectory.isLeftover(demo)).isTrue();
+    assertThat(DemoDirectory.isLeftoverDemo(demo)).isTrue();
     Path link = Files.createSymbolicLink(temporary.resolve("backstay-demo-2"), demo);
-    assertThat(DemoDirectory.isLeftover(link)).isFalse();
+    assertThat(DemoDirectory.isLeftoverDemo(link)).isFalse();
   }
 }

@@ -40,7 +40,7 @@ class DiagnosisFormatterTest {
                   Optional.empty(),
                   List.of(new Finding.RejectedRemedy("replicate", "no other archive has it")),
                   List.of(
-                      new Finding.Fallback(
+                      new Finding.ServerLossRemedy(
                           "vol0",
                           "replicate",
                           Optional.of("backstay replica promote vol0 a1"),

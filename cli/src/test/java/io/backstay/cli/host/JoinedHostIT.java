@@ -171,7 +171,7 @@ class JoinedHostIT {
             "h2",
             "127.0.0.1:0",
             Optional.empty(),
-            group.firstCatalogNode().address(),
+            group.firstHostNode().address(),
             files.toString(),
             files.resolve("a1.crt").toString(),
             files.resolve("a1.key").toString(),
@@ -194,11 +194,11 @@ class JoinedHostIT {
   }
 
   private void write(ServerRecord server) throws Exception {
-    operator.servers(group).send("c0", new Command.WriteServer(server, 0));
+    operator.serverRpc(group).send("c0", new Command.WriteServer(server, 0));
   }
 
   private Reply call(Command command) throws Exception {
-    return operator.servers(group).call("c0", command);
+    return operator.serverRpc(group).call("c0", command);
   }
 
   private static X509Certificate read(Path file) throws Exception {
@@ -231,9 +231,9 @@ class JoinedHostIT {
   /** Rule N4. */
   @Test
   void aRemovedHostIsRejectedAlthoughItsCertificateIsValid() throws Exception {
-    archive.dialer().dial("c0", group.firstCatalogNode().address()).close();
+    archive.dialer().dial("c0", group.firstHostNode().address()).close();
     operator.client(group).servers().removeHost("h2");
-    assertThatThrownBy(() -> archive.dialer().dial("c0", group.firstCatalogNode().address()))
+    assertThatThrownBy(() -> archive.dialer().dial("c0", group.firstHostNode().address()))
         .isInstanceOf(UnreachableException.class)
         .hasMessageContaining("a1 does not belong to the group");
   }
@@ -241,10 +241,10 @@ class JoinedHostIT {
   /** Rule U11: the first host is lost with its disks, and only an old kit is left. */
   @Test
   void anOldKitDoesNotRestoreWhatAnotherHostKnowsWasRemoved() throws Exception {
-    operator.servers(group).catalog();
+    operator.serverRpc(group).catalog();
     RecoveryKit old = RecoveryKit.of(layout.directory(), now.now());
-    operator.servers(group).send("c0", new Command.RemoveServer("a0"));
-    archive.servers().catalog();
+    operator.serverRpc(group).send("c0", new Command.RemoveServer("a0"));
+    archive.serverClient().catalog();
     catalog.close();
 
     GroupLayout anew = new GroupLayout(directory.resolve("anew"));
@@ -256,10 +256,10 @@ class JoinedHostIT {
   /** Rule Q15: only a disk of a pool is left, and its kit is older than its copy of the catalog. */
   @Test
   void theCopyOfTheCatalogNextToAKitIsUsed() throws Exception {
-    operator.servers(group).catalog();
+    operator.serverRpc(group).catalog();
     RecoveryKit old = RecoveryKit.of(layout.directory(), now.now());
-    operator.servers(group).send("c0", new Command.RemoveServer("a0"));
-    operator.servers(group).catalog();
+    operator.serverRpc(group).send("c0", new Command.RemoveServer("a0"));
+    operator.serverRpc(group).catalog();
     Path disk = directory.resolve("disk");
     CatalogCopy.load(FileDirectory.openOrCreate(layout.operatorDirectory()))
         .orElseThrow()
@@ -278,7 +278,8 @@ class JoinedHostIT {
   void onlyAnOperatorCanAddAnotherOperator() throws Exception {
     OperatorStore operators = new OperatorStore(layout);
     OperatorList before = operators.list(group.group());
-    new OperatorKeyStore(FileDirectory.openOrCreate(there)).write(OperatorKeyStore.linesOf(before));
+    new OperatorKeyStore(FileDirectory.openOrCreate(there))
+        .write(OperatorKeyStore.toKeyFileLines(before));
     CertificateAuthority authority =
         CertificateAuthority.open(layout.caDirectory(), group.group(), now);
     CertificateFiles files = authority.issueSigning("alice", Role.OPERATOR, directory);
@@ -299,7 +300,7 @@ class JoinedHostIT {
   }
 
   private void change(SignedContent list) throws Exception {
-    operator.servers(group).send("a1", new Command.ChangeOperators(list));
+    operator.serverRpc(group).send("a1", new Command.ChangeOperators(list));
   }
 
   /**
@@ -308,7 +309,7 @@ class JoinedHostIT {
    */
   @Test
   void serversDoNotAcceptTheWebUiCertificateAsAnOperator() throws Exception {
-    TemporalClientConfig.TlsIdentity tlsIdentity = TemporalServerSetup.identity(layout);
+    TemporalClientConfig.TlsIdentity tlsIdentity = TemporalServerSetup.tlsIdentity(layout);
     TlsCredentials credentials =
         new TlsCredentials(
             group.group(), tlsIdentity.certificate(), tlsIdentity.key(), tlsIdentity.authority());
@@ -322,7 +323,7 @@ class JoinedHostIT {
   /** Rule N6: as after a virtual machine was cloned. */
   @Test
   void anOlderCopyOfAServerStopsAndTheOriginalKeepsRunning() throws Exception {
-    archive.servers().catalog(); // now it knows the other host
+    archive.serverClient().catalog(); // now it knows the other host
     Path clone = Files.createDirectories(directory.resolve("clone"));
     try (Stream<Path> files = Files.list(there)) {
       for (Path file : files.filter(Files::isRegularFile).toList())
@@ -331,7 +332,7 @@ class JoinedHostIT {
     long later = Long.parseLong(Files.readString(there.resolve(HeartbeatSender.FILE))) + 10;
     Files.writeString(there.resolve(HeartbeatSender.FILE), Long.toString(later));
     archive
-        .servers()
+        .serverClient()
         .call(
             "c0",
             HeartbeatSender.createSealed(
@@ -343,7 +344,7 @@ class JoinedHostIT {
     }
     shown();
     assertThat(((Reply.ServerInfo) call(new Command.DescribeServer())).staleClones())
-        .extracting(Reply.StaleClone::server)
+        .extracting(Reply.DuplicateServerInfo::server)
         .containsExactly("a1");
     assertThat(new ServerDirectoryCheck("a1", clone, directory.resolve("a1.json")).check())
         .hasValueSatisfying(reason -> assertThat(reason.next()).contains("rm " + clone));

@@ -13,8 +13,8 @@ import io.backstay.client.point.RestorePreview;
 import io.backstay.fake.SchemaValidator;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.model.RemovalDecision;
-import io.backstay.model.RemovalSummary;
+import io.backstay.model.PointRemovalDecision;
+import io.backstay.model.PointRemovalPreview;
 import io.backstay.platform.DeviceInfo;
 import io.backstay.platform.Env;
 import io.backstay.wire.CatalogView;
@@ -62,26 +62,26 @@ class DryRunOutputTest {
     };
   }
 
-  private static RemovalDecision disposition(long gid, String... reasons) {
-    return new RemovalDecision(gid, T0.plusSeconds(gid), Optional.empty(), List.of(reasons));
+  private static PointRemovalDecision disposition(long gid, String... reasons) {
+    return new PointRemovalDecision(gid, T0.plusSeconds(gid), Optional.empty(), List.of(reasons));
   }
 
   private static String notified(long gid) {
     return "gid %d (%s)".formatted(gid, UnitFormat.time(T0.plusSeconds(gid)));
   }
 
-  private static RemovalPreview preview(List<RemovalDecision> dispositions) {
-    return new RemovalPreview("log0", "a0", RemovalSummary.of(dispositions, 0));
+  private static RemovalPreview preview(List<PointRemovalDecision> dispositions) {
+    return new RemovalPreview("log0", "a0", PointRemovalPreview.of(dispositions, 0));
   }
 
   @Test
   void aLongRetentionListSaysWhereItContinues() {
-    List<RemovalDecision> many =
+    List<PointRemovalDecision> many =
         LongStream.range(0, 3000)
             .mapToObj(gid -> gid % 3 == 0 ? disposition(gid, "recent") : disposition(gid))
             .toList();
     assertThat(new RemovalFormatter(preview(many)).table().lines())
-        .hasSize(RemovalSummary.ROWS_MAX + 3)
+        .hasSize(PointRemovalPreview.ROWS_MAX + 3)
         .endsWith(
             "to see more, add --list-from 750",
             "log0 on a0: the policy would remove 2000 of 3000 points, from %s to %s"
@@ -103,7 +103,7 @@ class DryRunOutputTest {
 
   @Test
   void aLongListOfKeptPointsIsShortened() {
-    List<RemovalDecision> many =
+    List<PointRemovalDecision> many =
         LongStream.range(0, 25).mapToObj(gid -> disposition(gid, "reason " + gid)).toList();
     assertThat(new RemovalFormatter(preview(many)).format().lines())
         .hasSize(23)

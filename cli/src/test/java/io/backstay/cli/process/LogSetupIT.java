@@ -40,7 +40,7 @@ class LogSetupIT {
             message,
             thrown,
             null);
-    return new String(LogSetup.text(context).encode(event), StandardCharsets.UTF_8);
+    return new String(LogSetup.textEncoder(context).encode(event), StandardCharsets.UTF_8);
   }
 
   @Test
@@ -83,7 +83,8 @@ class LogSetupIT {
   /** Rule G10. */
   @Test
   void aFloodOfMessagesLeavesFourFilesOfEightMiB(@TempDir Path directory) {
-    Appender<ILoggingEvent> log = LogSetup.rolling(context, directory.resolve("a0.log").toString());
+    Appender<ILoggingEvent> log =
+        LogSetup.rollingAppender(context, directory.resolve("a0.log").toString());
     String message = "x".repeat(256 << 10);
     for (int i = 0; i < 180; i++)
       log.doAppend(

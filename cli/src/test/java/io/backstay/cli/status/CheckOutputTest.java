@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.client.status.HealthReport;
 import io.backstay.client.status.HealthReport.Level;
 import io.backstay.client.status.StatusReport;
-import io.backstay.client.status.StatusReport.State;
+import io.backstay.client.status.StatusReport.ProcessState;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.RemedyKind;
@@ -27,12 +27,19 @@ class CheckOutputTest {
   private static StatusReport report(List<Problem> problems, StatusReport.Volume... volumes) {
     StatusReport.Temporal temporal =
         new StatusReport.Temporal(
-            "t:1", "", Optional.empty(), true, "n", State.UP, Optional.empty(), Optional.empty());
+            "t:1",
+            "",
+            Optional.empty(),
+            true,
+            "n",
+            ProcessState.UP,
+            Optional.empty(),
+            Optional.empty());
     return new StatusReport(
         "g",
         "/d",
         NOW,
-        new StatusReport.ProcessStatus(Optional.empty(), State.UP),
+        new StatusReport.ProcessStatus(Optional.empty(), ProcessState.UP),
         List.of(),
         temporal,
         Optional.of(NOW),
@@ -56,7 +63,7 @@ class CheckOutputTest {
   }
 
   private static StatusReport.Volume volume(long ageSeconds) {
-    StatusReport.Volume usual = StatusOutputTest.volume(State.UP);
+    StatusReport.Volume usual = StatusOutputTest.volume(ProcessState.UP);
     return new StatusReport.Volume(
         usual.name(),
         usual.kind(),
@@ -115,7 +122,7 @@ class CheckOutputTest {
 
   @Test
   void aVolumeWithNoRestorablePointIsCritical() {
-    StatusReport.Volume never = StatusOutputTest.volume(State.UNKNOWN);
+    StatusReport.Volume never = StatusOutputTest.volume(ProcessState.UNKNOWN);
     assertThat(health(report(List.of(), never)).level()).isEqualTo(Level.WARNING);
     assertThat(health(report(List.of(), volume(3601))).findings())
         .containsExactly(

@@ -11,7 +11,7 @@ import io.backstay.client.status.CurrentOperation;
 import io.backstay.client.status.PipelineStatus;
 import io.backstay.client.status.ServerDiskUsage;
 import io.backstay.client.status.StatusReport;
-import io.backstay.client.status.StatusReport.State;
+import io.backstay.client.status.StatusReport.ProcessState;
 import io.backstay.client.volume.VolumeClient;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
@@ -44,22 +44,23 @@ class StatusOutputTest {
   private static final Optional<StatusReport.NewestPoint> GID =
       Optional.of(new StatusReport.NewestPoint(7, NOW));
 
-  private static PipelineStatus hops(State archive) {
+  private static PipelineStatus hops(ProcessState archive) {
     PipelineStatus.StorageStage storage =
         new PipelineStatus.StorageStage(
             "s0", Optional.of("p0"), 2048, 4096, Optional.of(2L), GID, T, Optional.of("slow"));
-    PipelineStatus.Delivery delivery =
-        new PipelineStatus.Delivery("a0", 2, 4096, 65, T, Optional.of("connection refused"));
+    PipelineStatus.ArchiveDelivery delivery =
+        new PipelineStatus.ArchiveDelivery("a0", 2, 4096, 65, T, Optional.of("connection refused"));
     PipelineStatus.Spool spool =
         new PipelineStatus.Spool(2, 4096, Optional.of(7L), 1, List.of(delivery));
-    PipelineStatus.Chain chain =
-        new PipelineStatus.Chain(
+    PipelineStatus.DiffChainStatus chain =
+        new PipelineStatus.DiffChainStatus(
             Optional.of(1), List.of(2), 5, 4096, Optional.of(7L), Optional.of("5 to 8"));
     return new PipelineStatus(
         Optional.of(storage),
         List.of(
-            new PipelineStatus.ProxyStage("p0", State.UP, Optional.empty(), Optional.of(spool)),
-            new PipelineStatus.ProxyStage("p1", State.UNKNOWN, T, Optional.empty())),
+            new PipelineStatus.ProxyStage(
+                "p0", ProcessState.UP, Optional.empty(), Optional.of(spool)),
+            new PipelineStatus.ProxyStage("p1", ProcessState.UNKNOWN, T, Optional.empty())),
         List.of(
             new PipelineStatus.ArchiveStage(
                 "a0",
@@ -71,7 +72,7 @@ class StatusOutputTest {
                 2,
                 4096,
                 Optional.of(chain),
-                archive == State.UP ? Optional.of(3L << 30) : Optional.empty(),
+                archive == ProcessState.UP ? Optional.of(3L << 30) : Optional.empty(),
                 List.of("the log"),
                 Optional.empty(),
                 Optional.empty(),
@@ -79,7 +80,7 @@ class StatusOutputTest {
         List.of(
             new PipelineStatus.ArchiveStage(
                 "a1",
-                State.UP,
+                ProcessState.UP,
                 Optional.empty(),
                 GID,
                 T,
@@ -102,11 +103,12 @@ class StatusOutputTest {
         new Remedy(RemedyKind.WAIT, List.of(), "", ""));
   }
 
-  static StatusReport.Volume volume(State archive) {
+  static StatusReport.Volume volume(ProcessState archive) {
     return volume("vol0", archive, problem("p1 has never answered"), problem("a0 has a gap"));
   }
 
-  private static StatusReport.Volume volume(String name, State archive, Problem... problems) {
+  private static StatusReport.Volume volume(
+      String name, ProcessState archive, Problem... problems) {
     return new StatusReport.Volume(
         name,
         VolumeKind.LOGGED,
@@ -116,11 +118,11 @@ class StatusOutputTest {
         Optional.empty(),
         List.of(),
         Optional.empty(),
-        archive == State.UP ? GID : Optional.empty(),
+        archive == ProcessState.UP ? GID : Optional.empty(),
         T,
-        archive == State.UP ? Optional.of(3L) : Optional.empty(),
-        archive == State.UP ? Optional.empty() : T,
-        archive == State.UP ? T : Optional.empty(),
+        archive == ProcessState.UP ? Optional.of(3L) : Optional.empty(),
+        archive == ProcessState.UP ? Optional.empty() : T,
+        archive == ProcessState.UP ? T : Optional.empty(),
         "/dev/x",
         "s0",
         List.of("a0"),
@@ -131,11 +133,11 @@ class StatusOutputTest {
         List.of(problems));
   }
 
-  private static String text(State archive) {
-    return StatusCommand.volumes(report(archive));
+  private static String text(ProcessState archive) {
+    return StatusCommand.formatVolumes(report(archive));
   }
 
-  private static StatusReport report(State archive, StatusReport.Server... servers) {
+  private static StatusReport report(ProcessState archive, StatusReport.Server... servers) {
     return report(List.of(volume(archive)), servers);
   }
 
@@ -145,9 +147,10 @@ class StatusOutputTest {
         "g",
         "/d",
         NOW,
-        new StatusReport.ProcessStatus(Optional.empty(), State.UP),
+        new StatusReport.ProcessStatus(Optional.empty(), ProcessState.UP),
         List.of(servers),
-        new StatusReport.Temporal("t:1", "", Optional.empty(), true, "n", State.UP, T, NO_TEXT),
+        new StatusReport.Temporal(
+            "t:1", "", Optional.empty(), true, "n", ProcessState.UP, T, NO_TEXT),
         T,
         Optional.empty(),
         volumes,
@@ -189,7 +192,7 @@ class StatusOutputTest {
 
   @Test
   void runningWorkHasALineAndWaitingWorkSaysWhatItWaitsFor() {
-    assertThat(OperationFormatter.lines(report(State.UP).operations(), NOW))
+    assertThat(OperationFormatter.lines(report(ProcessState.UP).operations(), NOW))
         .containsExactly(
             "! vol1: replicate on a0 is waiting for a1 since 02:13:07 +01:00: connection refused;"
                 + " see backstay run list --open",
@@ -207,7 +210,7 @@ class StatusOutputTest {
         "n0",
         Optional.of(1L),
         name + ":1",
-        State.UP,
+        ProcessState.UP,
         Optional.empty(),
         T,
         Optional.of(software),
@@ -225,19 +228,20 @@ class StatusOutputTest {
   @Test
   void versionsAreShownWhereTheyDiffer() {
     String own = Version.fullVersion();
-    StatusReport same = report(State.UP, server("a0", own), server("a1", own));
-    assertThat(StatusCommand.servers(same)).doesNotContain("VERSION", own);
+    StatusReport same = report(ProcessState.UP, server("a0", own), server("a1", own));
+    assertThat(StatusCommand.formatServers(same)).doesNotContain("VERSION", own);
     String finish = "backstay host upgrade --finish";
     assertThat(StatusCommand.text(same)).as("rule N12").contains(finish);
-    StatusReport mixed = report(State.UP, server("a0", own), server("a1", "backstay 1 build 7"));
-    assertThat(StatusCommand.servers(mixed)).contains("VERSION", own, "backstay 1 build 7");
+    StatusReport mixed =
+        report(ProcessState.UP, server("a0", own), server("a1", "backstay 1 build 7"));
+    assertThat(StatusCommand.formatServers(mixed)).contains("VERSION", own, "backstay 1 build 7");
     assertThat(RestartServerCommand.outdatedServers(mixed)).containsExactly("a1");
     assertThat(StatusCommand.text(mixed)).doesNotContain(finish);
   }
 
   @Test
   void eachVolumeHasOneLineWithItsAgeAndOnePerProblem() {
-    assertThat(text(State.UP).lines())
+    assertThat(text(ProcessState.UP).lines())
         .containsExactly(
             "VOLUME  KIND    SIZE     STORED                              PROTECTED                   NEWEST RESTORABLE                  AGE  OTHER COPIES",
             "vol0    logged  1.0 GiB  a0 3.0 GiB, a1 2.0 GiB, p0 4.0 KiB  continuous, proven 0 s ago  gid 7, %s  3 s  a1 3 s, updated by schedule offsite, every 1h"
@@ -256,7 +260,7 @@ class StatusOutputTest {
             "n0",
             Optional.of(1L),
             "a0:1",
-            State.UP,
+            ProcessState.UP,
             Optional.empty(),
             T,
             NO_TEXT,
@@ -270,20 +274,20 @@ class StatusOutputTest {
             List.of(),
             Optional.empty(),
             Optional.empty());
-    assertThat(StatusCommand.servers(report(State.UP, server)).lines().toList().get(1))
+    assertThat(StatusCommand.formatServers(report(ProcessState.UP, server)).lines().toList().get(1))
         .endsWith("300 days     15.0 GiB of 20.0 GiB");
   }
 
   @Test
   void anUnconfirmedAgeIsUnknown() {
-    assertThat(text(State.UNKNOWN).lines().toList().get(1))
+    assertThat(text(ProcessState.UNKNOWN).lines().toList().get(1))
         .contains("  unknown  ")
         .contains("unknown, last seen " + SHOWN);
   }
 
   @Test
   void eachServerOnTheDataPathHasALine() {
-    assertThat(PipelineFormatter.lines(hops(State.UP)))
+    assertThat(PipelineFormatter.lines(hops(ProcessState.UP)))
         .containsExactly(
             "s0:       sends the log to p0, 2.0 KiB not sent yet, 2 s behind, 4.0 KiB not yet confirmed by all archives",
             "p0:       2 diffs (4.0 KiB); a0 lacks 2, 1 min 5 s behind, failing since " + SHOWN,
@@ -317,7 +321,7 @@ class StatusOutputTest {
   private static String shown(Optional<List<Point>> points, Optional<Integer> count) {
     return VolumeCommands.Show.text(
         new VolumeClient.VolumeDetails(
-            volume(State.UP), Optional.of(SETTINGS), points, count, List.of(DISK)));
+            volume(ProcessState.UP), Optional.of(SETTINGS), points, count, List.of(DISK)));
   }
 
   @Test
@@ -342,15 +346,15 @@ class StatusOutputTest {
   void everyFieldOfAVolumeIsInTheSchemas() {
     assertThat(
             SchemaValidator.of("status")
-                .violations(Cbor.jsonMapper().valueToTree(report(State.UP))))
+                .violations(Cbor.jsonMapper().valueToTree(report(ProcessState.UP))))
         .isEmpty();
-    JsonNode list = Cbor.jsonMapper().valueToTree(List.of(volume(State.UP)));
+    JsonNode list = Cbor.jsonMapper().valueToTree(List.of(volume(ProcessState.UP)));
     assertThat(SchemaValidator.of("volume-list").violations(list)).isEmpty();
     JsonNode shown =
         Cbor.jsonMapper()
             .valueToTree(
                 new VolumeClient.VolumeDetails(
-                    volume(State.UNKNOWN),
+                    volume(ProcessState.UNKNOWN),
                     Optional.of(SETTINGS),
                     Optional.of(List.of()),
                     NONE,
@@ -362,9 +366,9 @@ class StatusOutputTest {
   @Test
   void manyVolumesAreSummarisedAndThoseThatNeedAttentionAreListed() {
     List<StatusReport.Volume> volumes = new ArrayList<>();
-    for (int i = 0; i < 498; i++) volumes.add(volume("fine" + i, State.UP));
-    volumes.add(volume("late", State.UP, problem("a0 has a gap")));
-    volumes.add(volume("silent", State.UNKNOWN));
+    for (int i = 0; i < 498; i++) volumes.add(volume("fine" + i, ProcessState.UP));
+    volumes.add(volume("late", ProcessState.UP, problem("a0 has a gap")));
+    volumes.add(volume("silent", ProcessState.UNKNOWN));
 
     assertThat(StatusCommand.text(report(volumes)))
         .contains("500 volumes, 500", "1 unknown", "2 volumes need attention", "status --all")

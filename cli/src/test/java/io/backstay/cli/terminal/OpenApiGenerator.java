@@ -70,7 +70,7 @@ final class OpenApiGenerator {
         .put("summary", route.summary())
         .put("description", access(route));
     ArrayNode security = operation.putArray("security");
-    if (route.access() != Route.Access.ANONYMOUS) security.addObject().putArray("token");
+    if (route.access() != Route.RequiredAccess.ANONYMOUS) security.addObject().putArray("token");
 
     ArrayNode parameters = operation.putArray("parameters");
     if (route.path().contains("{volume}"))
@@ -103,7 +103,7 @@ final class OpenApiGenerator {
   }
 
   private static String access(Route route) {
-    if (route.access() == Route.Access.ANONYMOUS) return "Requires no token.";
+    if (route.access() == Route.RequiredAccess.ANONYMOUS) return "Requires no token.";
     String right =
         route
             .access()
@@ -111,7 +111,7 @@ final class OpenApiGenerator {
             .map(required -> "the right '%s'".formatted(required.externalName()))
             .orElse("any token");
     if (route.path().contains("{volume}")) return "Requires %s for the volume.".formatted(right);
-    if (route.access() == Route.Access.ANY_TOKEN) return "Requires any token.";
+    if (route.access() == Route.RequiredAccess.ANY_TOKEN) return "Requires any token.";
     return route.filtersVolumes()
         ? "Requires %s. The answer is limited to the volumes of the token.".formatted(right)
         : "Requires %s for all volumes.".formatted(right);

@@ -14,8 +14,8 @@ import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.wire.CrashSeries;
 import io.backstay.wire.CrashSeries.Cause;
+import io.backstay.wire.CrashStatus;
 import io.backstay.wire.Reply;
-import io.backstay.wire.StabilityInfo;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.HashMap;
@@ -50,7 +50,7 @@ class CrashLoopDiagnoserTest {
   }
 
   private void answer(
-      String server, List<CrashSeries> crashes, StabilityInfo.DelayedWork... delayed) {
+      String server, List<CrashSeries> crashes, CrashStatus.DelayedWork... delayed) {
     answers.put(
         server,
         new Reply.ServerInfo(
@@ -65,7 +65,7 @@ class CrashLoopDiagnoserTest {
             Optional.empty(),
             Optional.empty(),
             List.of(),
-            new StabilityInfo(crashes, List.of(delayed), List.of(), 96 << 20),
+            new CrashStatus(crashes, List.of(delayed), List.of(), 96 << 20),
             Optional.empty()));
   }
 
@@ -102,10 +102,9 @@ class CrashLoopDiagnoserTest {
     answer(
         "a0",
         List.of(),
-        new StabilityInfo.DelayedWork(
-            new StabilityInfo.ResumedWork("restore", "vol0", "restore/vol0/x"), 9, NOW),
-        new StabilityInfo.DelayedWork(
-            new StabilityInfo.ResumedWork("export", "vol0", "old"), 9, NOW));
+        new CrashStatus.DelayedWork(
+            new CrashStatus.ResumedWork("restore", "vol0", "restore/vol0/x"), 9, NOW),
+        new CrashStatus.DelayedWork(new CrashStatus.ResumedWork("export", "vol0", "old"), 9, NOW));
     Problem found = loops(crashes("a0", 9, 60, Cause.SIGNAL)).refine(List.of()).getFirst();
 
     assertThat(found.remedy().manualTask().orElseThrow())

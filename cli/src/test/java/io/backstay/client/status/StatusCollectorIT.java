@@ -11,6 +11,7 @@ import io.backstay.host.connection.LocalHostProbe;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.model.CatalogVersion;
+import io.backstay.model.ConsoleEndpoint;
 import io.backstay.model.ErasureScheme;
 import io.backstay.model.GroupHistory;
 import io.backstay.model.OperationKind;
@@ -20,17 +21,16 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
-import io.backstay.model.WebAddress;
 import io.backstay.pki.FixedClockEnv;
 import io.backstay.platform.Env;
-import io.backstay.wire.CatalogInfo;
+import io.backstay.wire.CatalogCopyStatus;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.CrashSeries;
+import io.backstay.wire.CrashStatus;
 import io.backstay.wire.PoolInfo;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ServerRpc;
-import io.backstay.wire.StabilityInfo;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -90,7 +90,7 @@ class StatusCollectorIT {
                 Optional.empty(),
                 Optional.empty(),
                 List.of(),
-                StabilityInfo.UNKNOWN,
+                CrashStatus.UNKNOWN,
                 Optional.empty());
         case Command.ListVolumes _ ->
             new Reply.Volumes(
@@ -164,7 +164,8 @@ class StatusCollectorIT {
   void aConsoleCertificateIsReportedTwoWeeksBeforeItExpires() throws Exception {
     ProgramRunner programRunner = new ProgramRunner(System.getenv("PATH"));
     Prerequisites.requirePrograms("openssl");
-    WebAddress.Tls files = new WebAddress.Tls(directory + "/chain.pem", directory + "/key.pem");
+    ConsoleEndpoint.Tls files =
+        new ConsoleEndpoint.Tls(directory + "/chain.pem", directory + "/key.pem");
     programRunner.run(
         "openssl", "ecparam", "-name", "prime256v1", "-genkey", "-out", files.keyFile());
     programRunner.run(
@@ -185,14 +186,15 @@ class StatusCollectorIT {
                 SINCE,
                 GROUP.temporal(),
                 List.of(
-                    GROUP.firstCatalogNode(),
-                    new ServerRecord("g0", Role.GATEWAY, "n0", "g0:1", "")),
+                    GROUP.firstHostNode(), new ServerRecord("g0", Role.GATEWAY, "n0", "g0:1", "")),
                 Set.of(),
                 false,
                 Optional.empty(),
                 Map.of())
             .withConsoles(
-                Map.of("g0", new WebAddress("127.0.0.1:1", Optional.empty(), Optional.of(files))));
+                Map.of(
+                    "g0",
+                    new ConsoleEndpoint("127.0.0.1:1", Optional.empty(), Optional.of(files))));
     Instant end = WebCertificate.read(files).expiry();
 
     for (int days : List.of(15, 13, -1)) {
@@ -298,7 +300,7 @@ class StatusCollectorIT {
             Optional.of(RecordFixtures.diskInfo(1L << 40, 2L << 40, Optional.empty())),
             Optional.empty(),
             List.of(),
-            StabilityInfo.UNKNOWN,
+            CrashStatus.UNKNOWN,
             Optional.of(pool));
     ServerRpc servers =
         new ServerRpc() {
@@ -356,10 +358,10 @@ class StatusCollectorIT {
             SINCE.plus(Duration.ofDays(36500)),
             Optional.empty(),
             Optional.of(
-                new CatalogInfo(
+                new CatalogCopyStatus(
                     new CatalogVersion(history, 99), Optional.of(new CatalogVersion(history, 1)))),
-            List.of(new Reply.StaleClone("s0", "n9:1", SINCE)),
-            new StabilityInfo(
+            List.of(new Reply.DuplicateServerInfo("s0", "n9:1", SINCE)),
+            new CrashStatus(
                 List.of(new CrashSeries("p0", 9, SINCE, SINCE, CrashSeries.Cause.SIGNAL, "")),
                 List.of(),
                 List.of(),

@@ -18,12 +18,13 @@ public final class BucketRpcClient {
   }
 
   /** Asks all archives about their buckets, with their copies of one volume or of all. */
-  public BucketResolver resolver(Command.ListVolumes which)
+  public BucketResolver queryBuckets(Command.ListVolumes which)
       throws IOException, InterruptedException {
     CatalogView view = servers.catalog();
     return new BucketResolver(
         view,
-        FanOutResult.callAll(servers, BucketResolver.archives(view), which, Reply.Volumes.class)
+        FanOutResult.callAll(
+                servers, BucketResolver.allArchiveNames(view), which, Reply.Volumes.class)
             .replies());
   }
 
@@ -31,7 +32,7 @@ public final class BucketRpcClient {
   public boolean mayExist(String name) throws IOException, InterruptedException {
     // Only the list of buckets is needed, so ask about a volume that is unlikely to exist.
     return BucketResolver.mayBeBucket(servers.catalog(), name)
-        && resolver(new Command.ListVolumes(name)).mayExist(name);
+        && queryBuckets(new Command.ListVolumes(name)).mayExist(name);
   }
 
   /**

@@ -19,12 +19,12 @@ public interface ClientConnection {
    * The name of the first host's catalog node, for messages. Commands go to {@link
    * ServerRpc#CATALOG}.
    */
-  String catalogName();
+  String firstCatalogNodeName();
 
   ServerRpc servers();
 
   /** Whether the catalog has several nodes, as far as is known without asking it. */
-  default boolean isReplicated() {
+  default boolean isCatalogReplicated() {
     return false;
   }
 

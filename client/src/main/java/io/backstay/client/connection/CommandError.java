@@ -3,7 +3,7 @@ package io.backstay.client.connection;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.ErrorInfoProvider;
-import io.backstay.platform.InUseException;
+import io.backstay.platform.DeviceInUseException;
 import io.backstay.platform.NoSpaceException;
 import io.backstay.wdiff.MalformedDiffException;
 import io.backstay.wire.UnreachableException;
@@ -84,7 +84,7 @@ public record CommandError(
               attempted,
               "cannot access " + denied.getFile(),
               "change the file's permissions, or run the command as a user who has access");
-      case InUseException used ->
+      case DeviceInUseException used ->
           new CommandError(
               ErrorCode.IN_USE.externalName(),
               ErrorCode.IN_USE.exitCode(),

@@ -20,7 +20,7 @@ public final class PreconditionErrors {
     void run() throws BackstayException, IOException, InterruptedException;
   }
 
-  public void check(Check check) throws IOException, InterruptedException {
+  public void runAndCollect(Check check) throws IOException, InterruptedException {
     try {
       check.run();
     } catch (BackstayException e) {

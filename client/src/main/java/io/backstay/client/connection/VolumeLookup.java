@@ -19,14 +19,14 @@ public final class VolumeLookup {
    * @throws BackstayException {@code unknown-volume}, or {@code unreachable} if the volume is not
    *     cached locally and the catalog is unreachable
    */
-  public static VolumeRecord find(ServerRpc servers, String volume)
+  public static VolumeRecord require(ServerRpc servers, String volume)
       throws BackstayException, IOException, InterruptedException {
     if (Names.isQuarantined(volume)) {
       Optional<VolumeRecord> trashed = TrashEntry.findVolumeRecord(servers, volume);
       if (trashed.isPresent()) return trashed.get();
     }
     CatalogView view = servers.catalog();
-    VolumeRecord record = view.volumes().get(Names.originalVolume(volume));
+    VolumeRecord record = view.volumes().get(Names.nameBeforeQuarantine(volume));
     if (record == null) throw unknownVolumeError(view, volume);
     return record.withName(volume);
   }

@@ -12,8 +12,8 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Names;
 import io.backstay.model.Reservation;
-import io.backstay.model.RunAction;
 import io.backstay.model.ServerRecord;
+import io.backstay.model.TokenRunKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.policy.ArchiveSelector;
@@ -85,10 +85,10 @@ public final class ConsoleRunStarter {
     AccessToken token = signatureVerifier.verifyToken(request.token());
     CatalogView view = connection.servers().catalog();
     Instant now = connection.env().now();
-    token.requireAccess(AccessToken.Right.RUN, request.volume(), view.revocations(), now);
-    VolumeRecord record = VolumeLookup.find(connection.servers(), request.volume());
+    token.requireCoversVolume(AccessToken.Right.RUN, request.volume(), view.revocations(), now);
+    VolumeRecord record = VolumeLookup.require(connection.servers(), request.volume());
     List<String> volumes =
-        request.action() == RunAction.BACKUP
+        request.action() == TokenRunKind.BACKUP
             ? backedUpWith(record, view)
             : List.of(record.volume());
     if (!volumes.stream().allMatch(token::coversVolume))
@@ -102,7 +102,7 @@ public final class ConsoleRunStarter {
     if (previous.isPresent()) requireFinished(previous.get(), request, now);
     RunInput<?> input = input(request, record, volumes, view);
     RunKey run =
-        runs.startIfLatest(previous.map(RunListEntry::run), id, input, token.displayName())
+        runs.startIfNoNewerRun(previous.map(RunListEntry::run), id, input, token.displayName())
             .orElseThrow(() -> tooSoonError(request, id, now));
 
     String summary = volumes.size() > 1 ? "backup of " + Names.summarize(volumes) : input.summary();
@@ -182,7 +182,7 @@ public final class ConsoleRunStarter {
   /** Refuses here rather than in the run, so that the attempt does not count toward the limit. */
   private SnapshotWorkflow.Input snapshotInput(VolumeRecord record)
       throws BackstayException, IOException, InterruptedException {
-    ArchiveSelector.requireLog(record, "take a snapshot of");
+    ArchiveSelector.requireLoggedVolume(record, "take a snapshot of");
     if (isLogSent(record)) return new SnapshotWorkflow.Input(record.volume(), null, true, null);
     throw ErrorCode.NOT_PROTECTED
         .exception("a snapshot would not be restorable")
@@ -210,7 +210,7 @@ public final class ConsoleRunStarter {
   private LocatedPoint point(Command.StartRun request)
       throws BackstayException, IOException, InterruptedException {
     return new PointClient(connection.servers(), connection.env())
-        .find(
+        .resolve(
             request.volume(),
             new PointSelector(request.gid().orElse(null), null, null, null),
             null);

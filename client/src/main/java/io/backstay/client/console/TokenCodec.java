@@ -56,10 +56,10 @@ public final class TokenCodec {
    *
    * @param key the gateway's public key, in DER
    */
-  public record ExchangeReceipt(Bytes key, Bytes signature) {}
+  public record LinkExchangeReceipt(Bytes key, Bytes signature) {}
 
   /** The credential that accompanies each request. */
-  public record BearerToken(SignedContent signedToken, Optional<ExchangeReceipt> receipt) {
+  public record BearerToken(SignedContent signedToken, Optional<LinkExchangeReceipt> receipt) {
     public String encode() {
       List<Bytes> parts =
           new ArrayList<>(
@@ -78,7 +78,7 @@ public final class TokenCodec {
           new SignedContent(parts.get(0), parts.get(1), parts.get(2)),
           parts.size() == 3
               ? Optional.empty()
-              : Optional.of(new ExchangeReceipt(parts.get(3), parts.get(4))));
+              : Optional.of(new LinkExchangeReceipt(parts.get(3), parts.get(4))));
     }
 
     @Override

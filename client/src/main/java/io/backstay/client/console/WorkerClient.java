@@ -66,7 +66,7 @@ public final class WorkerClient {
 
   private byte[] query(Command command, String attempted)
       throws BackstayException, IOException, InterruptedException {
-    List<String> workers = FanOutResult.serverNames(connection.servers(), Role.WORKER);
+    List<String> workers = FanOutResult.serversWithRoles(connection.servers(), Role.WORKER);
     ErrorInfo error = ErrorInfo.of(ErrorCode.UNREACHABLE, "the group has no worker");
     for (String worker : workers) {
       Reply reply =

@@ -85,7 +85,7 @@ public final class FileClient {
     try (FileStreamReader streamReader = FileStreamReader.open(servers, point.archive(), request)) {
       Message.FilesFound found = streamReader.header();
       DirectoryListing entries = new DirectoryListing(Math.max(1, most));
-      boolean more = streamReader.list(entries, most);
+      boolean more = streamReader.readListing(entries, most);
       return new Listing(
           found.partitions(), found.partition(), found.entry(), entries.entries(), more);
     }
@@ -95,13 +95,13 @@ public final class FileClient {
    * @param entry empty if the point does not have the path, or cannot be read
    * @param problem why the point cannot be read
    */
-  public record Version(
+  public record FileVersion(
       long gid, Instant time, Optional<FileEntry> entry, Optional<String> problem) {}
 
   /** What is at the path in a few earlier points, newest first. */
-  public List<Version> versions(LocatedPoint point, Optional<String> partition, String path)
+  public List<FileVersion> versions(LocatedPoint point, Optional<String> partition, String path)
       throws BackstayException, IOException, InterruptedException {
-    List<Version> versions = new ArrayList<>();
+    List<FileVersion> versions = new ArrayList<>();
     for (Point earlier : earlierPoints(point)) {
       Optional<FileEntry> entry = Optional.empty();
       Optional<String> problem = Optional.empty();
@@ -111,7 +111,7 @@ public final class FileClient {
         if (e.error().code() == ErrorCode.NOT_AUTHORISED) throw e;
         if (e.error().code() != ErrorCode.NOT_FOUND) problem = Optional.of(e.error().message());
       }
-      versions.add(new Version(earlier.gid(), earlier.time(), entry, problem));
+      versions.add(new FileVersion(earlier.gid(), earlier.time(), entry, problem));
     }
     return versions;
   }
@@ -125,7 +125,9 @@ public final class FileClient {
       try {
         Instant then = point.chosen().point().time().minus(age);
         Point found =
-            points.choose(new PointFinder.Query.ByTime(then, Duration.ofDays(36_500))).point();
+            points
+                .resolvePoint(new PointFinder.Query.ByTime(then, Duration.ofDays(36_500)))
+                .point();
         if (found.gid() < point.gid()) chosen.put(found.gid(), found);
       } catch (BackstayException e) {
         // The volume has no point for that time.
@@ -202,7 +204,7 @@ public final class FileClient {
    * @param progress receives the position that has been reached
    * @return the number of bytes received, which excludes ranges of zeroes
    */
-  public long restore(
+  public long restoreImage(
       LocatedPoint point, ImageFileWriter to, long bytesPerSecondMax, LongConsumer progress)
       throws BackstayException, IOException, InterruptedException {
     try (FileStreamReader streamReader =

@@ -53,7 +53,7 @@ final class FileStreamReader implements Closeable {
   }
 
   /** Receives up to {@code limit} entries, and returns whether the directory has more. */
-  boolean list(DirectoryListing into, int limit)
+  boolean readListing(DirectoryListing into, int limit)
       throws BackstayException, IOException, InterruptedException {
     for (int count = 0; ; ) {
       switch (next()) {

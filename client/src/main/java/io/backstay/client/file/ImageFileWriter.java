@@ -51,19 +51,19 @@ public final class ImageFileWriter implements Closeable {
 
   /**
    * @param path absolute
-   * @throws BackstayException if the path is an {@link #checkTarget}, or exists and must not be
+   * @throws BackstayException if the path is an {@link #findPathError}, or exists and must not be
    *     replaced
    */
   public static ImageFileWriter create(Path path, OverwritePolicy overwritePolicy)
       throws BackstayException, IOException {
-    Optional<ErrorInfo> obstacle = checkTarget(path);
+    Optional<ErrorInfo> obstacle = findPathError(path);
     if (obstacle.isPresent()) throw new BackstayException(obstacle.get());
     requireFree(path, overwritePolicy);
     return new ImageFileWriter(path, overwritePolicy);
   }
 
   /** Why nothing can be restored to this path, even if an existing file may be replaced. */
-  public static Optional<ErrorInfo> checkTarget(Path path) {
+  public static Optional<ErrorInfo> findPathError(Path path) {
     Optional<ErrorInfo> found = Optional.empty();
     if (Files.exists(path, LinkOption.NOFOLLOW_LINKS)
         && !Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS))

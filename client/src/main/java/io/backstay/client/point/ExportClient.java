@@ -117,7 +117,7 @@ public final class ExportClient {
    */
   public PartialResult<List<ExportSummary>> list(Optional<String> volume, String archive)
       throws BackstayException, IOException, InterruptedException {
-    if (volume.isPresent()) VolumeLookup.find(servers, volume.get());
+    if (volume.isPresent()) VolumeLookup.require(servers, volume.get());
     var replies =
         queryArchives(archive, volume)
             .requireAnySuccess("list the exports of " + volume.orElse("the group"));
@@ -127,7 +127,7 @@ public final class ExportClient {
   private FanOutResult<Reply.Exports> queryArchives(String archive, Optional<String> volume)
       throws IOException, InterruptedException {
     List<String> archives =
-        archive == null ? FanOutResult.serverNames(servers, Role.ARCHIVE) : List.of(archive);
+        archive == null ? FanOutResult.serversWithRoles(servers, Role.ARCHIVE) : List.of(archive);
     return FanOutResult.callAll(
         servers, archives, new Command.ListExports(volume), Reply.Exports.class);
   }
@@ -143,7 +143,7 @@ public final class ExportClient {
    * @throws BackstayException {@code not-found}, or {@code unreachable} if the export may be on an
    *     archive that did not respond
    */
-  public ExportSummary find(String volume, String name, String archive)
+  public ExportSummary require(String volume, String name, String archive)
       throws BackstayException, IOException, InterruptedException {
     String attempted = "find the export %s of %s".formatted(name, volume);
     FanOutResult<Reply.Exports> answered =

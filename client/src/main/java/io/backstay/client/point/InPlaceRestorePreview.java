@@ -59,16 +59,18 @@ public record InPlaceRestorePreview(
       boolean discard,
       Optional<String> remounted)
       throws BackstayException, IOException, InterruptedException {
-    VolumeRecord record = VolumeLookup.find(servers, volume);
-    record.requireActive();
+    VolumeRecord record = VolumeLookup.require(servers, volume);
+    record.requireNotRetired();
     PreconditionErrors obstacles = new PreconditionErrors();
-    obstacles.check(() ->
+    obstacles.runAndCollect(() ->
         RestoreInPlaceRequest.requireNoStandby(
             record, standby -> isLost(servers, standby, volume)));
     if (remounted.isPresent())
-      obstacles.check(
+      obstacles.runAndCollect(
           () -> VolumeInUseCheck.requireNoNbdClients(servers, record.storage(), volume));
-    else obstacles.check(() -> VolumeInUseCheck.requireUnused(servers, record.storage(), volume));
+    else
+      obstacles.runAndCollect(
+          () -> VolumeInUseCheck.requireUnused(servers, record.storage(), volume));
     LocatedPoint found = LocatedPoint.of(servers, record, which, archive);
     return new InPlaceRestorePreview(
         volume,
@@ -80,7 +82,7 @@ public record InPlaceRestorePreview(
         keepsPresent(servers, record),
         which.isNewest(),
         new PointBrowser(servers, found.archive(), record.volume())
-            .choose(new PointFinder.Query.Newest())
+            .resolvePoint(new PointFinder.Query.Newest())
             .point()
             .unchangedUntil(),
         discard,
@@ -115,7 +117,7 @@ public record InPlaceRestorePreview(
   private static boolean isLost(ServerRpc servers, String standby, String volume) {
     try {
       return servers.call(standby, new Command.ListVolumes()) instanceof Reply.Volumes found
-          && ActivityRpcClient.known(found, volume).isEmpty();
+          && ActivityRpcClient.existingVolume(found, volume).isEmpty();
     } catch (IOException e) {
       return false;
     } catch (InterruptedException e) {

@@ -3,7 +3,7 @@ package io.backstay.client.point;
 import io.backstay.model.BackstayException;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.ChosenPoint;
-import io.backstay.policy.PointSource;
+import io.backstay.policy.RestoreArchiveChoice;
 import io.backstay.wire.ServerRpc;
 import io.backstay.workflow.core.PointSelector;
 import java.io.IOException;
@@ -13,15 +13,15 @@ import java.io.IOException;
  *
  * @param source the archive, and whether another archive may have a newer point
  */
-public record LocatedPoint(String volume, PointSource source, ChosenPoint chosen) {
+public record LocatedPoint(String volume, RestoreArchiveChoice source, ChosenPoint chosen) {
   static LocatedPoint of(
       ServerRpc servers, VolumeRecord record, PointSelector which, String archive)
       throws BackstayException, IOException, InterruptedException {
-    PointSource source = PointBrowser.chooseSource(servers, record, archive, which);
+    RestoreArchiveChoice source = PointBrowser.chooseArchive(servers, record, archive, which);
     return new LocatedPoint(
         record.volume(),
         source,
-        PointBrowser.of(servers, record, source.archive()).choose(which.toQuery(record)));
+        PointBrowser.of(servers, record, source.archive()).resolvePoint(which.toQuery(record)));
   }
 
   public String archive() {

@@ -9,7 +9,7 @@ import io.backstay.policy.ArchiveSelector;
 import io.backstay.policy.BucketResolver;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.PointFinder;
-import io.backstay.policy.PointSource;
+import io.backstay.policy.RestoreArchiveChoice;
 import io.backstay.wire.BucketCommand;
 import io.backstay.wire.Command.ListPoints;
 import io.backstay.wire.Command.ListVolumes;
@@ -62,7 +62,7 @@ public final class PointBrowser {
     if (!BucketResolver.mayBeBucket(servers.catalog(), named)) return of(servers, record, named);
     String archive =
         new BucketRpcClient(servers)
-            .resolver(new ListVolumes(record.volume()))
+            .queryBuckets(new ListVolumes(record.volume()))
             .archiveForListing(named, record);
     return new PointBrowser(servers, archive, record.volume(), Optional.of(named));
   }
@@ -73,7 +73,7 @@ public final class PointBrowser {
    *
    * @param named server name; null to choose automatically
    */
-  static PointSource chooseSource(
+  static RestoreArchiveChoice chooseArchive(
       ServerRpc servers, VolumeRecord record, String named, PointSelector which)
       throws BackstayException, IOException, InterruptedException {
     String first = of(servers, record, named).archive();
@@ -88,8 +88,8 @@ public final class PointBrowser {
           LOG.debug("{} did not list its points: {}", archive, e.toString());
         }
     return which.isNewest() || !newest.containsKey(first)
-        ? PointSource.newest(first, named != null, newest)
-        : new PointSource(first, Optional.empty(), Optional.empty());
+        ? RestoreArchiveChoice.newest(first, named != null, newest)
+        : new RestoreArchiveChoice(first, Optional.empty(), Optional.empty());
   }
 
   public String archive() {
@@ -99,10 +99,10 @@ public final class PointBrowser {
   /**
    * @throws BackstayException {@code point-not-found}
    */
-  public ChosenPoint choose(PointFinder.Query query)
+  public ChosenPoint resolvePoint(PointFinder.Query query)
       throws BackstayException, IOException, InterruptedException {
     try {
-      return PointFinder.find(volume, query, which -> page(which).points());
+      return PointFinder.resolve(volume, query, which -> page(which).points());
     } catch (BackstayException e) {
       throw bucket.map(name -> BucketResolver.toBucketError(e, volume, name)).orElse(e);
     }
@@ -170,13 +170,14 @@ public final class PointBrowser {
   }
 
   /** Names of the copies of this volume that the archive has quarantined. */
-  public List<String> quarantinedNames()
+  public List<String> quarantinedCopyNames()
       throws BackstayException, IOException, InterruptedException {
     if (bucket.isPresent()) return List.of();
     return servers.query(archive, new ListVolumes(), Reply.Volumes.class).volumes().stream()
         .filter(info -> info.newestPoint().isPresent())
         .map(Reply.VolumeInfo::volume)
-        .filter(name -> Names.isQuarantined(name) && Names.originalVolume(name).equals(volume))
+        .filter(
+            name -> Names.isQuarantined(name) && Names.nameBeforeQuarantine(name).equals(volume))
         .toList();
   }
 

@@ -48,13 +48,13 @@ public final class PointClient {
   /** Opens a paged listing of a volume's points at one archive. */
   public PointBrowser browse(String volume, String archive)
       throws BackstayException, IOException, InterruptedException {
-    return PointBrowser.of(servers, VolumeLookup.find(servers, volume), archive);
+    return PointBrowser.of(servers, VolumeLookup.require(servers, volume), archive);
   }
 
   /** Like {@link #browse}, but the name may also be that of a bucket. */
   public PointBrowser browseArchiveOrBucket(String volume, String name)
       throws BackstayException, IOException, InterruptedException {
-    return PointBrowser.ofArchiveOrBucket(servers, VolumeLookup.find(servers, volume), name);
+    return PointBrowser.ofArchiveOrBucket(servers, VolumeLookup.require(servers, volume), name);
   }
 
   /** Like {@link #browse}, but if the primary archive is unreachable, another one is chosen. */
@@ -65,7 +65,7 @@ public final class PointClient {
     PointSelector any = new PointSelector(0L, null, null, null);
     return browse(
         volume,
-        PointBrowser.chooseSource(servers, VolumeLookup.find(servers, volume), null, any)
+        PointBrowser.chooseArchive(servers, VolumeLookup.require(servers, volume), null, any)
             .archive());
   }
 
@@ -79,7 +79,7 @@ public final class PointClient {
   public Timeline timeline(
       String volume, Optional<Instant> from, Optional<Instant> to, int steps, String archive)
       throws BackstayException, IOException, InterruptedException {
-    Duration maxGap = PointFinder.defaultMaxGap(VolumeLookup.find(servers, volume));
+    Duration maxGap = PointFinder.defaultMaxGap(VolumeLookup.require(servers, volume));
     Command sum = new Command.SummarizePoints(volume, from, to, steps, maxGap);
     return servers
         .query(browseReachable(volume, archive).archive(), sum, Reply.PointTimeline.class)
@@ -87,8 +87,8 @@ public final class PointClient {
   }
 
   /** Outlines the last 48 hours of all volumes. Waits only a few seconds for the archives. */
-  public RecentHistory recentHistory() throws IOException, InterruptedException {
-    return RecentHistory.query(servers, env);
+  public RecentPointCoverage recentCoverage() throws IOException, InterruptedException {
+    return RecentPointCoverage.query(servers, env);
   }
 
   /**
@@ -97,15 +97,16 @@ public final class PointClient {
    *
    * @throws BackstayException {@code point-not-found} if there is no such point
    */
-  public LocatedPoint find(String volume, PointSelector which, String archive)
+  public LocatedPoint resolve(String volume, PointSelector which, String archive)
       throws BackstayException, IOException, InterruptedException {
-    return LocatedPoint.of(servers, VolumeLookup.find(servers, volume), which, archive);
+    return LocatedPoint.of(servers, VolumeLookup.require(servers, volume), which, archive);
   }
 
-  /** Like {@link #find}, but also returns the previous and the next point. */
-  public PointWithNeighbours findWithNeighbours(String volume, PointSelector which, String archive)
+  /** Like {@link #resolve}, but also returns the previous and the next point. */
+  public PointWithNeighbours resolveWithNeighbours(
+      String volume, PointSelector which, String archive)
       throws BackstayException, IOException, InterruptedException {
-    LocatedPoint found = find(volume, which, archive);
+    LocatedPoint found = resolve(volume, which, archive);
     PointBrowser points = new PointBrowser(servers, found.archive(), found.volume());
     Optional<ChosenPoint.Gap> gap = found.chosen().gap();
     return new PointWithNeighbours(
@@ -117,11 +118,11 @@ public final class PointClient {
         points.listAfter(found.gid(), 1).stream().findFirst());
   }
 
-  /** Like {@link #find}, but searches only the given archive. */
-  public ChosenPoint findInArchive(String volume, PointSelector which, String archive)
+  /** Like {@link #resolve}, but searches only the given archive. */
+  public ChosenPoint resolveInArchive(String volume, PointSelector which, String archive)
       throws BackstayException, IOException, InterruptedException {
-    VolumeRecord record = VolumeLookup.find(servers, volume);
-    return PointBrowser.of(servers, record, archive).choose(which.toQuery(record));
+    VolumeRecord record = VolumeLookup.require(servers, volume);
+    return PointBrowser.of(servers, record, archive).resolvePoint(which.toQuery(record));
   }
 
   /**
@@ -133,10 +134,10 @@ public final class PointClient {
       throws BackstayException, IOException, InterruptedException {
     if (name == null || !BucketResolver.mayBeBucket(servers.catalog(), name))
       return Optional.empty();
-    VolumeRecord record = VolumeLookup.find(servers, volume);
+    VolumeRecord record = VolumeLookup.require(servers, volume);
     return Optional.of(
         PointBrowser.ofArchiveOrBucket(servers, record, name)
-            .choose(which.toQuery(record))
+            .resolvePoint(which.toQuery(record))
             .point());
   }
 
@@ -191,23 +192,25 @@ public final class PointClient {
    *
    * @param archive null for all archives of the volume
    */
-  public KeepResult setKept(String volume, long gid, boolean kept, String archive)
+  public MergeProtectionResult setMergeProtection(
+      String volume, long gid, boolean kept, String archive)
       throws BackstayException, IOException, InterruptedException {
-    VolumeRecord record = VolumeLookup.find(servers, volume);
+    VolumeRecord record = VolumeLookup.require(servers, volume);
     String verb = kept ? "enable" : "disable";
-    ArchiveSelector.requireLog(record, verb + " a snapshot of");
+    ArchiveSelector.requireLoggedVolume(record, verb + " a snapshot of");
     List<String> archives = archive == null ? record.allArchives() : List.of(archive);
     var replies =
         FanOutResult.callAll(
                 servers, archives, new Command.KeepSnapshot(volume, gid, kept), Reply.Done.class)
             .requireAnySuccess("%s snapshot %d of %s".formatted(verb, gid, volume));
-    return new KeepResult(volume, gid, kept, replies.succeededServers(), replies.failures());
+    return new MergeProtectionResult(
+        volume, gid, kept, replies.succeededServers(), replies.failures());
   }
 
   /** Recovers a point that was deleted within the last 7 days. */
   public UndeleteResult undelete(String volume, long gid)
       throws BackstayException, IOException, InterruptedException {
-    String archive = VolumeLookup.find(servers, volume).primary();
+    String archive = VolumeLookup.require(servers, volume).primary();
     servers.send(archive, new Command.UndeletePoint(volume, gid));
     return new UndeleteResult(volume, gid, archive);
   }
@@ -217,7 +220,7 @@ public final class PointClient {
     var replies =
         FanOutResult.callAll(
             servers,
-            FanOutResult.serverNames(servers, Role.ARCHIVE),
+            FanOutResult.serversWithRoles(servers, Role.ARCHIVE),
             new Command.ListOperations(Command.ListOperations.Filter.DRILLS),
             Reply.Operations.class);
     return replies.toPartialResult(
@@ -237,7 +240,7 @@ public final class PointClient {
    * @param archives the archives that have stored the change
    * @param notDone servers that failed; if there are any, the exit code is 3
    */
-  public record KeepResult(
+  public record MergeProtectionResult(
       String volume,
       long gid,
       boolean kept,

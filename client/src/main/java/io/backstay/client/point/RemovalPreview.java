@@ -2,14 +2,15 @@ package io.backstay.client.point;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.backstay.model.BackstayException;
-import io.backstay.model.RemovalSummary;
+import io.backstay.model.PointRemovalPreview;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ServerRpc;
 import java.io.IOException;
 
 /** The points that an archive would remove and keep. A real removal uses the same code. */
-public record RemovalPreview(String volume, String archive, @JsonUnwrapped RemovalSummary summary) {
+public record RemovalPreview(
+    String volume, String archive, @JsonUnwrapped PointRemovalPreview summary) {
 
   /**
    * @param plan a {@link Command.PlanRetention} or {@link Command.PlanRemoval}

@@ -10,7 +10,7 @@ import io.backstay.model.Work;
 import io.backstay.platform.DeviceInfo;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.Plan;
-import io.backstay.policy.PointSource;
+import io.backstay.policy.RestoreArchiveChoice;
 import io.backstay.wire.Command.ExamineTarget;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ServerRpc;
@@ -48,14 +48,14 @@ public record RestorePreview(
     long targetBytes,
     boolean needsOverwrite,
     List<ErrorInfo> obstacles,
-    Optional<PointSource.NewerPoint> newer,
+    Optional<RestoreArchiveChoice.NewerPoint> newer,
     Optional<String> unreachable) {
 
   /** Makes the same choices as the run, and queries the server that would write the target. */
   static RestorePreview of(
       ServerRpc servers, String volume, PointSelector which, String archive, HostPath to)
       throws BackstayException, IOException, InterruptedException {
-    VolumeRecord record = VolumeLookup.find(servers, volume);
+    VolumeRecord record = VolumeLookup.require(servers, volume);
     LocatedPoint where = LocatedPoint.of(servers, record, which, archive);
     ChosenPoint chosen = where.chosen();
     RestorePlan plan =
@@ -70,7 +70,7 @@ public record RestorePreview(
             0);
     List<DeviceInfo> found = new ArrayList<>(1);
     PreconditionErrors obstacles = new PreconditionErrors();
-    obstacles.check(() -> found.add(inspectTarget(servers, plan)));
+    obstacles.runAndCollect(() -> found.add(inspectTarget(servers, plan)));
     Optional<DeviceInfo> target = found.stream().findFirst();
     Point point = chosen.point();
     return new RestorePreview(

@@ -46,7 +46,7 @@ public final class RecoveryClient {
   }
 
   /** The operator's part of a group recovery. */
-  public interface OperatorSteps {
+  public interface ServerRepairAction {
     RepairResult run() throws BackstayException, IOException, InterruptedException;
   }
 
@@ -55,7 +55,7 @@ public final class RecoveryClient {
    * they are taken beside it, and the run finds their effect in its next diagnosis. If they fail, a
    * run that was started for them is cancelled.
    */
-  public void runOperatorSteps(RunHandle<RecoverGroupWorkflow.Result> run, OperatorSteps steps)
+  public void runOperatorSteps(RunHandle<RecoverGroupWorkflow.Result> run, ServerRepairAction steps)
       throws BackstayException, IOException, InterruptedException {
     if (run.startMode() == StartResult.Mode.ATTACHED) {
       steps.run();
@@ -127,7 +127,7 @@ public final class RecoveryClient {
    */
   public AutoCloseable autoApprove(Map<String, Predicate<RecoverWorkflow.ApprovalRequest>> agreed) {
     var calls =
-        new ApprovalSender.RecoveryApi() {
+        new AutoApprover.RecoveryApi() {
           @Override
           public Optional<RecoverWorkflow.ApprovalRequest> pendingRequest(String volume)
               throws BackstayException, IOException {
@@ -146,7 +146,7 @@ public final class RecoveryClient {
             approveRestore(approvalRequest);
           }
         };
-    return new ApprovalSender(connection.env(), calls, agreed);
+    return new AutoApprover(connection.env(), calls, agreed);
   }
 
   /**
@@ -154,7 +154,7 @@ public final class RecoveryClient {
    *
    * @param workflowId {@code recover/NAME} also finds a recovery that was started under another id
    */
-  public Optional<RecoverWorkflow.ApprovalRequest> questionOfRun(String workflowId)
+  public Optional<RecoverWorkflow.ApprovalRequest> pendingRequestOfRun(String workflowId)
       throws BackstayException, UnreachableException {
     Optional<String> volume =
         connection
@@ -175,7 +175,7 @@ public final class RecoveryClient {
    */
   public RecoverWorkflow.ApprovalRequest requirePendingRequest(String workflowId)
       throws BackstayException, IOException {
-    return questionOfRun(workflowId)
+    return pendingRequestOfRun(workflowId)
         .orElseThrow(() ->
             ErrorCode.NOT_FOUND
                 .exception("no recovery '%s' is waiting for approval".formatted(workflowId))
@@ -198,7 +198,7 @@ public final class RecoveryClient {
     String volume = approvalRequest.volume();
     if (approvalRequest.run().isEmpty()) {
       ServerRpc servers = connection.servers();
-      String storage = VolumeLookup.find(servers, volume).storage();
+      String storage = VolumeLookup.require(servers, volume).storage();
       servers.send(storage, new Command.AcceptLoss(volume));
     } else if (approvalRequest.run().equals(RecoverDqliteWorkflow.TYPE)) {
       Optional<TemporalRunClient.ActiveRun> run = recoveries().findRun(volume);

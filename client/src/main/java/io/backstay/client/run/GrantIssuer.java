@@ -53,14 +53,14 @@ public final class GrantIssuer {
    */
   public void permitPaths(String volume, List<String> places)
       throws BackstayException, IOException, InterruptedException {
-    sendToCatalog(new Command.PermitPaths(sign(volume, places)));
+    sendToCatalog(new Command.PermitPaths(signPathPermission(volume, places)));
   }
 
   /**
    * Signs permission for a restore to create files. The permission is passed with the run, so that
    * restores do not need the catalog.
    */
-  public SignedContent sign(String volume, List<String> places) throws IOException {
+  public SignedContent signPathPermission(String volume, List<String> places) throws IOException {
     return connection.signer().sign(new PathPermission(connection.groupId(), volume, places));
   }
 
@@ -81,7 +81,7 @@ public final class GrantIssuer {
       return;
     }
     ServerRpc servers = connection.servers();
-    VolumeRecord record = VolumeLookup.find(servers, input.volume());
+    VolumeRecord record = VolumeLookup.require(servers, input.volume());
     Optional<Long> createdVersion =
         Names.isQuarantined(input.volume()) ? Optional.empty() : record.createdVersion();
     issue(run, input.volume(), createdVersion, GrantScope.of(input, record, servers.catalog()));

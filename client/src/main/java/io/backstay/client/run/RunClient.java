@@ -92,10 +92,11 @@ public final class RunClient {
       try {
         TemporalRunClient runs = connection.runs();
         // A frozen host accepts connections.
-        if (connection.isReplicated()) runs.requireServing();
+        if (connection.isCatalogReplicated()) runs.requireServing();
         return runs;
       } catch (UnreachableException e) {
-        if (e.getCause() instanceof NoOperatorKeyException || !connection.isReplicated()) throw e;
+        if (e.getCause() instanceof NoOperatorKeyException || !connection.isCatalogReplicated())
+          throw e;
         if (connection.servers().catalog().isCopy() || connection.env().nanoTime() - deadline > 0)
           throw e;
         connection.env().sleep(POLL_INTERVAL);
@@ -124,7 +125,7 @@ public final class RunClient {
     if (input.overwrite() || input.grant() != null) return input;
     String path =
         GrantScope.target(connection.servers().catalog(), HostPath.parse("target", input.to()));
-    String grant = GrantCodec.encode(grantIssuer.sign(input.volume(), List.of(path)));
+    String grant = GrantCodec.encode(grantIssuer.signPathPermission(input.volume(), List.of(path)));
     return new RestoreWorkflow.Input(
         input.volume(),
         input.gid(),
@@ -168,14 +169,17 @@ public final class RunClient {
     return new RunHandle<>(connection, new StartResult(run, StartResult.Mode.ATTACHED, ""), result);
   }
 
-  /** Like {@link TemporalRunClient#find}, but waits for a run that is about to be started again. */
+  /**
+   * Like {@link TemporalRunClient#requireLatestRun}, but waits for a run that is about to be
+   * started again.
+   */
   private RunKey awaitRestart(String workflowId)
       throws BackstayException, IOException, InterruptedException {
     while (true) {
       try {
-        return awaitTemporal().find(workflowId);
+        return awaitTemporal().requireLatestRun(workflowId);
       } catch (BackstayException e) {
-        if (!isListed(workflowId)) return connection.runs().find(workflowId);
+        if (!isListed(workflowId)) return connection.runs().requireLatestRun(workflowId);
         connection.env().sleep(POLL_INTERVAL);
       }
     }
@@ -276,7 +280,7 @@ public final class RunClient {
     // The catalog first, so that the run stays cancelled if Temporal loses it.
     Optional<OpenRun> marked = markCancelled(workflowId, progressLog);
     try {
-      RunKey run = connection.runs().find(workflowId);
+      RunKey run = connection.runs().requireLatestRun(workflowId);
       connection.runs().cancel(run, "backstay run cancel");
       return cancelResult(run, "CANCELLING");
     } catch (BackstayException | UnreachableException e) {
@@ -348,7 +352,9 @@ public final class RunClient {
    * Terminates a run that cannot be cancelled. The volume's next run resumes the unfinished work.
    */
   public void terminate(String workflowId) throws BackstayException, UnreachableException {
-    connection.runs().terminate(connection.runs().find(workflowId), "backstay recover run");
+    connection
+        .runs()
+        .terminate(connection.runs().requireLatestRun(workflowId), "backstay recover run");
   }
 
   private static Optional<OperationReport> operation(
@@ -458,7 +464,7 @@ public final class RunClient {
    *
    * @throws UnreachableException if Temporal is down, or if there is no operator key
    */
-  public void requireAvailable() throws IOException, InterruptedException {
+  public void requireCanStartRuns() throws IOException, InterruptedException {
     awaitTemporal().requireServing(FROZEN_AFTER);
   }
 }

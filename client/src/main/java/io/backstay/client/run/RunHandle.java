@@ -59,7 +59,7 @@ public final class RunHandle<R> {
       throws BackstayException, IOException, InterruptedException {
     RunOutcome outcome = new RunFollower(connection, interval, progress).follow(started);
     if (!(outcome instanceof RunOutcome.Completed done))
-      throw new BackstayException(error(outcome));
+      throw new BackstayException(errorOf(outcome));
     return new CompletedRun<>(done.run().workflowId(), done.run().runId(), done.resultAs(type));
   }
 
@@ -68,7 +68,7 @@ public final class RunHandle<R> {
     return connection.runs().await(started, limit).isPresent();
   }
 
-  static ErrorInfo error(RunOutcome outcome) {
+  static ErrorInfo errorOf(RunOutcome outcome) {
     return switch (outcome) {
       case RunOutcome.Failed failed -> failed.error();
       case RunOutcome.Cancelled cancelled ->
@@ -86,7 +86,7 @@ public final class RunHandle<R> {
 
   /** Explains which data remains on disk after a run is cancelled. */
   public static String describeLeftovers(String workflowId) {
-    return RestoreWorkflow.Input.targetFromId(workflowId)
+    return RestoreWorkflow.Input.destinationFromWorkflowId(workflowId)
         .map(
             "the data written so far remains in %1$s.partial, or in %1$s if that target already existed; repeat the command to resume"
                 ::formatted)

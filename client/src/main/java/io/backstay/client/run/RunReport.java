@@ -115,7 +115,7 @@ public record RunReport(
   static Optional<CommandError> error(RunOutcome outcome) {
     return outcome instanceof RunOutcome.Completed
         ? Optional.empty()
-        : Optional.of(CommandError.of(RunHandle.error(outcome)));
+        : Optional.of(CommandError.of(RunHandle.errorOf(outcome)));
   }
 
   /** The result as the workflow's result type; empty if it is absent or in an unknown format. */

@@ -28,7 +28,7 @@ record ServerOperationList(List<OperationReport> reports, Map<String, String> mi
   static ServerOperationList query(ServerRpc servers, Optional<String> volume, String temporal)
       throws BackstayException, IOException, InterruptedException {
     List<String> targets =
-        FanOutResult.serverNames(servers, Role.STORAGE, Role.PROXY, Role.ARCHIVE);
+        FanOutResult.serversWithRoles(servers, Role.STORAGE, Role.PROXY, Role.ARCHIVE);
     FanOutResult<Reply.Operations> answered =
         FanOutResult.callAll(servers, targets, new ListOperations(volume), Reply.Operations.class)
             .requireAnySuccess(

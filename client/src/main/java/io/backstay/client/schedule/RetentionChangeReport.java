@@ -40,7 +40,7 @@ public record RetentionChangeReport(
     return new RetentionChangeReport(
         survey.retentionAt(record, archive),
         preview,
-        survey.firstRun(record, archive).filter(now::isBefore),
+        survey.firstAutomaticRunTime(record, archive).filter(now::isBefore),
         withoutPolicy,
         unknown);
   }

@@ -17,7 +17,7 @@ import io.backstay.model.RetentionPolicy;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.BucketResolver;
-import io.backstay.policy.RetentionSchedules;
+import io.backstay.policy.RetentionScheduleResolver;
 import io.backstay.wire.BucketCommand;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -50,18 +50,20 @@ public final class RetentionClient {
   /**
    * @param retention empty if the archive is unreachable
    */
-  public record CopyPolicy(String volume, String archive, Optional<CopyRetention> retention) {}
+  public record CopyRetentionEntry(
+      String volume, String archive, Optional<CopyRetention> retention) {}
 
   /** Returns the policy for every copy of these volumes. Unknown names are skipped. */
-  public List<CopyPolicy> describe(Collection<String> volumes)
+  public List<CopyRetentionEntry> describe(Collection<String> volumes)
       throws BackstayException, IOException, InterruptedException {
     List<VolumeRecord> records =
         volumes.stream().map(servers.catalog().volumes()::get).filter(Objects::nonNull).toList();
     RetentionSurvey survey = RetentionSurvey.of(servers, connection.env(), records);
-    List<CopyPolicy> copies = new ArrayList<>();
+    List<CopyRetentionEntry> copies = new ArrayList<>();
     for (VolumeRecord record : records)
       for (String archive : record.allArchives())
-        copies.add(new CopyPolicy(record.volume(), archive, survey.retentionAt(record, archive)));
+        copies.add(
+            new CopyRetentionEntry(record.volume(), archive, survey.retentionAt(record, archive)));
     return copies;
   }
 
@@ -72,7 +74,7 @@ public final class RetentionClient {
    */
   public RemovalPreview preview(String volume, String archive, long listFrom)
       throws BackstayException, IOException, InterruptedException {
-    VolumeRecord record = VolumeLookup.find(servers, volume);
+    VolumeRecord record = VolumeLookup.require(servers, volume);
     String at = archive(record, archive);
     Optional<RetentionPolicy> shared =
         SharedRetentionLookup.findPolicy(new CatalogScheduleStore(servers).all(), record, at);
@@ -85,7 +87,7 @@ public final class RetentionClient {
       String volume, String archive, RetentionPolicy policy, long listFrom)
       throws BackstayException, IOException, InterruptedException {
     var plan = new Command.PlanRetention(volume, Optional.of(policy), Optional.empty(), listFrom);
-    VolumeRecord record = VolumeLookup.find(servers, volume);
+    VolumeRecord record = VolumeLookup.require(servers, volume);
     return preview(record, archive(record, archive), plan);
   }
 
@@ -104,14 +106,14 @@ public final class RetentionClient {
   private String responsibleArchive(String bucket, VolumeRecord record)
       throws BackstayException, IOException, InterruptedException {
     return new BucketRpcClient(servers)
-        .resolver(new Command.ListVolumes(record.volume()))
+        .queryBuckets(new Command.ListVolumes(record.volume()))
         .archiveForVolume(bucket, record);
   }
 
   /** Removes the points that the current policy does not keep. */
   public RunHandle<RetainWorkflow.Result> apply(String volume, String archive)
       throws BackstayException, IOException, InterruptedException {
-    VolumeRecord record = VolumeLookup.find(servers, volume);
+    VolumeRecord record = VolumeLookup.require(servers, volume);
     Optional<String> shared =
         SharedRetentionLookup.findGrant(
             new CatalogScheduleStore(servers).all(), record, archive(record, archive));
@@ -120,7 +122,7 @@ public final class RetentionClient {
   }
 
   /** A policy that the archive has stored. In JSON, both parts are flattened into one object. */
-  public record SetResult(
+  public record SetPolicyResult(
       @JsonUnwrapped CompletedRun<SetRetentionWorkflow.Result> run,
       @JsonUnwrapped RetentionChangeReport outcome) {}
 
@@ -129,14 +131,14 @@ public final class RetentionClient {
    *
    * @param policy empty to keep all points
    */
-  public SetResult set(
+  public SetPolicyResult set(
       String volume,
       String archive,
       Optional<RetentionPolicy> policy,
       long listFrom,
       RunAwaiter runAwaiter)
       throws BackstayException, IOException, InterruptedException {
-    VolumeRecord record = VolumeLookup.find(servers, volume);
+    VolumeRecord record = VolumeLookup.require(servers, volume);
     String at = archive(record, archive);
     Optional<RemovalPreview> preview = Optional.empty();
     if (policy.isPresent()) {
@@ -144,14 +146,14 @@ public final class RetentionClient {
       // Create the schedule first, so that an interrupted call never leaves a policy without a
       // schedule.
       if (addSchedule(new CatalogScheduleStore(servers), record, at))
-        connection.runs().schedules(servers).reconcile();
+        connection.runs().scheduleReconciler(servers).reconcile();
     }
     var run =
         runAwaiter.follow(
             new RunClient(connection)
                 .start(new SetRetentionWorkflow.Input(volume, at, policy.orElse(null))));
     RetentionSurvey survey = RetentionSurvey.of(servers, connection.env(), List.of(record));
-    return new SetResult(
+    return new SetPolicyResult(
         run, RetentionChangeReport.of(survey, record, at, preview, connection.env().now()));
   }
 
@@ -167,9 +169,9 @@ public final class RetentionClient {
   private boolean addSchedule(CatalogScheduleStore catalog, VolumeRecord record, String at)
       throws BackstayException, IOException, InterruptedException {
     List<ScheduleRecord> schedules = catalog.all();
-    if (new RetentionSchedules(schedules).forNewPolicy(record, at).isPresent()) return false;
+    if (new RetentionScheduleResolver(schedules).forNewPolicy(record, at).isPresent()) return false;
     try {
-      catalog.write(RetentionSchedules.newAutomatic(at, schedules, connection.env().now()));
+      catalog.write(RetentionScheduleResolver.newAutomatic(at, schedules, connection.env().now()));
       return true;
     } catch (BackstayException e) {
       // A concurrent 'retention set' has just added the schedule.

@@ -6,7 +6,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.VolumeRecord;
 import io.backstay.platform.Env;
-import io.backstay.policy.RetentionSchedules;
+import io.backstay.policy.RetentionScheduleResolver;
 import io.backstay.wire.BucketInfo;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -41,13 +41,14 @@ record RetentionSurvey(List<ScheduleRecord> schedules, Map<String, Reply.Volumes
   }
 
   /** When the automatic schedule first runs for this copy; empty if the copy is not covered. */
-  public Optional<Instant> firstRun(VolumeRecord record, String archive) {
+  public Optional<Instant> firstAutomaticRunTime(VolumeRecord record, String archive) {
     return info(record, archive)
         .flatMap(Reply.RetentionInfo::automaticFrom)
         .flatMap(from ->
-            new RetentionSchedules(schedules)
+            new RetentionScheduleResolver(schedules)
                 .forNewPolicy(record, archive)
-                .flatMap(schedule -> RetentionSchedules.firstRun(schedule, from)));
+                .flatMap(
+                    schedule -> RetentionScheduleResolver.firstAutomaticRunTime(schedule, from)));
   }
 
   /** An archive that has not received the volume yet has no policy for it. */
@@ -55,9 +56,12 @@ record RetentionSurvey(List<ScheduleRecord> schedules, Map<String, Reply.Volumes
     if (!record.allArchives().contains(archive))
       return replies.values().stream()
           .flatMap(all ->
-              all.bucket(archive).flatMap(bucket -> bucket.findCopy(record.volume())).stream())
+              all
+                  .bucket(archive)
+                  .flatMap(bucket -> bucket.findVolumeCopy(record.volume()))
+                  .stream())
           .max(Comparator.comparing(copy -> copy.uploaded().orElse(Instant.MIN)))
-          .map(BucketInfo.BucketCopy::retention);
+          .map(BucketInfo.UploadedVolume::retention);
     return Optional.ofNullable(replies.get(archive))
         .map(all ->
             all.find(record.volume())

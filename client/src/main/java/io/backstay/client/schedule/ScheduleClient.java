@@ -8,7 +8,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.VmReadPermission;
-import io.backstay.policy.IdleSchedule;
+import io.backstay.policy.IneffectiveSchedule;
 import io.backstay.wire.Peer;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.CatalogScheduleStore;
@@ -84,13 +84,13 @@ public final class ScheduleClient {
                     .or(() ->
                         Optional.of(1).filter(_ -> schedule.kind() == ScheduledRunKind.DRILL_VM)));
 
-    Optional<String> copy = IdleSchedule.copyName(record);
+    Optional<String> copy = IneffectiveSchedule.bucketOrArchiveName(record);
     boolean isForBucket =
         copy.isPresent() && new BucketRpcClient(store.servers()).mayExist(copy.get());
-    List<IdleSchedule> idle =
-        IdleSchedule.find(record, store.servers().catalog(), _ -> isForBucket);
-    for (IdleSchedule idleSchedule : idle)
-      if (idleSchedule.reason() == IdleSchedule.Reason.UNKNOWN_ARCHIVE)
+    List<IneffectiveSchedule> idle =
+        IneffectiveSchedule.find(record, store.servers().catalog(), _ -> isForBucket);
+    for (IneffectiveSchedule idleSchedule : idle)
+      if (idleSchedule.reason() == IneffectiveSchedule.Reason.UNKNOWN_ARCHIVE)
         throw ErrorCode.UNKNOWN_SERVER
             .exception(idleSchedule.description())
             .attempted("add schedule " + record.name())
@@ -105,7 +105,7 @@ public final class ScheduleClient {
           .attempted("add schedule " + record.name())
           .next("remove the existing schedule first, or choose another name");
     }
-    for (IdleSchedule idleSchedule : idle)
+    for (IneffectiveSchedule idleSchedule : idle)
       warnings.accept("the schedule was added, but " + idleSchedule.description());
     return publish(record.name(), "added");
   }
@@ -170,7 +170,7 @@ public final class ScheduleClient {
   }
 
   /** All policies, by name. */
-  public List<PolicySummary> policies()
+  public List<BackupPolicySummary> policies()
       throws BackstayException, IOException, InterruptedException {
     Map<String, List<ScheduleRecord>> parts = new TreeMap<>();
     for (ScheduleRecord schedule : store.all())
@@ -180,7 +180,7 @@ public final class ScheduleClient {
     List<String> volumes =
         connection.servers().catalog().volumes().keySet().stream().sorted().toList();
     return parts.entrySet().stream()
-        .map(entry -> PolicySummary.of(entry.getKey(), entry.getValue(), volumes))
+        .map(entry -> BackupPolicySummary.of(entry.getKey(), entry.getValue(), volumes))
         .toList();
   }
 
@@ -189,7 +189,7 @@ public final class ScheduleClient {
    *
    * @throws BackstayException {@code already-exists}
    */
-  public ChangeResult addPolicy(PolicySpec policy)
+  public ChangeResult addPolicy(BackupPolicySpec policy)
       throws BackstayException, IOException, InterruptedException {
     write(policy.name(), policy.toSchedules(connection));
     return publish(policy.name(), "added");
@@ -199,10 +199,10 @@ public final class ScheduleClient {
    * Like {@link #addPolicy}, but does nothing if the policy already exists with these volumes, this
    * interval, these copies and this retention.
    */
-  public void ensurePolicy(PolicySpec policy)
+  public void ensurePolicy(BackupPolicySpec policy)
       throws BackstayException, IOException, InterruptedException {
-    Function<List<ScheduleRecord>, PolicySummary> listed =
-        parts -> PolicySummary.of(policy.name(), parts, List.of());
+    Function<List<ScheduleRecord>, BackupPolicySummary> listed =
+        parts -> BackupPolicySummary.of(policy.name(), parts, List.of());
     List<ScheduleRecord> present =
         store.all().stream()
             .filter(schedule -> schedule.policy().equals(Optional.of(policy.name())))
@@ -260,7 +260,7 @@ public final class ScheduleClient {
   }
 
   private ScheduleReconciler temporal() throws UnreachableException {
-    return connection.runs().schedules(connection.servers());
+    return connection.runs().scheduleReconciler(connection.servers());
   }
 
   /**

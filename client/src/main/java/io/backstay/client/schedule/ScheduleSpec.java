@@ -25,7 +25,7 @@ public record ScheduleSpec(
     Map<String, Object> with,
     Optional<Integer> concurrency) {
   public ScheduleSpec {
-    if (when instanceof Recurrence.Every every) requireInterval(every.interval());
+    if (when instanceof Recurrence.Every every) requireMinimumInterval(every.interval());
     if (kind == ScheduledRunKind.DRILL_VM
         && !Stream.of(volumes.split(","))
             .allMatch(
@@ -38,7 +38,7 @@ public record ScheduleSpec(
   /**
    * @throws IllegalArgumentException if the interval is shorter than one minute
    */
-  public static void requireInterval(Duration interval) {
+  public static void requireMinimumInterval(Duration interval) {
     if (interval.compareTo(Duration.ofMinutes(1)) < 0)
       throw new IllegalArgumentException(
           "the interval must be at least 1m; got %ds".formatted(interval.toSeconds()));

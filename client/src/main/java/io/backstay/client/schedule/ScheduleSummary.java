@@ -45,7 +45,7 @@ public record ScheduleSummary(
         ScheduledRunKind.externalName(record.run()),
         displayOptions(record.with()),
         record.volumes(),
-        OverdueChecker.describe(record.when()),
+        OverdueChecker.describeRecurrence(record.when()),
         record.concurrency().orElse(RunQueue.CONCURRENCY_DEFAULT),
         record.paused(),
         Optional.empty(),

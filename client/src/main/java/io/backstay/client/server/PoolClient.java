@@ -37,7 +37,7 @@ public final class PoolClient {
 
   /** The pools of all archives that have one. */
   public PartialResult<List<PoolStatus>> list() throws IOException, InterruptedException {
-    List<String> archives = FanOutResult.serverNames(servers, Role.ARCHIVE);
+    List<String> archives = FanOutResult.serversWithRoles(servers, Role.ARCHIVE);
     var reported =
         FanOutResult.callAll(
             servers, archives, new Command.DescribeServer(), Reply.ServerInfo.class);
@@ -64,7 +64,7 @@ public final class PoolClient {
   public void initDisk(String archive, String path)
       throws BackstayException, IOException, InterruptedException {
     Command init = new PoolCommand.InitDisk(path);
-    requireOperator();
+    requireOperatorKey();
     info(archive);
     servers.send(archive, init);
   }
@@ -97,9 +97,9 @@ public final class PoolClient {
   }
 
   /** Makes the pool repair at full speed, without waiting for missing disks. Returns at once. */
-  public void repairNow(String archive)
+  public void expediteRepair(String archive)
       throws BackstayException, IOException, InterruptedException {
-    requireOperator();
+    requireOperatorKey();
     servers.send(archive, new PoolCommand.RepairPool());
   }
 
@@ -108,25 +108,25 @@ public final class PoolClient {
    *
    * @param after the last object of the previous page
    */
-  public List<Reply.PoolObject> listObjects(String archive, String volume, Optional<String> after)
+  public List<Reply.PoolFileInfo> listFiles(String archive, String volume, Optional<String> after)
       throws BackstayException, IOException, InterruptedException {
     Command list = new PoolCommand.ListObjects(volume, after);
     if (after.isEmpty()) {
-      requireOperator();
+      requireOperatorKey();
       requireAvailable(archive);
     }
     return servers.query(archive, list, Reply.PoolObjects.class).objects();
   }
 
   /** Verifies or repairs a file, or all files of a volume. */
-  public RunHandle<CheckObjectsWorkflow.Result> checkObjects(CheckObjectsWorkflow.Input input)
+  public RunHandle<CheckObjectsWorkflow.Result> checkFiles(CheckObjectsWorkflow.Input input)
       throws BackstayException, IOException, InterruptedException {
     requireAvailable(input.archive());
     return new RunClient(connection).start(input);
   }
 
   /** Without a key, the archive would refuse too, but could not say where the command works. */
-  public void requireOperator() throws IOException {
+  public void requireOperatorKey() throws IOException {
     connection.signer();
   }
 

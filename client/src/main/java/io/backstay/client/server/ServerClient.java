@@ -8,7 +8,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.SignedContent;
-import io.backstay.wire.CatalogInfo;
+import io.backstay.wire.CatalogCopyStatus;
 import io.backstay.wire.Command;
 import io.backstay.wire.Command.WriteServer;
 import io.backstay.wire.Membership;
@@ -143,9 +143,10 @@ public final class ServerClient {
   }
 
   /** The volumes and exports of these servers that NBD clients are using. */
-  public DisksInUse disksInUse(Collection<ServerRecord> where, DisksInUse.OutageKind outage)
+  public NbdOutageImpact nbdOutageImpact(
+      Collection<ServerRecord> where, NbdOutageImpact.OutageKind outage)
       throws InterruptedException {
-    return DisksInUse.query(servers, where, outage);
+    return NbdOutageImpact.query(servers, where, outage);
   }
 
   /**
@@ -174,7 +175,7 @@ public final class ServerClient {
    */
   public RejoinResult rejoin(String server)
       throws BackstayException, IOException, InterruptedException {
-    CatalogInfo info =
+    CatalogCopyStatus info =
         servers
             .query(server, new Command.DescribeServer(), Reply.ServerInfo.class)
             .catalog()
@@ -246,9 +247,9 @@ public final class ServerClient {
    * Logs a command that was run on a host without servers. Archives are tried first, because in a
    * Debian package installation the catalog cannot write to its host's command log.
    */
-  public void audit(AuditEntry command)
+  public void recordAuditEntry(AuditEntry command)
       throws BackstayException, IOException, InterruptedException {
-    if (auditOnNodes(command)) return;
+    if (auditOnCatalogNodes(command)) return;
     for (ServerRecord archive : servers.catalog().servers(Role.ARCHIVE)) {
       try {
         servers.send(archive.name(), new Command.AddAuditEntry(command));
@@ -257,7 +258,7 @@ public final class ServerClient {
         // Try the next server.
       }
     }
-    servers.send(connection.catalogName(), new Command.AddAuditEntry(command));
+    servers.send(connection.firstCatalogNodeName(), new Command.AddAuditEntry(command));
   }
 
   /**
@@ -266,12 +267,12 @@ public final class ServerClient {
    *
    * @return whether any other host has logged it
    */
-  public boolean auditOnNodes(AuditEntry command) throws IOException, InterruptedException {
+  public boolean auditOnCatalogNodes(AuditEntry command) throws IOException, InterruptedException {
     Membership group = servers.catalog().membership();
     if (!group.isReplicated()) return false;
     AtomicBoolean isLogged = new AtomicBoolean();
     List<Runnable> calls = new ArrayList<>();
-    for (ServerRecord node : group.nodes())
+    for (ServerRecord node : group.catalogNodes())
       group.servers().stream()
           .filter(server ->
               server.role() == Role.WORKER

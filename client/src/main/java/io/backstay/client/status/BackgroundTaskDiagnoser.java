@@ -21,12 +21,13 @@ final class BackgroundTaskDiagnoser {
    *
    * @param info the servers' replies, by name
    */
-  static List<Problem> diagnose(StatusReport report, Map<String, Reply> info, KnownHosts hosts) {
+  static List<Problem> diagnose(
+      StatusReport report, Map<String, Reply> info, InspectedHosts hosts) {
     boolean hasCatalog =
         report.servers().stream()
-            .anyMatch(
-                server -> server.role() == Role.CATALOG && server.state() == StatusReport.State.UP);
-    if (!hasCatalog || report.temporal().state() != StatusReport.State.UP) return List.of();
+            .anyMatch(server ->
+                server.role() == Role.CATALOG && server.state() == StatusReport.ProcessState.UP);
+    if (!hasCatalog || report.temporal().state() != StatusReport.ProcessState.UP) return List.of();
     List<Problem> problems = new ArrayList<>();
     new TreeMap<>(info)
         .forEach((name, reply) -> {
@@ -40,20 +41,20 @@ final class BackgroundTaskDiagnoser {
                         .formatted(name, server.host())));
         });
     supervisor(hosts.local()).ifPresent(problems::add);
-    for (KnownHosts.KnownHost other : hosts.reported())
+    for (InspectedHosts.InspectedHost other : hosts.reported())
       supervisor(other)
           .ifPresent(problem ->
               problems.add(problem.withRemedy(problem.remedy().onHost(other.address()))));
     return problems;
   }
 
-  private static Optional<Problem> supervisor(KnownHosts.KnownHost host) {
-    HostInfo.LocalProcess process = host.info().process(HostInfo.SUPERVISOR);
+  private static Optional<Problem> supervisor(InspectedHosts.InspectedHost host) {
+    HostInspection.LocalProcess process = host.info().process(HostInspection.SUPERVISOR);
     return Optional.of(host.info().failingTasks())
         .filter(failures -> !failures.isEmpty() && process.pid().isPresent())
         .map(failures ->
             problem(
-                HostInfo.SUPERVISOR,
+                HostInspection.SUPERVISOR,
                 failures,
                 "see %s, and fix the cause".formatted(process.log())));
   }

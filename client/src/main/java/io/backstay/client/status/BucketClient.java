@@ -54,7 +54,7 @@ public final class BucketClient {
   private FanOutResult<Reply.Volumes> queryArchives(Command.ListVolumes which)
       throws IOException, InterruptedException {
     return FanOutResult.callAll(
-        servers, FanOutResult.serverNames(servers, Role.ARCHIVE), which, Reply.Volumes.class);
+        servers, FanOutResult.serversWithRoles(servers, Role.ARCHIVE), which, Reply.Volumes.class);
   }
 
   /**

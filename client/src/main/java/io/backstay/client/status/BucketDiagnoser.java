@@ -47,7 +47,7 @@ record BucketDiagnoser(String bucket, SortedMap<String, BucketInfo> byArchive, I
         .flatMap(Optional::stream)
         .forEach(problems::add);
     byArchive.forEach((archive, info) -> {
-      for (BucketInfo.BucketCopy copy : info.copies())
+      for (BucketInfo.UploadedVolume copy : info.copies())
         if (copy.damage().isPresent() && volumes.containsKey(copy.volume()))
           problems.add(damageProblem(volumes.get(copy.volume()), archive, copy.damage().get()));
     });
@@ -61,7 +61,7 @@ record BucketDiagnoser(String bucket, SortedMap<String, BucketInfo> byArchive, I
       List<String> volumes =
           info.copies().stream()
               .filter(copy -> copy.error().isPresent())
-              .map(BucketInfo.BucketCopy::volume)
+              .map(BucketInfo.UploadedVolume::volume)
               .toList();
       String attempted =
           volumes.isEmpty()

@@ -44,7 +44,7 @@ public record BucketStatus(
     boolean lifecycleKnown,
     BucketInfo.Usage usage,
     List<String> errors,
-    List<Volume> volumes) {
+    List<VolumeUploads> volumes) {
   /**
    * The points that one archive has uploaded for one volume.
    *
@@ -54,7 +54,7 @@ public record BucketStatus(
    * @param lockedUntil until when nobody can destroy that point
    * @param verified when a verification or a drill last succeeded
    */
-  public record Volume(
+  public record VolumeUploads(
       String volume,
       String archive,
       int points,
@@ -89,10 +89,10 @@ public record BucketStatus(
   private static BucketStatus of(SortedMap<String, BucketInfo> byArchive) {
     Collection<BucketInfo> all = byArchive.values();
     BucketInfo first = byArchive.firstEntry().getValue();
-    List<Volume> volumes = new ArrayList<>();
+    List<VolumeUploads> volumes = new ArrayList<>();
     byArchive.forEach(
         (archive, info) -> info.copies().forEach(copy -> volumes.add(volume(archive, copy))));
-    volumes.sort(Comparator.comparing(Volume::volume));
+    volumes.sort(Comparator.comparing(VolumeUploads::volume));
     List<BucketInfo.CheckResult> checks =
         all.stream()
             .flatMap(bucket -> bucket.check().stream())
@@ -106,8 +106,8 @@ public record BucketStatus(
         all.stream().allMatch(BucketInfo::writable),
         List.copyOf(byArchive.keySet()),
         checks.stream().findFirst().map(BucketInfo.CheckResult::time).filter(_ -> isChecked),
-        sum(volumes, Volume::neededBytes) + sum(checks, BucketInfo.CheckResult::groupBytes),
-        sum(volumes, Volume::expiredBytes),
+        sum(volumes, VolumeUploads::neededBytes) + sum(checks, BucketInfo.CheckResult::groupBytes),
+        sum(volumes, VolumeUploads::expiredBytes),
         // Each archive knows only its own share of the total, so take the others' shares off too.
         isChecked
             ? Optional.of(
@@ -130,8 +130,8 @@ public record BucketStatus(
     return all.stream().mapToLong(value).sum();
   }
 
-  private static Volume volume(String archive, BucketInfo.BucketCopy copy) {
-    return new Volume(
+  private static VolumeUploads volume(String archive, BucketInfo.UploadedVolume copy) {
+    return new VolumeUploads(
         copy.volume(),
         archive,
         copy.points(),
@@ -157,7 +157,7 @@ public record BucketStatus(
     long count =
         volumes.stream()
             .filter(volume -> volume.points() > 0)
-            .map(Volume::volume)
+            .map(VolumeUploads::volume)
             .distinct()
             .count();
     return "bucket %s: %s, %s, %s"

@@ -31,7 +31,7 @@ public final class CatalogClient {
   public Map<String, NodeInfo> describeNode(Membership group) throws InterruptedException {
     Map<String, NodeInfo> info = new ConcurrentHashMap<>();
     List<Runnable> queries =
-        group.nodes().stream()
+        group.catalogNodes().stream()
             .<Runnable>map(node ->
                 () ->
                     describeNode(connection.servers(), node.name())

@@ -189,10 +189,10 @@ record CatalogNodeDiagnoser(
         report.servers().stream()
             .anyMatch(server ->
                 server.host().equals(status.firstHost())
-                    && server.state() == StatusReport.State.UP);
+                    && server.state() == StatusReport.ProcessState.UP);
     Optional<Long> days =
         report.servers().stream()
-            .filter(server -> server.state() == StatusReport.State.UP)
+            .filter(server -> server.state() == StatusReport.ProcessState.UP)
             .flatMap(server -> server.certificateDaysLeft().stream())
             .min(Long::compare);
     if (replies || days.isEmpty() || status.leader().isEmpty()) return Optional.empty();

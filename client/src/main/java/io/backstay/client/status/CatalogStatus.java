@@ -3,7 +3,7 @@ package io.backstay.client.status;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonValue;
 import io.backstay.model.ActiveHost;
-import io.backstay.model.NodeList;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.Membership;
 import io.backstay.wire.NodeInfo;
@@ -102,9 +102,9 @@ public record CatalogStatus(
     Optional<NodeInfo> best =
         leader.or(
             () -> info.values().stream().max(Comparator.comparingLong(NodeInfo::commitIndex)));
-    int voters = group.list().map(NodeList::voters).orElse(1);
+    int voters = group.list().map(CatalogNodeList::voters).orElse(1);
     List<Node> nodes =
-        group.nodes().stream()
+        group.catalogNodes().stream()
             .map(node -> node(node, Optional.ofNullable(info.get(node.name())), best, leader))
             .toList();
     boolean isChanging =
@@ -124,7 +124,7 @@ public record CatalogStatus(
         voters,
         group.firstHostNode().map(ServerRecord::host).orElse(""),
         group.activeNode().map(ServerRecord::host).orElse(""),
-        group.generation(),
+        group.activeHostGeneration(),
         group.active().flatMap(ActiveHost::external),
         isChanging,
         nodes);

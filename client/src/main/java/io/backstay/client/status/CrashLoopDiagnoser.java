@@ -10,8 +10,8 @@ import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
 import io.backstay.wire.CrashSeries;
+import io.backstay.wire.CrashStatus;
 import io.backstay.wire.Reply;
-import io.backstay.wire.StabilityInfo;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -51,7 +51,7 @@ final class CrashLoopDiagnoser {
   private final UnaryOperator<String> logs;
   private final Instant now;
   private final Map<String, CrashSeries> crashes = new TreeMap<>();
-  private final Map<String, StabilityInfo> stabilities = new TreeMap<>();
+  private final Map<String, CrashStatus> stabilities = new TreeMap<>();
 
   private final Map<String, String> hosts = new TreeMap<>();
 
@@ -82,16 +82,16 @@ final class CrashLoopDiagnoser {
           crashes.put(ownCrashes.server(), ownCrashes);
   }
 
-  private StabilityInfo stability(String server) {
-    return stabilities.getOrDefault(server, StabilityInfo.UNKNOWN);
+  private CrashStatus stability(String server) {
+    return stabilities.getOrDefault(server, CrashStatus.UNKNOWN);
   }
 
-  Optional<CrashSeries> of(String server) {
+  Optional<CrashSeries> crashesOf(String server) {
     return Optional.ofNullable(crashes.get(server));
   }
 
   private Optional<CrashSeries> repeatedCrashes(String server) {
-    return of(server)
+    return crashesOf(server)
         .filter(value -> value.count() >= CRASHES_MIN && value.isLastWithin(LASTS, now));
   }
 
@@ -173,18 +173,18 @@ final class CrashLoopDiagnoser {
   private Problem problem(String server, Subject on) {
     List<String> evidence = new ArrayList<>();
     evidence.add(
-        of(server)
+        crashesOf(server)
             .map(CrashLoopDiagnoser::describe)
             .orElse(
                 server + " has crashed repeatedly; the cause was not recorded by a supervisor"));
-    for (StabilityInfo.DelayedWork work : stability(server).delayed())
+    for (CrashStatus.DelayedWork work : stability(server).delayed())
       evidence.add(
           "%s made no progress between the last %d crashes, and is postponed until %s"
               .formatted(work.work().description(), work.deaths(), time(work.until())));
     return new Problem(
         Kind.SERVER_CRASHING,
         on,
-        of(server).map(CrashSeries::first),
+        crashesOf(server).map(CrashSeries::first),
         evidence,
         Remedy.manual(advice(server)),
         List.of(),
@@ -209,9 +209,9 @@ final class CrashLoopDiagnoser {
 
   private String advice(String server) {
     List<String> sentences = new ArrayList<>(List.of(removingCause(server)));
-    for (StabilityInfo.DelayedWork delayedWork : stability(server).delayed()) {
-      StabilityInfo.ResumedWork work = delayedWork.work();
-      if (work.kind().equals(StabilityInfo.ResumedWork.EXPORT))
+    for (CrashStatus.DelayedWork delayedWork : stability(server).delayed()) {
+      CrashStatus.ResumedWork work = delayedWork.work();
+      if (work.kind().equals(CrashStatus.ResumedWork.EXPORT))
         sentences.add(
             "To abandon %s: backstay export close %s %s"
                 .formatted(work.description(), work.volume(), work.name()));
@@ -219,7 +219,7 @@ final class CrashLoopDiagnoser {
         sentences.add(
             "To abandon %s: backstay run cancel %s".formatted(work.description(), work.name()));
     }
-    if (!server.equals(HostInfo.TEMPORAL))
+    if (!server.equals(HostInspection.TEMPORAL))
       sentences.add(
           "Once the cause is fixed, restart the server to resume postponed work and clear the finding: %sbackstay server restart %s"
               .formatted(ssh(server), server));
@@ -232,7 +232,7 @@ final class CrashLoopDiagnoser {
             ? "the log of %s on %s".formatted(server, hosts.get(server))
             : logs.apply(server);
     long heap = stability(server).heapBytesMax();
-    return switch (of(server).map(CrashSeries::cause).orElse(CrashSeries.Cause.EXCEPTION)) {
+    return switch (crashesOf(server).map(CrashSeries::cause).orElse(CrashSeries.Cause.EXCEPTION)) {
       case OUT_OF_MEMORY ->
           "%s needs more memory%s: raise the memory limit of its host or systemd slice, or start that host's servers with a larger BACKSTAY_HEAP"
               .formatted(

@@ -56,7 +56,7 @@ public record Diagnosis(Instant time, List<Problem> problems, List<String> unkno
           "whether volumes were added or changed since "
               + report.catalogConfirmed().get().truncatedTo(ChronoUnit.SECONDS));
     for (StatusReport.Server server : report.servers())
-      if (server.state() != StatusReport.State.UP)
+      if (server.state() != StatusReport.ProcessState.UP)
         switch (server.role()) {
           case STORAGE -> unknown.add("whether clients of %s can write".formatted(server.name()));
           case PROXY ->

@@ -35,7 +35,7 @@ public record Finding(
     Optional<String> next,
     Optional<String> loses,
     List<RejectedRemedy> ruledOut,
-    List<Fallback> otherwise) {
+    List<ServerLossRemedy> otherwise) {
   public Finding {
     evidence = List.copyOf(evidence);
     ruledOut = List.copyOf(ruledOut);
@@ -46,7 +46,7 @@ public record Finding(
   public record RejectedRemedy(String remedy, String reason) {}
 
   /** The remedy for one volume if a server never returns. */
-  public record Fallback(
+  public record ServerLossRemedy(
       String volume, String remedy, Optional<String> next, Optional<String> loses) {}
 
   static Finding of(Problem problem, Optional<Path> directory) {
@@ -68,12 +68,13 @@ public record Finding(
                 new RejectedRemedy(rejectedRemedy.kind().externalName(), rejectedRemedy.reason()))
             .toList(),
         problem.fallbacks().stream()
-            .map(fallback ->
-                new Fallback(
-                    fallback.volume(),
-                    fallback.remedy().kind().externalName(),
-                    text(fallback.remedy().command(directory)).or(fallback.remedy()::manualTask),
-                    text(fallback.remedy().loses())))
+            .map(lossRemedy ->
+                new ServerLossRemedy(
+                    lossRemedy.volume(),
+                    lossRemedy.remedy().kind().externalName(),
+                    text(lossRemedy.remedy().command(directory))
+                        .or(lossRemedy.remedy()::manualTask),
+                    text(lossRemedy.remedy().loses())))
             .toList());
   }
 

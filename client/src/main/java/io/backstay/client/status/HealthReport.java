@@ -44,12 +44,12 @@ public record HealthReport(Level level, int volumes, List<Finding> findings) {
 
     private static final Duration TWO_DAYS = Duration.ofHours(50);
 
-    private Duration warning(StatusReport.Protection protection) {
+    private Duration warning(StatusReport.ProtectionLevel protection) {
       boolean fast = protection.isLogBased();
       return warning.orElse(fast ? MINUTES : DAY);
     }
 
-    private Duration critical(StatusReport.Protection protection) {
+    private Duration critical(StatusReport.ProtectionLevel protection) {
       boolean fast = protection.isLogBased();
       return critical.orElse(fast ? HOUR : TWO_DAYS);
     }
@@ -137,10 +137,10 @@ public record HealthReport(Level level, int volumes, List<Finding> findings) {
     if (!volume.needsNewPoints()) return List.of();
     List<Finding> findings = new ArrayList<>();
     checkAge(volume, ages).ifPresent(findings::add);
-    if (volume.protection() == StatusReport.Protection.NONE)
+    if (volume.protection() == StatusReport.ProtectionLevel.NONE)
       findings.add(
           new Finding(Level.CRITICAL, volume.name(), "the volume has no restorable point"));
-    if (volume.protection() == StatusReport.Protection.UNKNOWN && volume.problems().isEmpty())
+    if (volume.protection() == StatusReport.ProtectionLevel.UNKNOWN && volume.problems().isEmpty())
       findings.add(
           new Finding(
               Level.UNKNOWN,

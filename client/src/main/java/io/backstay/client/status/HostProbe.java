@@ -10,13 +10,13 @@ public interface HostProbe {
   HostProfile host();
 
   /** Collects the facts now. */
-  HostInfo inspect(Instant now) throws IOException;
+  HostInspection inspect(Instant now) throws IOException;
 
-  /** Records that these servers have responded; see {@link HostInfo#lastSeen}. */
-  void recordSeen(Collection<String> servers, Instant now);
+  /** Records that these servers have responded; see {@link HostInspection#lastSeen}. */
+  void recordServersSeen(Collection<String> servers, Instant now);
 
   /** The current reports of other hosts. Only a gateway receives any. */
-  default List<HostReport> reports() {
+  default List<HostReport> remoteHostReports() {
     return List.of();
   }
 }

@@ -21,7 +21,7 @@ public record HostReport(
     String host,
     String directory,
     boolean isDefaultDirectory,
-    HostInfo info,
+    HostInspection info,
     Map<String, String> vms) {
   /** How often a supervisor sends its report. */
   public static final Duration INTERVAL = Duration.ofSeconds(10);
@@ -52,6 +52,6 @@ public record HostReport(
             temporal.namespace(),
             group.stream()
                     .anyMatch(server -> server.role() == Role.CATALOG && server.host().equals(host))
-                && info.processes().containsKey(HostInfo.TEMPORAL)));
+                && info.processes().containsKey(HostInspection.TEMPORAL)));
   }
 }

@@ -41,7 +41,7 @@ final class OperationCollector {
   }
 
   /** The requests to send in parallel; none if no operation is running. */
-  List<Runnable> queries(ServerRpc servers) {
+  List<Runnable> detailQueries(ServerRpc servers) {
     return busy.stream()
         .map(BusyVolume::server)
         .distinct()

@@ -29,11 +29,11 @@ public record Overview(
     Instant time,
     HealthReport.Level level,
     List<Row> rows,
-    List<Advice> findings,
+    List<FindingWithHost> findings,
     List<String> unknown,
     List<StatusReport.Server> servers,
     Optional<CatalogStatus> catalog,
-    StatusReport.State temporal,
+    StatusReport.ProcessState temporal,
     List<CurrentOperation> running,
     List<UnprotectedVm> unprotected,
     List<BucketStatus> buckets,
@@ -71,7 +71,7 @@ public record Overview(
       List<String> volumes,
       HealthReport.Level level,
       Restorability restorable,
-      StatusReport.Protection protection,
+      StatusReport.ProtectionLevel protection,
       Optional<Instant> upTo,
       Optional<String> reason,
       String backup,
@@ -84,7 +84,7 @@ public record Overview(
    *
    * @param host the host on which to type {@code finding.next}; empty if the command uses ssh
    */
-  public record Advice(HealthReport.Level level, Finding finding, Optional<String> host) {}
+  public record FindingWithHost(HealthReport.Level level, Finding finding, Optional<String> host) {}
 
   /** A virtual machine that has no backup. */
   public record UnprotectedVm(String name, String host) {}
@@ -116,7 +116,7 @@ public record Overview(
   public Overview filter(Predicate<String> volumes) {
     List<Row> shown =
         rows.stream().filter(row -> row.volumes().stream().allMatch(volumes)).toList();
-    List<Advice> advice =
+    List<FindingWithHost> advice =
         findings.stream()
             .filter(candidate -> candidate.finding().volume().filter(volumes).isPresent())
             .toList();

@@ -1,6 +1,6 @@
 package io.backstay.client.status;
 
-import io.backstay.client.status.Overview.Advice;
+import io.backstay.client.status.Overview.FindingWithHost;
 import io.backstay.client.status.Overview.Restorability;
 import io.backstay.client.status.Overview.Row;
 import io.backstay.client.status.StatusReport.Volume;
@@ -43,7 +43,7 @@ record OverviewBuilder(StatusReport report, CatalogView catalog, List<HostReport
             .sorted(Comparator.comparing(Row::level, WORST_FIRST).thenComparing(Row::name))
             .toList();
     Diagnosis diagnosis = Diagnosis.of(report, first().name());
-    List<Advice> findings =
+    List<FindingWithHost> findings =
         Stream.concat(
                 diagnosis.problems().stream().map(this::advice),
                 report.volumes().stream().flatMap(this::ageAdvice))
@@ -52,7 +52,8 @@ record OverviewBuilder(StatusReport report, CatalogView catalog, List<HostReport
         report.group(),
         report.time(),
         HealthReport.worst(
-            Stream.concat(rows.stream().map(Row::level), findings.stream().map(Advice::level))),
+            Stream.concat(
+                rows.stream().map(Row::level), findings.stream().map(FindingWithHost::level))),
         rows,
         findings,
         Stream.concat(diagnosis.unknown().stream(), silentHosts()).toList(),
@@ -138,7 +139,7 @@ record OverviewBuilder(StatusReport report, CatalogView catalog, List<HostReport
   private static Restorability restorable(Volume volume) {
     if (copies(volume).anyMatch(copy -> copy.newestRestorable().isPresent()))
       return Restorability.YES;
-    return copies(volume).allMatch(copy -> copy.state() == StatusReport.State.UP)
+    return copies(volume).allMatch(copy -> copy.state() == StatusReport.ProcessState.UP)
         ? Restorability.NO
         : Restorability.UNKNOWN;
   }
@@ -160,28 +161,28 @@ record OverviewBuilder(StatusReport report, CatalogView catalog, List<HostReport
         : volume.hops().archive(volume.primary()).schedule().orElse("manual");
   }
 
-  private Advice advice(Problem problem) {
+  private FindingWithHost advice(Problem problem) {
     // A command without a host can be typed wherever the catalog and an operator's key are.
     Optional<ServerRecord> place =
         problem.remedy().host().isEmpty()
             ? Optional.of(first())
                 .filter(_ ->
                     problem.remedy().steps().stream()
-                        .noneMatch(RemedyStep.Remote.class::isInstance))
+                        .noneMatch(RemedyStep.OnOtherHost.class::isInstance))
             : catalog.servers().stream()
                 .filter(server -> problem.remedy().host().get().equals(server.addressHost()))
                 .findFirst();
     Finding finding =
         Finding.of(
             problem.withRemedy(problem.remedy().withoutSsh()), place.flatMap(this::directory));
-    return new Advice(
+    return new FindingWithHost(
         HealthReport.level(problem),
         finding,
         place.map(ServerRecord::host).filter(_ -> finding.next().isPresent()));
   }
 
   /** {@code check} warns about an old or missing point even if {@code doctor} finds no cause. */
-  private Stream<Advice> ageAdvice(Volume volume) {
+  private Stream<FindingWithHost> ageAdvice(Volume volume) {
     if (!volume.problems().isEmpty()) return Stream.empty();
     boolean isMissing = volume.newestRestorable().isEmpty();
     RunInput<?> backup =
@@ -195,7 +196,7 @@ record OverviewBuilder(StatusReport report, CatalogView catalog, List<HostReport
     return HealthReport.pointAgeFindings(volume, HealthReport.AgeLimits.DEFAULT).stream()
         .filter(finding -> finding.level() != HealthReport.Level.UNKNOWN)
         .map(finding ->
-            new Advice(
+            new FindingWithHost(
                 finding.level(),
                 new Finding(
                     kind + "/" + volume.name(),

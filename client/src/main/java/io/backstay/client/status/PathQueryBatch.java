@@ -14,23 +14,23 @@ import java.util.concurrent.ConcurrentHashMap;
  * Asks the storage servers to inspect the paths of volumes that have problems. Each server gets one
  * call, no matter how many of its volumes are affected.
  */
-final class PathQueryBatch implements VolumeEvidence.StorageQuery {
+final class PathQueryBatch implements VolumeEvidence.StorageCaller {
   private record QueryKey(String server, Command command) {}
 
   private final Map<QueryKey, Reply> replies = new ConcurrentHashMap<>();
 
   /** The calls to make in parallel; none if all volumes are healthy. */
-  List<Runnable> queries(List<VolumeEvidence> volumes, VolumeEvidence.StorageQuery servers) {
+  List<Runnable> queries(List<VolumeEvidence> volumes, VolumeEvidence.StorageCaller servers) {
     Map<String, List<Command>> byStorage = new TreeMap<>();
     for (VolumeEvidence volume : volumes)
-      for (Command question : volume.pendingQueries())
+      for (Command question : volume.deviceQueries())
         byStorage.computeIfAbsent(volume.record().storage(), _ -> new ArrayList<>()).add(question);
     return byStorage.entrySet().stream()
         .<Runnable>map(value -> () -> call(servers, value.getKey(), value.getValue()))
         .toList();
   }
 
-  private void call(VolumeEvidence.StorageQuery servers, String storage, List<Command> queries) {
+  private void call(VolumeEvidence.StorageCaller servers, String storage, List<Command> queries) {
     List<Reply> replies =
         servers
             .call(storage, new Command.QueryPaths(queries), Reply.PathReplies.class)

@@ -2,7 +2,7 @@ package io.backstay.client.status;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import io.backstay.client.status.StatusReport.NewestPoint;
-import io.backstay.client.status.StatusReport.State;
+import io.backstay.client.status.StatusReport.ProcessState;
 import io.backstay.diagnosis.CopyRetention;
 import io.backstay.wire.Reply;
 import java.time.Duration;
@@ -79,7 +79,7 @@ public record PipelineStatus(
    * @param spool empty if the proxy did not respond, or never had data for the volume
    */
   public record ProxyStage(
-      String server, State state, Optional<Instant> since, Optional<Spool> spool) {}
+      String server, ProcessState state, Optional<Instant> since, Optional<Spool> spool) {}
 
   /**
    * The diffs that a proxy holds for the volume.
@@ -92,14 +92,14 @@ public record PipelineStatus(
       long bytes,
       Optional<Long> receivedGid,
       int quarantined,
-      List<Delivery> deliveries) {
+      List<ArchiveDelivery> deliveries) {
     static Spool of(Reply.SpoolInfo info, Instant now) {
       return new Spool(
           info.diffs(),
           info.bytes(),
           info.receivedGid(),
           info.quarantined(),
-          info.deliveries().stream().map(delivery -> Delivery.of(delivery, now)).toList());
+          info.deliveries().stream().map(delivery -> ArchiveDelivery.of(delivery, now)).toList());
     }
   }
 
@@ -110,15 +110,15 @@ public record PipelineStatus(
    * @param failingSince when the current series of failed deliveries began (wdiff-send-error in
    *     walb)
    */
-  public record Delivery(
+  public record ArchiveDelivery(
       String archive,
       int diffs,
       long bytes,
       long lagSeconds,
       Optional<Instant> failingSince,
       Optional<String> error) {
-    static Delivery of(Reply.DeliveryInfo info, Instant now) {
-      return new Delivery(
+    static ArchiveDelivery of(Reply.DeliveryInfo info, Instant now) {
+      return new ArchiveDelivery(
           info.archive(),
           info.diffs(),
           info.bytes(),
@@ -147,14 +147,14 @@ public record PipelineStatus(
    */
   public record ArchiveStage(
       String server,
-      State state,
+      ProcessState state,
       Optional<Instant> since,
       Optional<NewestPoint> newestRestorable,
       Optional<Instant> upToDateAt,
       Optional<Long> ageSeconds,
       int behindDiffs,
       long behindBytes,
-      Optional<Chain> chain,
+      Optional<DiffChainStatus> chain,
       Optional<Long> storedBytes,
       List<String> fedBy,
       @JsonIgnore Optional<String> schedule,
@@ -165,7 +165,7 @@ public record PipelineStatus(
      * archive.
      */
     boolean isStuck() {
-      return behindDiffs == 0 && chain.flatMap(Chain::missing).isPresent();
+      return behindDiffs == 0 && chain.flatMap(DiffChainStatus::missing).isPresent();
     }
   }
 
@@ -176,15 +176,15 @@ public record PipelineStatus(
    * @param latestGid end of the unbroken chain
    * @param missing describes the gap in the chain, if later diffs exist
    */
-  public record Chain(
+  public record DiffChainStatus(
       Optional<Integer> session,
       List<Integer> pendingSessions,
       int diffs,
       long diffBytes,
       Optional<Long> latestGid,
       Optional<String> missing) {
-    static Chain of(Reply.ChainInfo info) {
-      return new Chain(
+    static DiffChainStatus of(Reply.ChainInfo info) {
+      return new DiffChainStatus(
           info.session(),
           info.pending(),
           info.diffs(),

@@ -7,7 +7,7 @@ import io.backstay.diagnosis.Problem.Subject;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.RemedyKind;
 import io.backstay.diagnosis.RemedyStep;
-import io.backstay.diagnosis.RemedyStep.ChangeDisk.Action;
+import io.backstay.diagnosis.RemedyStep.ChangePoolDisk.Action;
 import io.backstay.policy.DurationFormatter;
 import io.backstay.policy.Plan;
 import io.backstay.wire.PoolInfo;
@@ -221,7 +221,7 @@ public record PoolStatus(String archive, @JsonProperty("pool") PoolInfo info) {
             List.of(),
             new Remedy(
                 RemedyKind.REBUILD,
-                List.of(new RemedyStep.StartRepair(archive)),
+                List.of(new RemedyStep.ExpeditePoolRepair(archive)),
                 "",
                 "you can wait: the repair finishes by itself. The next command speeds it up, which may slow down backups")));
   }
@@ -240,7 +240,7 @@ public record PoolStatus(String archive, @JsonProperty("pool") PoolInfo info) {
   }
 
   private RemedyStep step(Action action, String path) {
-    return new RemedyStep.ChangeDisk(action, archive, path);
+    return new RemedyStep.ChangePoolDisk(action, archive, path);
   }
 
   private Problem problem(Kind kind, String found, List<Disk> disks, Remedy remedy) {

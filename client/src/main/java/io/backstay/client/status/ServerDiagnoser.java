@@ -11,8 +11,8 @@ import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.policy.Plan;
-import io.backstay.wire.CatalogInfo;
-import io.backstay.wire.DiskInfo;
+import io.backstay.wire.CatalogCopyStatus;
+import io.backstay.wire.DiskSpaceInfo;
 import io.backstay.wire.Reply;
 import java.time.Duration;
 import java.time.Instant;
@@ -57,9 +57,9 @@ final class ServerDiagnoser {
       String error) {}
 
   private final StatusReport report;
-  private final KnownHosts hosts;
+  private final InspectedHosts hosts;
   private final HostProfile local;
-  private final HostInfo localInfo;
+  private final HostInspection localInfo;
 
   /** The load per processor above which even a healthy server may not respond in time. */
   private static final int LOAD_MAX = 8;
@@ -72,23 +72,23 @@ final class ServerDiagnoser {
   /**
    * @param report the status report; only its servers are used
    */
-  ServerDiagnoser(StatusReport report, KnownHosts hosts) {
+  ServerDiagnoser(StatusReport report, InspectedHosts hosts) {
     this.report = report;
     this.hosts = hosts;
     this.local = hosts.local().host();
     this.localInfo = hosts.local().info();
     StatusReport.Temporal temporal = report.temporal();
-    if (temporal.state() != StatusReport.State.UP)
+    if (temporal.state() != StatusReport.ProcessState.UP)
       unreachableServers.add(
           new UnreachableServer(
-              HostInfo.TEMPORAL,
+              HostInspection.TEMPORAL,
               Kind.TEMPORAL_UNREACHABLE,
               Kind.TEMPORAL_UNREACHABLE,
               temporal.pid(),
               temporal.since(),
               temporal.error().orElse("it does not answer")));
     for (StatusReport.Server server : report.servers())
-      if (server.state() != StatusReport.State.UP)
+      if (server.state() != StatusReport.ProcessState.UP)
         unreachableServers.add(
             new UnreachableServer(
                 server.name(),
@@ -102,12 +102,13 @@ final class ServerDiagnoser {
   /** Whether this is one of several catalog nodes, whose loss by itself stops nothing. */
   private boolean isNode(StatusReport.Server server) {
     return server.role() == Role.CATALOG
-        && (report.isReplicated() || !server.name().equals(local.catalog().name()));
+        && (report.isCatalogReplicated() || !server.name().equals(local.catalog().name()));
   }
 
   /** Whether the group's own Temporal server moves between hosts. */
   private boolean isTemporalMobile() {
-    return report.isReplicated() && report.catalog().orElseThrow().externalTemporal().isEmpty();
+    return report.isCatalogReplicated()
+        && report.catalog().orElseThrow().externalTemporal().isEmpty();
   }
 
   private static Kind unreachableKind(Role role) {
@@ -138,7 +139,7 @@ final class ServerDiagnoser {
 
   List<RemedyStep> startSteps(String server) {
     boolean isOther = divergedServers().stream().anyMatch(listed -> listed.name().equals(server));
-    if (isOther && !isCatalogOld()) return List.of(new RemedyStep.Rejoin(server));
+    if (isOther && !isCatalogOutdated()) return List.of(new RemedyStep.Rejoin(server));
     return unreachableServers.stream()
         .filter(unreachableServer -> unreachableServer.name().equals(server))
         .findFirst()
@@ -147,12 +148,12 @@ final class ServerDiagnoser {
   }
 
   /** The problems as another host would diagnose them. */
-  private ServerDiagnoser seenFrom(KnownHosts.KnownHost other) {
-    return new ServerDiagnoser(report, new KnownHosts(other, List.of()));
+  private ServerDiagnoser seenFrom(InspectedHosts.InspectedHost other) {
+    return new ServerDiagnoser(report, new InspectedHosts(other, List.of()));
   }
 
   private List<RemedyStep> startSteps(UnreachableServer server) {
-    Optional<KnownHosts.KnownHost> other = hosts.reportingHost(server.name());
+    Optional<InspectedHosts.InspectedHost> other = hosts.reportingHost(server.name());
     if (other.isPresent())
       return seenFrom(other.get()).startSteps(server).stream()
           .map(step -> step.onHost(other.get().address()))
@@ -178,7 +179,7 @@ final class ServerDiagnoser {
   }
 
   private boolean isForeign(UnreachableServer server) {
-    return server.name().equals(HostInfo.TEMPORAL)
+    return server.name().equals(HostInspection.TEMPORAL)
         && local.isFirst()
         && !report.temporal().embedded()
         && !isTemporalMobile();
@@ -186,14 +187,14 @@ final class ServerDiagnoser {
 
   /** The server's host; empty if it is this host. */
   private Optional<String> host(String server) {
-    if (server.equals(HostInfo.TEMPORAL) && isTemporalMobile())
+    if (server.equals(HostInspection.TEMPORAL) && isTemporalMobile())
       return report.servers().stream()
           .filter(listed ->
               listed.host().equals(report.catalog().orElseThrow().activeHost())
                   && !local.hasServer(listed.name()))
           .map(listed -> ServerRecord.hostOf(listed.address()))
           .findFirst();
-    if (server.equals(HostInfo.TEMPORAL) && !local.isFirst())
+    if (server.equals(HostInspection.TEMPORAL) && !local.isFirst())
       return Optional.of(local.catalog().addressHost());
     return report.servers().stream()
         .filter(listed -> listed.name().equals(server) && !local.hasServer(server))
@@ -207,7 +208,7 @@ final class ServerDiagnoser {
         "start host %1$s if it is down, then run: ssh %1$s backstay up. If that does not help, run 'backstay doctor' there"
             .formatted(host);
     boolean isFirst = !local.isFirst() && host.equals(local.catalog().addressHost());
-    if (isFirst && report.isReplicated())
+    if (isFirst && report.isCatalogReplicated())
       return new RemedyStep.Manual(
           start
               + ". If that host is permanently lost, run 'backstay kit restore' on another host with a catalog node, then invite a new host to replace it");
@@ -243,18 +244,18 @@ final class ServerDiagnoser {
   List<Problem> diagnose(List<VolumeDiagnosis> volumes) {
     List<Problem> all = new ArrayList<>(checkSimulatedFailures());
     all.addAll(damagedFiles());
-    for (KnownHosts.KnownHost other : hosts.reported()) {
+    for (InspectedHosts.InspectedHost other : hosts.reported()) {
       ServerDiagnoser there = seenFrom(other);
       Stream.concat(there.damagedFiles().stream(), there.checkInvitations().stream())
           .forEach(
               problem -> all.add(problem.withRemedy(problem.remedy().onHost(other.address()))));
     }
     all.addAll(checkReachability(volumes));
-    if (!local.servers().isEmpty() && report.supervisor().state() != StatusReport.State.UP)
+    if (!local.servers().isEmpty() && report.supervisor().state() != StatusReport.ProcessState.UP)
       all.add(
           new Problem(
               Kind.SUPERVISOR_UNREACHABLE,
-              Subject.server(HostInfo.SUPERVISOR),
+              Subject.server(HostInspection.SUPERVISOR),
               "no supervisor is running, so servers that crash will not be restarted",
               Remedy.lossless(RemedyKind.RESTART, UP)));
     all.addAll(checkDuplicates());
@@ -270,7 +271,7 @@ final class ServerDiagnoser {
   private List<Problem> damagedFiles() {
     return localInfo.damagedFiles().isEmpty()
         ? List.of()
-        : List.of(HostInfo.damagedFilesProblem(local.directory(), localInfo.damagedFiles()));
+        : List.of(HostInspection.damagedFilesProblem(local.directory(), localInfo.damagedFiles()));
   }
 
   /** A remote host on which nothing responds gets a single finding, named after its main server. */
@@ -323,12 +324,12 @@ final class ServerDiagnoser {
   private boolean isUnreachable(String host) {
     return report.servers().stream()
         .filter(server -> ServerRecord.hostOf(server.address()).equals(host))
-        .noneMatch(server -> server.state() == StatusReport.State.UP);
+        .noneMatch(server -> server.state() == StatusReport.ProcessState.UP);
   }
 
   private static Problem mergeForHost(String host, List<Problem> problems) {
     Problem main = problems.getFirst();
-    List<Problem.Fallback> otherwise =
+    List<Problem.ServerLossRemedy> otherwise =
         problems.stream().flatMap(problem -> problem.fallbacks().stream()).distinct().toList();
     String names = problems.stream().map(Problem::subjectName).collect(Collectors.joining(", "));
     return new Problem(
@@ -349,22 +350,23 @@ final class ServerDiagnoser {
   }
 
   /** Without the first host, no per-volume command works. The takeover recovers all volumes. */
-  private static List<Problem.Fallback> afterTakeover(List<Problem.Fallback> perServer) {
+  private static List<Problem.ServerLossRemedy> afterTakeover(
+      List<Problem.ServerLossRemedy> perServer) {
     Map<String, Set<String>> losses = new TreeMap<>();
-    for (Problem.Fallback fallback : perServer) {
-      Set<String> lost = losses.computeIfAbsent(fallback.volume(), _ -> new LinkedHashSet<>());
-      if (!fallback.remedy().loses().isEmpty()) lost.add(fallback.remedy().loses());
+    for (Problem.ServerLossRemedy lossRemedy : perServer) {
+      Set<String> lost = losses.computeIfAbsent(lossRemedy.volume(), _ -> new LinkedHashSet<>());
+      if (!lossRemedy.remedy().loses().isEmpty()) lost.add(lossRemedy.remedy().loses());
     }
     Remedy takeover = Remedy.manual("take over, as described above");
     return losses.entrySet().stream()
         .map(entry ->
-            new Problem.Fallback(
+            new Problem.ServerLossRemedy(
                 entry.getKey(), takeover.withLoss(String.join("; ", entry.getValue()))))
         .toList();
   }
 
   private List<Problem> checkHistories() {
-    return isCatalogOld()
+    return isCatalogOutdated()
         ? List.of(oldCatalog(divergedServers()))
         : divergedServers().stream().map(this::otherHistory).toList();
   }
@@ -378,19 +380,19 @@ final class ServerDiagnoser {
    * catalog itself is stale if most servers have diverged from it, or if any server has a later
    * state of the catalog's history. Gateways have no say.
    */
-  boolean isCatalogOld() {
+  boolean isCatalogOutdated() {
     List<StatusReport.Server> others =
         divergedServers().stream().filter(server -> server.role() != Role.GATEWAY).toList();
     long reachable =
         report.servers().stream()
             .filter(server -> server.role() != Role.CATALOG && server.role() != Role.GATEWAY)
-            .filter(server -> server.state() == StatusReport.State.UP)
+            .filter(server -> server.state() == StatusReport.ProcessState.UP)
             .count();
     return others.size() * 2L > reachable
         || others.stream().anyMatch(server -> isLater(server.otherCatalog().get()));
   }
 
-  private static boolean isLater(CatalogInfo info) {
+  private static boolean isLater(CatalogCopyStatus info) {
     String history = info.known().history().id();
     return info.other().filter(other -> other.history().id().equals(history)).isPresent();
   }
@@ -404,7 +406,7 @@ final class ServerDiagnoser {
         .forEach(pid -> steps.add(new RemedyStep.SignalProcess("KILL", pid)));
     steps.add(new RemedyStep.StartServers(List.of(catalog)));
     Remedy remedy =
-        report.isReplicated()
+        report.isCatalogReplicated()
             ? Remedy.manual(
                 "on %s, begin a new history from the newest copy: backstay catalog recover"
                     .formatted(local.catalog().addressHost()))
@@ -440,7 +442,7 @@ final class ServerDiagnoser {
   }
 
   private static String describe(StatusReport.Server server) {
-    CatalogInfo info = server.otherCatalog().orElseThrow();
+    CatalogCopyStatus info = server.otherCatalog().orElseThrow();
     return "%s last saw %s, but the catalog has %s"
         .formatted(server.name(), info.known(), info.other().orElseThrow());
   }
@@ -451,7 +453,10 @@ final class ServerDiagnoser {
         .flatMap(server -> server.copies().stream())
         .collect(
             Collectors.toMap(
-                Reply.StaleClone::server, copy -> copy, (clone, _) -> clone, LinkedHashMap::new))
+                Reply.DuplicateServerInfo::server,
+                copy -> copy,
+                (clone, _) -> clone,
+                LinkedHashMap::new))
         .values()
         .stream()
         .map(copy ->
@@ -491,7 +496,7 @@ final class ServerDiagnoser {
   }
 
   private Problem problem(UnreachableServer server, List<VolumeDiagnosis> volumes) {
-    Optional<KnownHosts.KnownHost> other = hosts.reportingHost(server.name());
+    Optional<InspectedHosts.InspectedHost> other = hosts.reportingHost(server.name());
     if (other.isPresent()) {
       Problem there = seenFrom(other.get()).problem(server, volumes);
       String host = other.get().address();
@@ -502,11 +507,11 @@ final class ServerDiagnoser {
               : there.remedy().onHost(host));
     }
 
-    List<Problem.Fallback> otherwise =
+    List<Problem.ServerLossRemedy> otherwise =
         volumes.stream()
             .flatMap(volume -> volume.fallbackIfLost(unreachableServers(), server.name()).stream())
             .toList();
-    Optional<HostInfo.MissingFiles> missing =
+    Optional<HostInspection.MissingFiles> missing =
         Optional.ofNullable(localInfo.missing().get(server.name()));
     if (missing.isPresent()) {
       ErrorInfo reason = missing.get().reason();
@@ -531,8 +536,8 @@ final class ServerDiagnoser {
       return problem(
           server,
           server.unreachableKind(),
-          HostInfo.LocalProcess.STUCK,
-          Remedy.manual(HostInfo.LocalProcess.UNSTICK),
+          HostInspection.LocalProcess.STUCK,
+          Remedy.manual(HostInspection.LocalProcess.UNSTICK),
           List.of());
     List<String> evidence = new ArrayList<>(List.of(server.error()));
     server
@@ -562,7 +567,7 @@ final class ServerDiagnoser {
       Kind kind,
       String found,
       Remedy remedy,
-      List<Problem.Fallback> otherwise) {
+      List<Problem.ServerLossRemedy> otherwise) {
     return new Problem(
         kind,
         Subject.server(server.name()),
@@ -581,7 +586,7 @@ final class ServerDiagnoser {
   }
 
   /** One command covers all lost servers, because none can start until the loss is confirmed. */
-  private Remedy replaceRemedy(UnreachableServer server, List<Problem.Fallback> otherwise) {
+  private Remedy replaceRemedy(UnreachableServer server, List<Problem.ServerLossRemedy> otherwise) {
     String loses =
         server.unreachableKind() == Kind.CATALOG_UNREACHABLE
             ? "any changes made in the last few seconds before the failure"
@@ -596,22 +601,22 @@ final class ServerDiagnoser {
     return new Remedy(RemedyKind.REPLACE, steps, loses, "");
   }
 
-  private record DiskUser(StatusReport.Server server, ServerDiskUsage disk, boolean isPool) {}
+  private record ServerDisk(StatusReport.Server server, ServerDiskUsage disk, boolean isPool) {}
 
-  private static Stream<DiskUser> disksOf(StatusReport.Server server) {
+  private static Stream<ServerDisk> disksOf(StatusReport.Server server) {
     return Stream.concat(
-        server.disk().map(disk -> new DiskUser(server, disk, server.pool().isPresent())).stream(),
+        server.disk().map(disk -> new ServerDisk(server, disk, server.pool().isPresent())).stream(),
         server
             .pool()
             .flatMap(pool -> new PoolStatus(server.name(), pool).indexDisk())
-            .map(disk -> new DiskUser(server, disk, false))
+            .map(disk -> new ServerDisk(server, disk, false))
             .stream());
   }
 
   /** One problem for each disk, even if several servers use it. */
   private List<Problem> checkDisks() {
-    Map<String, List<DiskUser>> byDisk = new LinkedHashMap<>();
-    for (DiskUser user : report.servers().stream().flatMap(ServerDiagnoser::disksOf).toList()) {
+    Map<String, List<ServerDisk>> byDisk = new LinkedHashMap<>();
+    for (ServerDisk user : report.servers().stream().flatMap(ServerDiagnoser::disksOf).toList()) {
       if (user.disk().error().isEmpty()) continue;
       // The report does not identify disks, so assume that the same host and size mean the same
       // disk.
@@ -621,8 +626,8 @@ final class ServerDiagnoser {
     return byDisk.values().stream().map(this::disk).toList();
   }
 
-  private Problem disk(List<DiskUser> users) {
-    DiskUser first =
+  private Problem disk(List<ServerDisk> users) {
+    ServerDisk first =
         users.stream()
             .filter(user -> user.server().role() == Role.ARCHIVE)
             .findFirst()
@@ -651,12 +656,12 @@ final class ServerDiagnoser {
   }
 
   /** A worker's directory is on the same disk as Temporal's database. */
-  private String aboutTemporal(List<DiskUser> users) {
+  private String aboutTemporal(List<ServerDisk> users) {
     boolean isStarved =
         users.stream()
             .anyMatch(user ->
                 user.server().role() == Role.WORKER
-                    && user.disk().freeBytes() < DiskInfo.TEMPORAL_BYTES_MIN
+                    && user.disk().freeBytes() < DiskSpaceInfo.TEMPORAL_BYTES_MIN
                     && (isTemporalMobile()
                         ? user.server().host().equals(report.catalog().orElseThrow().activeHost())
                         : report.temporal().embedded()
@@ -729,7 +734,7 @@ final class ServerDiagnoser {
       return Remedy.manual(HostProfile.rejoinInstructions(local.catalog(), server.host()));
     return Remedy.manual(
         local.isFirst()
-            ? "look for the cause in " + localInfo.process(HostInfo.UPKEEP).log()
+            ? "look for the cause in " + localInfo.process(HostInspection.UPKEEP).log()
             : "to find the cause: ssh %s backstay doctor".formatted(local.catalog().addressHost()));
   }
 

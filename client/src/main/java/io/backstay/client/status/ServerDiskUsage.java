@@ -4,7 +4,7 @@ import io.backstay.model.Role;
 import io.backstay.platform.InodeCounts;
 import io.backstay.policy.DurationFormatter;
 import io.backstay.policy.Plan;
-import io.backstay.wire.DiskInfo;
+import io.backstay.wire.DiskSpaceInfo;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -30,11 +30,11 @@ public record ServerDiskUsage(
   /** How long before a disk fills up the warning is issued. */
   static final Duration FULL_SOON = Duration.ofDays(1);
 
-  static ServerDiskUsage of(String server, Role role, DiskInfo info) {
+  static ServerDiskUsage of(String server, Role role, DiskSpaceInfo info) {
     return of(server, info, "the disk", advice(role));
   }
 
-  static ServerDiskUsage ofIndexDisk(String archive, DiskInfo info) {
+  static ServerDiskUsage ofIndexDisk(String archive, DiskSpaceInfo info) {
     return of(
         archive,
         info,
@@ -42,13 +42,13 @@ public record ServerDiskUsage(
         "remove exports, delete other files on that disk, or enlarge the disk");
   }
 
-  private static ServerDiskUsage of(String server, DiskInfo info, String disk, String advice) {
+  private static ServerDiskUsage of(String server, DiskSpaceInfo info, String disk, String advice) {
     return new ServerDiskUsage(
         server,
         info.freeBytes(),
         info.totalBytes(),
         info.inodes(),
-        info.secondsLeft(),
+        info.secondsUntilExhausted(),
         state(info).map(state -> "%s %s; %s".formatted(disk, state, advice)));
   }
 
@@ -84,10 +84,10 @@ public record ServerDiskUsage(
   }
 
   private static boolean isFull(long freeBytes, long totalBytes) {
-    return freeBytes <= DiskInfo.freeBytesMin(totalBytes);
+    return freeBytes <= DiskSpaceInfo.freeBytesMin(totalBytes);
   }
 
-  private static Optional<String> state(DiskInfo info) {
+  private static Optional<String> state(DiskSpaceInfo info) {
     long free = info.freeBytes();
     String bytes =
         "%s of %s free".formatted(Plan.formatBytes(free), Plan.formatBytes(info.totalBytes()));
@@ -99,8 +99,8 @@ public record ServerDiskUsage(
     if (free < info.totalBytes() / FREE_PART_MIN) return Optional.of("is nearly full: " + bytes);
     if (inodes.filter(counts -> counts.free() < counts.total() / FREE_PART_MIN).isPresent())
       return Optional.of("is nearly full: " + text(inodes.get()));
-    boolean bytesFirst = info.secondsLeft().equals(info.secondsToFull());
-    return info.secondsLeft()
+    boolean bytesFirst = info.secondsUntilExhausted().equals(info.secondsToFull());
+    return info.secondsUntilExhausted()
         .filter(seconds -> seconds < FULL_SOON.toSeconds())
         .map(seconds ->
             "will be full in %s at the current rate: %s"

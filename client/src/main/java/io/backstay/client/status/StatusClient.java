@@ -57,13 +57,13 @@ public final class StatusClient {
    * @throws BackstayException {@code unreachable} if neither the catalog nor a copy of it is
    *     available
    */
-  public StatusReport reportWithVolumes()
+  public StatusReport reportRequiringVolumeList()
       throws BackstayException, IOException, InterruptedException {
-    return requireVolumes(report(), connection.catalogName());
+    return requireVolumeList(report(), connection.firstCatalogNodeName());
   }
 
-  /** The check of {@link #reportWithVolumes}, for an existing report. */
-  public static StatusReport requireVolumes(StatusReport report, String catalog)
+  /** The check of {@link #reportRequiringVolumeList}, for an existing report. */
+  public static StatusReport requireVolumeList(StatusReport report, String catalog)
       throws BackstayException {
     if (report.catalogConfirmed().isPresent()) return report;
     throw ErrorCode.UNREACHABLE
@@ -81,8 +81,8 @@ public final class StatusClient {
    */
   public HealthReport health(List<String> volumes, HealthReport.AgeLimits ages)
       throws BackstayException, IOException, InterruptedException {
-    for (String volume : volumes) VolumeLookup.find(connection.servers(), volume);
-    return HealthReport.of(reportWithVolumes(), volumes, ages);
+    for (String volume : volumes) VolumeLookup.require(connection.servers(), volume);
+    return HealthReport.of(reportRequiringVolumeList(), volumes, ages);
   }
 
   /**
@@ -96,7 +96,7 @@ public final class StatusClient {
     StatusReport report = report();
     boolean isUnknown =
         volume.isPresent()
-            && !report.isCatalogUnreachable(connection.catalogName())
+            && !report.isCatalogUnreachable(connection.firstCatalogNodeName())
             && report.volumes().stream().noneMatch(listed -> listed.name().equals(volume.get()));
     if (isUnknown)
       throw VolumeLookup.unknownVolumeError(connection.servers().catalog(), volume.get());
@@ -105,13 +105,13 @@ public final class StatusClient {
             .filter(problem -> volume.isEmpty() || problem.affectsVolume(volume.get()))
             .toList();
     return new Diagnosis(
-        report.time(), problems, Diagnosis.unknown(report, connection.catalogName()));
+        report.time(), problems, Diagnosis.unknown(report, connection.firstCatalogNodeName()));
   }
 
   /** All servers, with the volumes that depend on each. */
   public PartialResult<List<ServerSummary>> servers()
       throws BackstayException, IOException, InterruptedException {
-    StatusReport report = reportWithVolumes();
+    StatusReport report = reportRequiringVolumeList();
     return new PartialResult<>(servers(report), report.unreachableServers());
   }
 
@@ -122,7 +122,7 @@ public final class StatusClient {
 
   /** All hosts, by name. */
   public List<HostSummary> hosts() throws IOException, InterruptedException {
-    return hosts(report().servers(), connection.catalogName());
+    return hosts(report().servers(), connection.firstCatalogNodeName());
   }
 
   /**
@@ -136,7 +136,7 @@ public final class StatusClient {
       String host,
       Map<String, String> labels,
       String address,
-      StatusReport.State state,
+      StatusReport.ProcessState state,
       Optional<Instant> lastSeen,
       List<String> volumes) {}
 
@@ -150,7 +150,7 @@ public final class StatusClient {
                 server.host(),
                 server.labels(),
                 server.address(),
-                down(report, server).isPresent() ? StatusReport.State.DOWN : server.state(),
+                down(report, server).isPresent() ? StatusReport.ProcessState.DOWN : server.state(),
                 down(report, server)
                     .flatMap(ReplicaRepairInfo.DownServer::lastSeen)
                     .or(server::since),
@@ -166,7 +166,8 @@ public final class StatusClient {
     return report.newCopies().stream()
         .flatMap(info -> info.down().stream())
         .filter(downServer ->
-            downServer.server().equals(server.name()) && server.state() != StatusReport.State.UP)
+            downServer.server().equals(server.name())
+                && server.state() != StatusReport.ProcessState.UP)
         .findFirst();
   }
 
@@ -209,7 +210,7 @@ public final class StatusClient {
                     value.stream().anyMatch(server -> server.name().equals(catalog)),
                     value.stream().map(StatusReport.Server::name).toList(),
                     value.stream()
-                        .filter(server -> server.state() != StatusReport.State.UP)
+                        .filter(server -> server.state() != StatusReport.ProcessState.UP)
                         .map(StatusReport.Server::name)
                         .toList(),
                     value.stream()

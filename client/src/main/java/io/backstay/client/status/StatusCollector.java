@@ -18,6 +18,7 @@ import io.backstay.policy.OverdueChecker;
 import io.backstay.policy.PlacementPolicy;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
+import io.backstay.wire.CrashStatus;
 import io.backstay.wire.Membership;
 import io.backstay.wire.NodeInfo;
 import io.backstay.wire.NotListeningException;
@@ -25,7 +26,6 @@ import io.backstay.wire.ProtocolVersion;
 import io.backstay.wire.ReplicaRepairInfo;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ServerRpc;
-import io.backstay.wire.StabilityInfo;
 import io.backstay.wire.TrashEntry;
 import io.backstay.wire.UnreachableException;
 import io.backstay.wire.VmCommand;
@@ -72,9 +72,9 @@ public final class StatusCollector {
   private volatile Optional<CatalogView> known = Optional.empty();
 
   /** Collected after the responses, so that a process that has just died is seen as down. */
-  private HostInfo localInfo;
+  private HostInspection localInfo;
 
-  private KnownHosts hosts;
+  private InspectedHosts hosts;
 
   private List<ServerRecord> remoteServers = List.of();
 
@@ -114,7 +114,8 @@ public final class StatusCollector {
     remoteServers =
         known.stream()
             .flatMap(view -> view.servers().stream())
-            .filter(server -> !host.hasServer(server.name()) && !group().hasRetired(server.name()))
+            .filter(
+                server -> !host.hasServer(server.name()) && !group().isRetiredNode(server.name()))
             .toList();
     WakeSignal described = queryAll(nodeQueries());
     WakeSignal others =
@@ -129,7 +130,7 @@ public final class StatusCollector {
     stopAcceptingReplies();
     Instant now = env.now();
     localInfo = probe.inspect(now);
-    hosts = KnownHosts.of(host, localInfo, probe.reports(), remoteServers);
+    hosts = InspectedHosts.of(host, localInfo, probe.remoteHostReports(), remoteServers);
     VolumeReplies replies =
         new VolumeReplies(
             volumes,
@@ -138,9 +139,9 @@ public final class StatusCollector {
             new OverdueChecker(
                 schedules, OverdueChecker.verified(verifications), areSchedulesKnown),
             known.map(PlacementPolicy::of).orElse(PlacementPolicy.NONE));
-    probe.recordSeen(info.keySet(), now);
+    probe.recordServersSeen(info.keySet(), now);
     OperationCollector operations = new OperationCollector(replies);
-    queryAll(operations.queries(rpc)).await(REPLY_TIMEOUT);
+    queryAll(operations.detailQueries(rpc)).await(REPLY_TIMEOUT);
     CrashLoopDiagnoser crashes =
         new CrashLoopDiagnoser(
             name -> hosts.process(name).log(), hosts.crashes(), remoteServers, info, now);
@@ -161,8 +162,8 @@ public final class StatusCollector {
     Map<Boolean, List<Problem>> byScope =
         ofSources.stream()
             .collect(Collectors.partitioningBy(problem -> problem.subject().volume().isPresent()));
-    SurveyDiagnoser.Result diagnosis =
-        new SurveyDiagnoser(
+    GroupStatusDiagnoser.Result diagnosis =
+        new GroupStatusDiagnoser(
                 hosts, servers, replies, this::query, all -> queryAll(all).await(REPLY_TIMEOUT))
             .diagnose(records());
     List<StatusReport.Volume> reports = new ArrayList<>();
@@ -185,7 +186,7 @@ public final class StatusCollector {
     // Without a leader, nothing else can be repaired.
     Map<Boolean, List<Problem>> byUrgency =
         ofNodes.stream().collect(Collectors.partitioningBy(Problem::blocksOtherRepairs));
-    return servers.with(
+    return servers.withVolumesAndProblems(
         reports,
         Stream.of(
                 byUrgency.get(true),
@@ -203,8 +204,8 @@ public final class StatusCollector {
   }
 
   private List<Runnable> nodeQueries() {
-    if (group().nodes().size() < 2) return List.of();
-    return group().nodes().stream()
+    if (group().catalogNodes().size() < 2) return List.of();
+    return group().catalogNodes().stream()
         .<Runnable>map(node ->
             () ->
                 CatalogClient.describeNode(rpc, node.name())
@@ -224,7 +225,7 @@ public final class StatusCollector {
   private List<Problem> runProblems() {
     List<Problem> problems = new ArrayList<>(ScrubDiagnoser.diagnose(volumes, env.now()));
     // If Temporal is down, the problems that workers report are only symptoms.
-    if (info.containsKey(HostInfo.TEMPORAL)) problems.addAll(RunDiagnoser.diagnose(workers));
+    if (info.containsKey(HostInspection.TEMPORAL)) problems.addAll(RunDiagnoser.diagnose(workers));
     known.ifPresent(view ->
         problems.addAll(RunDiagnoser.diagnose(schedules, new BucketResolver(view, volumes))));
     newCopies()
@@ -302,13 +303,13 @@ public final class StatusCollector {
         Optional.empty(),
         reported.catalog(),
         List.of(),
-        StabilityInfo.UNKNOWN,
+        CrashStatus.UNKNOWN,
         Optional.empty());
   }
 
   /** Fetches the latest verifications, to detect overdue verification schedules. */
   private List<Runnable> verificationQueries() {
-    if (!OverdueChecker.needsVerifications(schedules)) return List.of();
+    if (!OverdueChecker.needsVerificationResults(schedules)) return List.of();
     Command list = new Command.ListOperations(Command.ListOperations.Filter.LAST_PROOFS);
     return known.stream()
         .flatMap(view -> view.servers(Role.ARCHIVE).stream())
@@ -355,9 +356,9 @@ public final class StatusCollector {
   private void probeTemporal() {
     try {
       temporal.probe();
-      info.put(HostInfo.TEMPORAL, new Reply.Done());
+      info.put(HostInspection.TEMPORAL, new Reply.Done());
     } catch (IOException e) {
-      errors.put(HostInfo.TEMPORAL, String.valueOf(e.getMessage()));
+      errors.put(HostInspection.TEMPORAL, String.valueOf(e.getMessage()));
     }
   }
 
@@ -365,26 +366,27 @@ public final class StatusCollector {
   private void inferTemporalState() {
     if (workers.values().stream()
         .anyMatch(worker -> worker.error().isEmpty() && !worker.isCutOff()))
-      info.put(HostInfo.TEMPORAL, new Reply.Done());
-    else errors.put(HostInfo.TEMPORAL, "no worker reports that it can reach Temporal");
+      info.put(HostInspection.TEMPORAL, new Reply.Done());
+    else errors.put(HostInspection.TEMPORAL, "no worker reports that it can reach Temporal");
   }
 
   private StatusReport serverReport(
       Instant now, List<CurrentOperation> operations, CrashLoopDiagnoser crashes) {
-    Optional<Long> supervisor = pid(HostInfo.SUPERVISOR);
+    Optional<Long> supervisor = pid(HostInspection.SUPERVISOR);
     return new StatusReport(
         host.group(),
         host.directory(),
         now,
         new StatusReport.ProcessStatus(
-            supervisor, supervisor.isPresent() ? StatusReport.State.UP : StatusReport.State.DOWN),
+            supervisor,
+            supervisor.isPresent() ? StatusReport.ProcessState.UP : StatusReport.ProcessState.DOWN),
         Stream.concat(host.servers().stream(), remoteServers.stream())
             .map(server -> server(server, now, crashes))
             .toList(),
         temporal(),
         known.map(CatalogView::confirmed),
         Optional.of(group())
-            .filter(all -> all.nodes().size() > 1)
+            .filter(all -> all.catalogNodes().size() > 1)
             .map(all -> CatalogStatus.of(all, nodes)),
         List.of(),
         operations,
@@ -402,22 +404,22 @@ public final class StatusCollector {
     return hosts.process(name).pid();
   }
 
-  private StatusReport.State state(String name, Optional<Long> pid) {
-    if (info.containsKey(name)) return StatusReport.State.UP;
+  private StatusReport.ProcessState state(String name, Optional<Long> pid) {
+    if (info.containsKey(name)) return StatusReport.ProcessState.UP;
     return hosts.hasProcessInfo(name) && pid.isEmpty()
-        ? StatusReport.State.DOWN
-        : StatusReport.State.UNKNOWN;
+        ? StatusReport.ProcessState.DOWN
+        : StatusReport.ProcessState.UNKNOWN;
   }
 
-  private Optional<Instant> since(String name, StatusReport.State state) {
-    return state == StatusReport.State.UNKNOWN
+  private Optional<Instant> since(String name, StatusReport.ProcessState state) {
+    return state == StatusReport.ProcessState.UNKNOWN
         ? Optional.ofNullable(localInfo.lastSeen().get(name))
         : Optional.empty();
   }
 
   private StatusReport.Server server(ServerRecord server, Instant now, CrashLoopDiagnoser crashes) {
     Optional<Long> pid = pid(server.name());
-    StatusReport.State state = state(server.name(), pid);
+    StatusReport.ProcessState state = state(server.name(), pid);
     Optional<Reply.ServerInfo> answer =
         info.get(server.name()) instanceof Reply.ServerInfo serverInfo
             ? Optional.of(serverInfo)
@@ -435,7 +437,7 @@ public final class StatusCollector {
         answer
             .map(reportedInfo -> Duration.between(now, reportedInfo.certificateExpiry()).toDays())
             .or(() -> hosts.process(server.name()).certificateDaysLeft()),
-        state == StatusReport.State.UP
+        state == StatusReport.ProcessState.UP
             ? Optional.empty()
             : Optional.of(
                 hosts.hasProcessInfo(server.name()) ? error(server.name(), pid) : error(server)),
@@ -448,7 +450,7 @@ public final class StatusCollector {
             .orElseGet(server::labels),
         answer.flatMap(Reply.ServerInfo::catalog).filter(catalog -> catalog.other().isPresent()),
         answer.map(Reply.ServerInfo::staleClones).orElse(List.of()),
-        crashes.of(server.name()),
+        crashes.crashesOf(server.name()),
         answer.flatMap(Reply.ServerInfo::pool));
   }
 
@@ -477,13 +479,13 @@ public final class StatusCollector {
 
   private StatusReport.Temporal temporal() {
     HostProfile.TemporalEndpoint place = host.temporal();
-    boolean embedded = hosts.hasProcessInfo(HostInfo.TEMPORAL);
-    Optional<Long> pid = embedded ? pid(HostInfo.TEMPORAL) : Optional.empty();
+    boolean embedded = hosts.hasProcessInfo(HostInspection.TEMPORAL);
+    Optional<Long> pid = embedded ? pid(HostInspection.TEMPORAL) : Optional.empty();
     boolean gone = embedded && pid.isEmpty();
-    StatusReport.State state =
-        info.containsKey(HostInfo.TEMPORAL)
-            ? StatusReport.State.UP
-            : gone ? StatusReport.State.DOWN : StatusReport.State.UNKNOWN;
+    StatusReport.ProcessState state =
+        info.containsKey(HostInspection.TEMPORAL)
+            ? StatusReport.ProcessState.UP
+            : gone ? StatusReport.ProcessState.DOWN : StatusReport.ProcessState.UNKNOWN;
     boolean hasMoved =
         !place.address().isEmpty()
             && group().active().filter(active -> active.external().isEmpty()).isPresent();
@@ -494,18 +496,18 @@ public final class StatusCollector {
         embedded,
         place.namespace(),
         state,
-        since(HostInfo.TEMPORAL, state),
-        gone && state == StatusReport.State.DOWN
+        since(HostInspection.TEMPORAL, state),
+        gone && state == StatusReport.ProcessState.DOWN
             ? Optional.of(
                 "it is not running%s; see the log: %s"
                     .formatted(
                         hosts
-                            .process(HostInfo.TEMPORAL)
+                            .process(HostInspection.TEMPORAL)
                             .lastOutput()
                             .map(words -> ", it ended with: " + words)
                             .orElse(""),
-                        hosts.process(HostInfo.TEMPORAL).log()))
-            : Optional.ofNullable(errors.get(HostInfo.TEMPORAL)));
+                        hosts.process(HostInspection.TEMPORAL).log()))
+            : Optional.ofNullable(errors.get(HostInspection.TEMPORAL)));
   }
 
   private List<VolumeRecord> records() {

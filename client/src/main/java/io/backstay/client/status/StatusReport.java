@@ -7,7 +7,7 @@ import io.backstay.diagnosis.Problem;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeKind;
 import io.backstay.wire.AttachmentStatus;
-import io.backstay.wire.CatalogInfo;
+import io.backstay.wire.CatalogCopyStatus;
 import io.backstay.wire.CrashSeries;
 import io.backstay.wire.PoolInfo;
 import io.backstay.wire.ReplicaRepairInfo;
@@ -71,7 +71,7 @@ public record StatusReport(
     return List.copyOf(all.values());
   }
 
-  StatusReport with(List<Volume> volumes, List<Problem> problems) {
+  StatusReport withVolumesAndProblems(List<Volume> volumes, List<Problem> problems) {
     return new StatusReport(
         group,
         directory,
@@ -95,14 +95,15 @@ public record StatusReport(
   public Map<String, String> unreachableProcesses() {
     Map<String, String> reasons = new LinkedHashMap<>();
     for (Server server : servers)
-      if (server.state() != State.UP) reasons.put(server.name(), server.error().orElse("down"));
-    if (temporal.state() != State.UP)
-      reasons.put(HostInfo.TEMPORAL, temporal.error().orElse("down"));
+      if (server.state() != ProcessState.UP)
+        reasons.put(server.name(), server.error().orElse("down"));
+    if (temporal.state() != ProcessState.UP)
+      reasons.put(HostInspection.TEMPORAL, temporal.error().orElse("down"));
     return reasons;
   }
 
   /** Whether the catalog has several voters, so that it can do without one of them. */
-  boolean isReplicated() {
+  boolean isCatalogReplicated() {
     return catalog.filter(CatalogStatus::isReplicated).isPresent();
   }
 
@@ -120,12 +121,12 @@ public record StatusReport(
   /** Like {@link #unreachableProcesses}, without Temporal. */
   public Map<String, String> unreachableServers() {
     Map<String, String> reasons = unreachableProcesses();
-    reasons.remove(HostInfo.TEMPORAL);
+    reasons.remove(HostInspection.TEMPORAL);
     return reasons;
   }
 
   /** The state of a process. */
-  public enum State {
+  public enum ProcessState {
     /** The process has just responded and authenticated itself. */
     UP,
     /** The process belongs on this host but is not running. */
@@ -135,7 +136,7 @@ public record StatusReport(
   }
 
   /** A process that cannot be queried over a connection. */
-  public record ProcessStatus(Optional<Long> pid, State state) {}
+  public record ProcessStatus(Optional<Long> pid, ProcessState state) {}
 
   /**
    * @param since if the state is UNKNOWN, when the server was last UP, if ever
@@ -154,7 +155,7 @@ public record StatusReport(
       String host,
       Optional<Long> pid,
       String address,
-      State state,
+      ProcessState state,
       Optional<Instant> since,
       Optional<Instant> started,
       Optional<String> software,
@@ -162,8 +163,8 @@ public record StatusReport(
       Optional<String> error,
       Optional<ServerDiskUsage> disk,
       Map<String, String> labels,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CatalogInfo> otherCatalog,
-      @JsonIgnore List<Reply.StaleClone> copies,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CatalogCopyStatus> otherCatalog,
+      @JsonIgnore List<Reply.DuplicateServerInfo> copies,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CrashSeries> crashes,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PoolInfo> pool) {}
 
@@ -178,7 +179,7 @@ public record StatusReport(
    * @param protectedNow whether the log is kept for an archive
    * @param discarded when the log overflowed and its oldest part was discarded
    */
-  public record Log(
+  public record WriteLogStatus(
       long usedBytes,
       long capacityBytes,
       long bytesPerSecond,
@@ -190,8 +191,8 @@ public record StatusReport(
       Optional<Instant> discarded,
       int cuts,
       Optional<NewestPoint> newestCut) {
-    static Log of(Reply.LogInfo info) {
-      return new Log(
+    static WriteLogStatus of(Reply.LogInfo info) {
+      return new WriteLogStatus(
           info.usedBytes(),
           info.capacityBytes(),
           info.bytesPerSecond(),
@@ -213,7 +214,7 @@ public record StatusReport(
       Optional<Long> pid,
       boolean embedded,
       String namespace,
-      State state,
+      ProcessState state,
       Optional<Instant> since,
       Optional<String> error) {}
 
@@ -245,7 +246,7 @@ public record StatusReport(
       Optional<String> nbdUri,
       Optional<AttachmentStatus> attachment,
       List<String> clients,
-      Optional<Log> log,
+      Optional<WriteLogStatus> log,
       Optional<NewestPoint> newestRestorable,
       Optional<Instant> upToDateAt,
       Optional<Long> ageSeconds,
@@ -272,17 +273,18 @@ public record StatusReport(
 
     /** Computed from the other fields. */
     @JsonProperty
-    public Protection protection() {
+    public ProtectionLevel protection() {
       PipelineStatus.ArchiveStage archive = hops.archive(primary);
-      if (archive.state() != State.UP) return Protection.UNKNOWN;
-      if (newestRestorable.isEmpty()) return Protection.NONE;
-      if (state.equals(RETIRED)) return Protection.RETIRED;
-      if (kind == VolumeKind.PLAIN) return Protection.FULL_BACKUPS;
-      if (state.equals(State.UNKNOWN.name())) return Protection.UNKNOWN;
-      boolean followed = state.startsWith(FOLLOWED) && log.map(Log::protectedNow).orElse(true);
+      if (archive.state() != ProcessState.UP) return ProtectionLevel.UNKNOWN;
+      if (newestRestorable.isEmpty()) return ProtectionLevel.NONE;
+      if (state.equals(RETIRED)) return ProtectionLevel.RETIRED;
+      if (kind == VolumeKind.PLAIN) return ProtectionLevel.FULL_BACKUPS;
+      if (state.equals(ProcessState.UNKNOWN.name())) return ProtectionLevel.UNKNOWN;
+      boolean followed =
+          state.startsWith(FOLLOWED) && log.map(WriteLogStatus::protectedNow).orElse(true);
       return followed && !proxies.isEmpty() && !archive.isStuck()
-          ? Protection.CONTINUOUS
-          : Protection.INTERRUPTED;
+          ? ProtectionLevel.CONTINUOUS
+          : ProtectionLevel.INTERRUPTED;
     }
   }
 
@@ -300,7 +302,9 @@ public record StatusReport(
       return "%s, %s%s"
           .formatted(
               storage,
-              nbdUri.map(uri -> "served at " + uri).orElseGet(() -> describeState(state, false)),
+              nbdUri
+                  .map(uri -> "served at " + uri)
+                  .orElseGet(() -> describeVolumeState(state, false)),
               successor ? ", about to become the target" : "");
     }
   }
@@ -311,7 +315,7 @@ public record StatusReport(
    *
    * @param served whether clients can connect; a fault can make this false in any state
    */
-  public static String describeState(String state, boolean served) {
+  public static String describeVolumeState(String state, boolean served) {
     return switch (state) {
       case "CLEAR" -> "unknown to its storage server";
       case "SYNC_READY", "TARGET" -> served ? "served" : "not served";
@@ -332,7 +336,7 @@ public record StatusReport(
   public static final String RETIRED = "RETIRED";
 
   /** The points in time to which the primary archive can restore a volume. */
-  public enum Protection {
+  public enum ProtectionLevel {
     /** Any moment, up to a few seconds ago. */
     CONTINUOUS,
     /** Only the moments when backups were taken. Writes since the last backup are not included. */

@@ -42,16 +42,16 @@ record VmDiagnoser(
         .forEach((storage, listed) -> {
           // Report libvirt errors only for hosts with backed-up VMs. Others may just have virsh
           // installed.
-          if (known.values().stream().anyMatch(volumes -> volumes.storage().equals(storage)))
+          if (known.values().stream().anyMatch(volumes -> volumes.storageServer().equals(storage)))
             listed.error().ifPresent(error -> problems.add(unreachableProblem(storage, error)));
           List<VmInfo> unprotected = new ArrayList<>();
           for (VmInfo vm : listed.vms()) {
-            if (vm.coverage() == VmInfo.Coverage.EXCLUDED) continue;
+            if (vm.coverage() == VmInfo.BackupInclusion.EXCLUDED) continue;
             Optional<VmVolumes> volumes = Optional.ofNullable(known.get(vm.prefix()));
-            if (volumes.filter(own -> own.storage().equals(storage)).isPresent())
+            if (volumes.filter(own -> own.storageServer().equals(storage)).isPresent())
               problems.addAll(diagnoseVm(storage, vm, volumes.get()));
             else if (volumes
-                .filter(own -> view.hostOf(own.storage()).equals(view.hostOf(storage)))
+                .filter(own -> view.hostOf(own.storageServer()).equals(view.hostOf(storage)))
                 .isEmpty()) unprotected.add(vm);
           }
           if (!unprotected.isEmpty()) problems.add(unprotectedProblem(storage, unprotected, known));
@@ -76,7 +76,7 @@ record VmDiagnoser(
             .map(vm ->
                 known.containsKey(vm.prefix())
                     ? "%s (a duplicate of the VM on %s; do not start both)"
-                        .formatted(vm.name(), view.hostOf(known.get(vm.prefix()).storage()))
+                        .formatted(vm.name(), view.hostOf(known.get(vm.prefix()).storageServer()))
                     : vm.name())
             .toList();
     return new Problem(
@@ -110,7 +110,8 @@ record VmDiagnoser(
       else if (isSmaller(disk, volumes))
         parts.put(
             disk.target(), "the disk is smaller than its volume; enlarge it, or delete the volume");
-      else if (!volumes.isBackedUpFrom(volumes.storage(), new VmDisk(vm.uuid(), disk.target())))
+      else if (!volumes.isBackedUpFrom(
+          volumes.storageServer(), new VmDisk(vm.uuid(), disk.target())))
         parts.put(disk.target(), "the disk is new, and has no backup yet");
     }
     vm.omissions()

@@ -32,8 +32,10 @@ record VolumeReplies(
     return Optional.ofNullable(volumes.get(server)).flatMap(reply -> reply.find(volume));
   }
 
-  StatusReport.State state(String server) {
-    return volumes.containsKey(server) ? StatusReport.State.UP : StatusReport.State.UNKNOWN;
+  StatusReport.ProcessState state(String server) {
+    return volumes.containsKey(server)
+        ? StatusReport.ProcessState.UP
+        : StatusReport.ProcessState.UNKNOWN;
   }
 
   /** When the server last responded; empty if it is reachable now or has never responded. */

@@ -41,7 +41,7 @@ record VolumeStatusBuilder(VolumeRecord record, VolumeReplies replies, List<Prob
         log.map(Reply.LogInfo::nbdUri),
         source.flatMap(Reply.VolumeInfo::attachment),
         log.map(Reply.LogInfo::clients).orElse(List.of()),
-        log.map(StatusReport.Log::of),
+        log.map(StatusReport.WriteLogStatus::of),
         primary.newestRestorable(),
         primary.upToDateAt(),
         primary.ageSeconds(),
@@ -60,7 +60,7 @@ record VolumeStatusBuilder(VolumeRecord record, VolumeReplies replies, List<Prob
   private String state(Optional<Reply.VolumeInfo> source) {
     boolean isKnownToStorage = source.filter(info -> info.recordVersion() > 0).isPresent();
     if (record.retired().isPresent() && !isKnownToStorage) return StatusReport.RETIRED;
-    if (source.isEmpty()) return StatusReport.State.UNKNOWN.name();
+    if (source.isEmpty()) return StatusReport.ProcessState.UNKNOWN.name();
     boolean isDetached = source.get().findProblem(ReportedProblem.Kind.DETACHED).isPresent();
     return isDetached ? StatusReport.DETACHED : source.get().state();
   }
@@ -69,7 +69,7 @@ record VolumeStatusBuilder(VolumeRecord record, VolumeReplies replies, List<Prob
     Optional<Reply.VolumeInfo> there = info(standby.storage());
     return new StatusReport.Standby(
         standby.storage(),
-        there.map(Reply.VolumeInfo::state).orElse(StatusReport.State.UNKNOWN.name()),
+        there.map(Reply.VolumeInfo::state).orElse(StatusReport.ProcessState.UNKNOWN.name()),
         there.flatMap(Reply.VolumeInfo::log).map(Reply.LogInfo::nbdUri),
         standby.device(),
         standby.successor());
@@ -120,7 +120,7 @@ record VolumeStatusBuilder(VolumeRecord record, VolumeReplies replies, List<Prob
     Optional<Point> newest = info(server).flatMap(Reply.VolumeInfo::newestPoint);
     Optional<Reply.ChainInfo> chain = info(server).flatMap(Reply.VolumeInfo::chain);
     Optional<Instant> upToDateAt = info(server).flatMap(OverdueChecker::upToDateAt);
-    List<PipelineStatus.Delivery> waiting =
+    List<PipelineStatus.ArchiveDelivery> waiting =
         proxies.stream()
             .flatMap(proxy -> proxy.spool().stream())
             .flatMap(spool -> spool.deliveries().stream())
@@ -130,19 +130,19 @@ record VolumeStatusBuilder(VolumeRecord record, VolumeReplies replies, List<Prob
         info(server).flatMap(info -> info.findProblem(ReportedProblem.Kind.INDEXING)).isPresent();
     return new PipelineStatus.ArchiveStage(
         server,
-        isIndexing ? StatusReport.State.UNKNOWN : replies.state(server),
+        isIndexing ? StatusReport.ProcessState.UNKNOWN : replies.state(server),
         replies.unknownSince(server),
         newest.map(point -> new NewestPoint(point.gid(), point.time())),
         upToDateAt,
         upToDateAt.map(at -> PipelineStatus.ageSeconds(at, replies.now())),
-        waiting.stream().mapToInt(PipelineStatus.Delivery::diffs).sum(),
-        waiting.stream().mapToLong(PipelineStatus.Delivery::bytes).sum(),
-        chain.map(PipelineStatus.Chain::of),
+        waiting.stream().mapToInt(PipelineStatus.ArchiveDelivery::diffs).sum(),
+        waiting.stream().mapToLong(PipelineStatus.ArchiveDelivery::bytes).sum(),
+        chain.map(PipelineStatus.DiffChainStatus::of),
         archive(server).flatMap(Reply.ArchiveVolumeInfo::storedBytes),
         fedBy(server),
         replies.overdueChecker().schedulesFeeding(record, server).stream()
             .filter(schedule -> !schedule.paused())
-            .map(schedule -> OverdueChecker.describe(schedule.when()))
+            .map(schedule -> OverdueChecker.describeRecurrence(schedule.when()))
             .findFirst()
             .or(() -> Optional.of("unknown").filter(_ -> !replies.overdueChecker().isKnown())),
         info(server)
@@ -164,7 +164,9 @@ record VolumeStatusBuilder(VolumeRecord record, VolumeReplies replies, List<Prob
           "schedule %s, %s"
               .formatted(
                   schedule.name(),
-                  schedule.paused() ? "paused" : OverdueChecker.describe(schedule.when())));
+                  schedule.paused()
+                      ? "paused"
+                      : OverdueChecker.describeRecurrence(schedule.when())));
     if (feeding.isEmpty()) feeding.add("manual " + (isReplica ? "replications" : "backups"));
     return feeding;
   }

@@ -4,7 +4,7 @@ import io.backstay.client.connection.BucketRpcClient;
 import io.backstay.client.connection.ClientConnection;
 import io.backstay.client.run.RunAwaiter;
 import io.backstay.client.run.RunClient;
-import io.backstay.client.schedule.PolicySpec;
+import io.backstay.client.schedule.BackupPolicySpec;
 import io.backstay.client.schedule.ScheduleClient;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
@@ -49,7 +49,7 @@ public record AddVmRequest(
     List<String> archives,
     Optional<String> scratch,
     Optional<Long> scratchBytesMax,
-    Optional<BiFunction<String, String, PolicySpec>> policy) {
+    Optional<BiFunction<String, String, BackupPolicySpec>> policy) {
   private static final String POLICY_OF_ALL = "vms";
 
   /** The definitions come first, then the disks. */
@@ -76,18 +76,20 @@ public record AddVmRequest(
   Result execute(ClientConnection connection, RunAwaiter runAwaiter, Consumer<String> warn)
       throws BackstayException, IOException, InterruptedException {
 
-    new RunClient(connection).requireAvailable();
+    new RunClient(connection).requireCanStartRuns();
     CatalogView view = connection.servers().catalog();
     requireArchives(view, archives);
     GroupVmInventory vmInventory =
         GroupVmInventory.query(connection, view, GroupVmInventory.storages(view, host));
     Optional<GroupVmInventory.HostedVm> selected =
-        vm.isPresent() ? Optional.of(find(vmInventory, vm.get())) : Optional.empty();
+        vm.isPresent() ? Optional.of(requireVm(vmInventory, vm.get())) : Optional.empty();
     List<String> storages =
-        selected.isPresent() ? List.of(selected.get().storage().name()) : hypervisors(vmInventory);
+        selected.isPresent()
+            ? List.of(selected.get().storage().name())
+            : libvirtServers(vmInventory);
     String name = selected.map(hostedVm -> hostedVm.vm().prefix()).orElse(POLICY_OF_ALL);
     String selection = Names.VM + (selected.isPresent() ? name : "*");
-    Optional<PolicySpec> wanted = policy.map(create -> create.apply(name, selection));
+    Optional<BackupPolicySpec> wanted = policy.map(create -> create.apply(name, selection));
     if (wanted.isPresent()) requireCopies(connection.servers(), view, wanted.get().copies());
 
     List<String> warnings = new ArrayList<>();
@@ -113,7 +115,7 @@ public record AddVmRequest(
   }
 
   /** Also makes the copies now, because their schedules may not be due for a day. */
-  private static void backUp(RunClient runs, RunAwaiter runAwaiter, PolicySpec policy)
+  private static void backUp(RunClient runs, RunAwaiter runAwaiter, BackupPolicySpec policy)
       throws BackstayException, IOException, InterruptedException {
     runAwaiter.follow(
         runs.start(
@@ -140,7 +142,7 @@ public record AddVmRequest(
             .next("to see all servers: backstay server list");
   }
 
-  static GroupVmInventory.HostedVm find(GroupVmInventory vmInventory, String name)
+  static GroupVmInventory.HostedVm requireVm(GroupVmInventory vmInventory, String name)
       throws BackstayException {
     List<GroupVmInventory.HostedVm> found = vmInventory.findByName(name);
     if (found.size() == 1) return found.getFirst();
@@ -161,7 +163,7 @@ public record AddVmRequest(
   }
 
   /** One server for each host with libvirt. No host may be missed, or its VMs would be too. */
-  static List<String> hypervisors(GroupVmInventory vmInventory) throws BackstayException {
+  static List<String> libvirtServers(GroupVmInventory vmInventory) throws BackstayException {
     Map<String, String> byHost = new TreeMap<>();
     vmInventory
         .replies()
@@ -186,11 +188,11 @@ public record AddVmRequest(
       GroupVmInventory vmInventory =
           GroupVmInventory.query(connection, view, view.servers(Role.STORAGE));
       requireListed(vmInventory, storages);
-      List<VmVolumeReconciler.Change> changes =
+      List<VmVolumeReconciler.VolumeChange> changes =
           new VmVolumeReconciler(view, vmInventory.replies())
               .nextChanges(Names.selectorPattern(selection).asMatchPredicate());
       if (round == ROUNDS || changes.isEmpty()) return vmInventory;
-      for (VmVolumeReconciler.Change change : changes)
+      for (VmVolumeReconciler.VolumeChange change : changes)
         runAwaiter.follow(new RunClient(connection).start(VmChangeInputs.of(change)));
     }
   }
@@ -221,9 +223,9 @@ public record AddVmRequest(
     List<String> volumes = new ArrayList<>();
     for (GroupVmInventory.HostedVm hostedVm : vmInventory.all()) {
       VmInfo vmInfo = hostedVm.vm();
-      String definition = VmVolumes.volume(vmInfo.prefix(), VmDisk.DEFINITION);
+      String definition = VmVolumes.volumeName(vmInfo.prefix(), VmDisk.DEFINITION);
       if (!storages.contains(hostedVm.storage().name())
-          || vmInfo.coverage() != VmInfo.Coverage.INCLUDED
+          || vmInfo.coverage() != VmInfo.BackupInclusion.INCLUDED
           || !isSelected.test(definition)) continue;
       if (!GroupVmInventory.isBackedUp(hostedVm, known)) {
         warnings.add(elsewhere(vmInventory, hostedVm));
@@ -233,7 +235,7 @@ public record AddVmRequest(
       if (vm.isPresent()) stateFiles.addAll(vmInfo.stateFiles());
       vmInfo
           .includedDisks()
-          .forEach(disk -> volumes.add(VmVolumes.volume(vmInfo.prefix(), disk.target())));
+          .forEach(disk -> volumes.add(VmVolumes.volumeName(vmInfo.prefix(), disk.target())));
       volumes.add(definition);
       for (VmInfo.Disk disk : vmInfo.disks())
         if (disk.excluded() || disk.problem().isPresent())
@@ -256,7 +258,7 @@ public record AddVmRequest(
     String name = hostedVm.vm().name();
     String home =
         Optional.ofNullable(vmInventory.volumes().get(hostedVm.vm().prefix()))
-            .map(own -> vmInventory.host(own.storage()))
+            .map(own -> vmInventory.host(own.storageServer()))
             .orElse("another host");
     String problem =
         "%s is backed up from %s, which has not confirmed that the VM has left"
@@ -269,7 +271,7 @@ public record AddVmRequest(
             "undefine the VM on %s and repeat the command. If that host is lost: backstay volume set %s --device %s:%s"
                 .formatted(
                     home,
-                    VmVolumes.volume(hostedVm.vm().prefix(), VmDisk.DEFINITION),
+                    VmVolumes.volumeName(hostedVm.vm().prefix(), VmDisk.DEFINITION),
                     hostedVm.storage().host(),
                     new VmDisk(hostedVm.vm().uuid(), VmDisk.DEFINITION).pseudoPath()));
   }

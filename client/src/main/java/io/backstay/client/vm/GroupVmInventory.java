@@ -96,7 +96,7 @@ record GroupVmInventory(
 
   static boolean isBackedUp(HostedVm hostedVm, Map<String, VmVolumes> known) {
     VmVolumes volumes = known.get(hostedVm.vm().prefix());
-    return volumes != null && volumes.storage().equals(hostedVm.storage().name());
+    return volumes != null && volumes.storageServer().equals(hostedVm.storage().name());
   }
 
   /** The VMs with this name or UUID. */
@@ -112,10 +112,10 @@ record GroupVmInventory(
 
   /** Whether the VM's own host confirms that the VM is off, or is not there. */
   boolean isConfirmedOff(VmVolumes volumes) {
-    Reply.Vms own = replies.get(volumes.storage());
+    Reply.Vms own = replies.get(volumes.storageServer());
     return own != null
         && own.error().isEmpty()
-        && own.find(volumes.uuid()).filter(VmInfo::running).isEmpty();
+        && own.find(volumes.vmUuid()).filter(VmInfo::running).isEmpty();
   }
 
   /** The hosts whose VMs are unknown, for an error message; empty if there are none. */

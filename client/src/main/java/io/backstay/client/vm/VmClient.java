@@ -46,7 +46,7 @@ public final class VmClient {
   }
 
   /** What a VM's host says about it. */
-  public enum State {
+  public enum VmState {
     RUNNING,
     OFF,
     /** The VM has backups, but its host no longer has it. */
@@ -81,7 +81,7 @@ public final class VmClient {
       String name,
       String uuid,
       String host,
-      State state,
+      VmState state,
       List<DiskSummary> disks,
       List<VmInfo.OmittedDevice> omissions,
       Optional<VmInfo.RehearsalResult> drill) {}
@@ -106,7 +106,7 @@ public final class VmClient {
     }
     for (VmVolumes volumes : unseen.values())
       if (on.isEmpty()
-          || storages.stream().anyMatch(server -> server.name().equals(volumes.storage())))
+          || storages.stream().anyMatch(server -> server.name().equals(volumes.storageServer())))
         listed.add(summarizeUnreported(vmInventory, volumes, newest));
     listed.sort(Comparator.comparing(VmSummary::name).thenComparing(VmSummary::host));
     return new PartialResult<>(listed, vmInventory.errors());
@@ -136,7 +136,7 @@ public final class VmClient {
               disk.target(),
               disk.sizeBytes(),
               disk.source(),
-              disk.excluded() || vm.coverage() == VmInfo.Coverage.EXCLUDED,
+              disk.excluded() || vm.coverage() == VmInfo.BackupInclusion.EXCLUDED,
               volume,
               volume.map(newest::get),
               disk.problem()));
@@ -145,7 +145,7 @@ public final class VmClient {
         vm.name(),
         vm.uuid(),
         hostedVm.storage().host(),
-        vm.running() ? State.RUNNING : State.OFF,
+        vm.running() ? VmState.RUNNING : VmState.OFF,
         disks,
         volumes.map(_ -> vm.omissions()).orElse(List.of()),
         volumes.flatMap(_ -> vm.rehearsal()));
@@ -169,14 +169,14 @@ public final class VmClient {
                     Optional.ofNullable(newest.get(record.volume())),
                     Optional.empty())));
     boolean isKnown =
-        Optional.ofNullable(vmInventory.replies().get(volumes.storage()))
+        Optional.ofNullable(vmInventory.replies().get(volumes.storageServer()))
             .filter(all -> all.error().isEmpty())
             .isPresent();
     return new VmSummary(
         volumes.prefix(),
-        volumes.uuid(),
-        vmInventory.host(volumes.storage()),
-        isKnown ? State.GONE : State.UNKNOWN,
+        volumes.vmUuid(),
+        vmInventory.host(volumes.storageServer()),
+        isKnown ? VmState.GONE : VmState.UNKNOWN,
         disks,
         List.of(),
         Optional.empty());
@@ -211,13 +211,14 @@ public final class VmClient {
         GroupVmInventory.query(connection, view, GroupVmInventory.storages(view, on));
     List<String> storages;
     Optional<String> uuid = Optional.empty();
-    if (vm.isEmpty()) storages = AddVmRequest.hypervisors(vmInventory);
+    if (vm.isEmpty()) storages = AddVmRequest.libvirtServers(vmInventory);
     else if (vmInventory.findByName(vm.get()).isEmpty()) {
-      VmVolumes gone = new VmNameResolver(connection, vmInventory, Optional.empty()).find(vm.get());
-      storages = List.of(gone.storage());
-      uuid = Optional.of(gone.uuid());
+      VmVolumes gone =
+          new VmNameResolver(connection, vmInventory, Optional.empty()).resolveVolumes(vm.get());
+      storages = List.of(gone.storageServer());
+      uuid = Optional.of(gone.vmUuid());
     } else {
-      GroupVmInventory.HostedVm hostedVm = AddVmRequest.find(vmInventory, vm.get());
+      GroupVmInventory.HostedVm hostedVm = AddVmRequest.requireVm(vmInventory, vm.get());
       storages = List.of(hostedVm.storage().name());
       uuid = Optional.of(hostedVm.vm().uuid());
     }
@@ -230,7 +231,7 @@ public final class VmClient {
    * Checks a restore without changing anything. Show the preview's host resources and {@code
    * copyReason} to the user before starting the run, because starting approves them.
    */
-  public RestoreVmRequest.PreparedRestore previewRestore(RestoreVmRequest restore)
+  public VmRestoreOptions.PreparedRestore previewRestore(VmRestoreOptions restore)
       throws BackstayException, IOException, InterruptedException {
     return restore.prepare(connection);
   }
@@ -247,9 +248,12 @@ public final class VmClient {
     CatalogView view = connection.servers().catalog();
     GroupVmInventory vmInventory =
         GroupVmInventory.query(connection, view, view.servers(Role.STORAGE));
-    VmVolumes volumes = new VmNameResolver(connection, vmInventory, Optional.empty()).find(vm);
+    VmVolumes volumes =
+        new VmNameResolver(connection, vmInventory, Optional.empty()).resolveVolumes(vm);
     String storage =
-        on.isPresent() ? GroupVmInventory.storages(view, on).getFirst().name() : volumes.storage();
+        on.isPresent()
+            ? GroupVmInventory.storages(view, on).getFirst().name()
+            : volumes.storageServer();
     var access =
         new VmReadPermission(
             connection.groupId(), Names.VM + volumes.prefix(), Optional.of(storage));

@@ -11,7 +11,7 @@ import io.backstay.model.Names;
 import io.backstay.model.VmVolumes;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.ChosenPoint;
-import io.backstay.policy.PointSource;
+import io.backstay.policy.RestoreArchiveChoice;
 import io.backstay.workflow.core.PointSelector;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -53,10 +53,10 @@ final class VmNameResolver {
    *
    * @throws BackstayException {@code not-found}, or {@code bad-input} if the name is ambiguous
    */
-  VmVolumes find(String name) throws BackstayException, InterruptedException {
+  VmVolumes resolveVolumes(String name) throws BackstayException, InterruptedException {
     Map<String, VmVolumes> known = inventory.volumes();
     List<VmVolumes> found =
-        known.values().stream().filter(volumes -> volumes.uuid().equals(name)).toList();
+        known.values().stream().filter(volumes -> volumes.vmUuid().equals(name)).toList();
     if (found.isEmpty())
       found =
           inventory.findByName(name).stream()
@@ -68,7 +68,8 @@ final class VmNameResolver {
         known.values().stream()
             .collect(
                 Collectors.partitioningBy(volumes ->
-                    VmVolumes.candidatePrefixes(name, volumes.uuid()).contains(volumes.prefix())));
+                    VmVolumes.candidatePrefixes(name, volumes.vmUuid())
+                        .contains(volumes.prefix())));
     if (found.isEmpty()) found = findByName(name, likely.get(true));
     // A VM that was renamed, and that no host can tell about.
     if (found.isEmpty())
@@ -81,7 +82,7 @@ final class VmNameResolver {
     List<String> candidates =
         (found.isEmpty() ? known.values() : found)
             .stream()
-                .map(volumes -> "%s (%s)".formatted(volumes.prefix(), volumes.uuid()))
+                .map(volumes -> "%s (%s)".formatted(volumes.prefix(), volumes.vmUuid()))
                 .toList();
     throw new BackstayException(
         (found.isEmpty()
@@ -99,8 +100,8 @@ final class VmNameResolver {
   }
 
   private boolean isSeen(VmVolumes volumes) {
-    return Optional.ofNullable(inventory.replies().get(volumes.storage()))
-        .flatMap(all -> all.find(volumes.uuid()))
+    return Optional.ofNullable(inventory.replies().get(volumes.storageServer()))
+        .flatMap(all -> all.find(volumes.vmUuid()))
         .isPresent();
   }
 
@@ -120,11 +121,11 @@ final class VmNameResolver {
       try {
         ChosenPoint newest =
             new PointBrowser(connection.servers(), archive, record.volume())
-                .choose(new PointSelector(null, null, null, null).toQuery(record));
+                .resolvePoint(new PointSelector(null, null, null, null).toQuery(record));
         var point =
             new LocatedPoint(
                 record.volume(),
-                new PointSource(archive, Optional.empty(), Optional.empty()),
+                new RestoreArchiveChoice(archive, Optional.empty(), Optional.empty()),
                 newest);
         PrefixBuffer prefixBuffer = new PrefixBuffer();
         new FileClient(connection).download(point, (_, _) -> prefixBuffer);

@@ -56,8 +56,8 @@ public record DeleteVolumePreview(
 
   static DeleteVolumePreview of(ServerRpc servers, String volume, boolean deleteData)
       throws BackstayException, IOException, InterruptedException {
-    VolumeRecord record = VolumeLookup.find(servers, volume);
-    if (deleteData) record.requireActive();
+    VolumeRecord record = VolumeLookup.require(servers, volume);
+    if (deleteData) record.requireNotRetired();
     if (deleteData && record.kind() == VolumeKind.PLAIN)
       throw ErrorCode.NEEDS_LOG
           .exception("Backstay never deletes the source of a plain volume")
@@ -66,8 +66,9 @@ public record DeleteVolumePreview(
           .next("omit --delete-data; if you no longer need the source, delete it manually");
     PreconditionErrors obstacles = new PreconditionErrors();
     if (!Names.isQuarantined(volume) && record.retired().isEmpty()) {
-      obstacles.check(() -> DeleteVolumePlan.requireNoStandby(record));
-      obstacles.check(() -> VolumeInUseCheck.requireUnused(servers, record.storage(), volume));
+      obstacles.runAndCollect(() -> DeleteVolumePlan.requireNoStandby(record));
+      obstacles.runAndCollect(
+          () -> VolumeInUseCheck.requireUnused(servers, record.storage(), volume));
     }
     List<PointCount> points = new ArrayList<>();
     for (String archive : record.allArchives())

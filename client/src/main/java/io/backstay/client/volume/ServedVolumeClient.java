@@ -1,7 +1,7 @@
 package io.backstay.client.volume;
 
 import io.backstay.client.connection.VolumeLookup;
-import io.backstay.client.server.DisksInUse;
+import io.backstay.client.server.NbdOutageImpact;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.VolumeKind;
@@ -30,7 +30,7 @@ public final class ServedVolumeClient {
       throws BackstayException, IOException, InterruptedException {
     this.servers = servers;
     this.volume = volume;
-    VolumeRecord record = VolumeLookup.find(servers, volume);
+    VolumeRecord record = VolumeLookup.require(servers, volume);
     if (record.kind() == VolumeKind.PLAIN)
       throw ErrorCode.NEEDS_LOG
           .exception("Backstay does not serve plain volumes")
@@ -47,7 +47,7 @@ public final class ServedVolumeClient {
 
   /** The connected clients, apart from the attached device. */
   public List<String> nbdClients() {
-    return info.clients();
+    return info.nbdClients();
   }
 
   /** Empty if the volume is not attached. */
@@ -61,8 +61,8 @@ public final class ServedVolumeClient {
   }
 
   /** The NBD clients that {@link #stop} would disconnect, and the users of the device. */
-  public DisksInUse clients() {
-    return DisksInUse.of(info, DisksInUse.OutageKind.STOP);
+  public NbdOutageImpact stopImpact() {
+    return NbdOutageImpact.of(info, NbdOutageImpact.OutageKind.STOP);
   }
 
   public ServingState stop() throws BackstayException, IOException, InterruptedException {
@@ -85,7 +85,7 @@ public final class ServedVolumeClient {
   }
 
   private String storage(VolumeRecord record, String storage) throws BackstayException {
-    record.requireActive();
+    record.requireNotRetired();
     if (storage == null) return record.storage();
     if (record.storages().contains(storage)) return storage;
     throw ErrorCode.BAD_INPUT

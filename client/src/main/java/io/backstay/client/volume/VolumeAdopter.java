@@ -1,7 +1,7 @@
 package io.backstay.client.volume;
 
 import io.backstay.client.connection.FanOutResult;
-import io.backstay.diagnosis.UnknownVolume;
+import io.backstay.diagnosis.UncataloguedVolume;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.GroupHistory;
@@ -31,12 +31,13 @@ final class VolumeAdopter {
   }
 
   VolumeClient.AdoptResult adopt() throws BackstayException, IOException, InterruptedException {
-    List<String> all = FanOutResult.serverNames(servers, Role.STORAGE, Role.PROXY, Role.ARCHIVE);
+    List<String> all =
+        FanOutResult.serversWithRoles(servers, Role.STORAGE, Role.PROXY, Role.ARCHIVE);
     // Ignore unreachable servers: the others may have the same record or a newer one.
     Map<String, Reply.Volumes> replies =
         FanOutResult.callAll(servers, all, new ListVolumes(), Reply.Volumes.class).replies();
-    UnknownVolume found =
-        UnknownVolume.findAll(Set.of(), replies).stream()
+    UncataloguedVolume found =
+        UncataloguedVolume.findAll(Set.of(), replies).stream()
             .filter(unknownVolume -> unknownVolume.name().equals(volume))
             .findFirst()
             .orElseThrow(this::notFound);

@@ -60,21 +60,21 @@ public final class VolumeClient {
   }
 
   /** The catalog's records of all volumes, by name. No other server is asked. */
-  public Map<String, VolumeRecord> records() throws IOException, InterruptedException {
+  public Map<String, VolumeRecord> catalogRecords() throws IOException, InterruptedException {
     return servers.catalog().volumes();
   }
 
   /** The catalog's record of one volume. */
-  public VolumeRecord record(String volume)
+  public VolumeRecord catalogRecord(String volume)
       throws BackstayException, IOException, InterruptedException {
-    return VolumeLookup.find(servers, volume);
+    return VolumeLookup.require(servers, volume);
   }
 
   /** The state of one volume at all its servers, and its newest points. */
   public VolumeDetails describe(String volume)
       throws BackstayException, IOException, InterruptedException {
-    VolumeRecord record = record(volume);
-    StatusReport report = status.reportWithVolumes();
+    VolumeRecord record = catalogRecord(volume);
+    StatusReport report = status.reportRequiringVolumeList();
     StatusReport.Volume found =
         report.volumes().stream()
             .filter(listed -> listed.name().equals(volume))
@@ -95,7 +95,7 @@ public final class VolumeClient {
   private static Optional<PointBrowser.NewestPoints> newest(
       ServerRpc servers, VolumeRecord record, StatusReport.Volume volume)
       throws IOException, InterruptedException, BackstayException {
-    if (volume.hops().archive(volume.primary()).state() != StatusReport.State.UP)
+    if (volume.hops().archive(volume.primary()).state() != StatusReport.ProcessState.UP)
       return Optional.empty();
     try {
       return Optional.of(PointBrowser.of(servers, record, null).newestWithCount(POINTS_MAX));
@@ -178,10 +178,11 @@ public final class VolumeClient {
       throws BackstayException, IOException, InterruptedException {
     UndeleteWorkflow.Input input = UndeleteWorkflow.Input.of(name);
     // If there is no such volume, the run reports the error.
-    Optional<TrashEntry> wanted = TrashEntry.volume(status.reportWithVolumes().deleted(), name);
+    Optional<TrashEntry> wanted =
+        TrashEntry.volume(status.reportRequiringVolumeList().deleted(), name);
     if (wanted.isPresent())
       new GrantIssuer(connection)
-          .permitPaths(input.volume(), places(servers, record(wanted.get().copy())));
+          .permitPaths(input.volume(), places(servers, catalogRecord(wanted.get().copy())));
     return runs.start(input);
   }
 
@@ -202,7 +203,7 @@ public final class VolumeClient {
    * @param storage null for the volume's target
    * @throws BackstayException {@code needs-log} for a plain volume
    */
-  public ServedVolumeClient servedVolume(String volume, String storage)
+  public ServedVolumeClient servedVolumeClient(String volume, String storage)
       throws BackstayException, IOException, InterruptedException {
     return new ServedVolumeClient(servers, volume, storage);
   }
@@ -210,8 +211,8 @@ public final class VolumeClient {
   /** Makes the storage and the proxies of a logged volume retry failed transfers now. */
   public KickResult kick(String volume)
       throws BackstayException, IOException, InterruptedException {
-    VolumeRecord record = record(volume);
-    ArchiveSelector.requireLog(record, "retry the failed transfers of");
+    VolumeRecord record = catalogRecord(volume);
+    ArchiveSelector.requireLoggedVolume(record, "retry the failed transfers of");
     FanOutResult<Reply.Done> replies =
         kick(servers, record).requireAnySuccess("retry the failed transfers of " + volume);
     return new KickResult(volume, replies.succeededServers(), replies.failures());

@@ -14,7 +14,7 @@ public record FakeClientConnection(ServerRpc servers) implements ClientConnectio
   }
 
   @Override
-  public String catalogName() {
+  public String firstCatalogNodeName() {
     return "c0";
   }
 

@@ -37,7 +37,7 @@ class VolumeLookupTest {
     assertThat(unreachable.code()).isEqualTo(ErrorCode.UNREACHABLE);
     assertThat(unreachable.found())
         .contains("there is no volume 'v', according to the catalog copy from 1970-01-01");
-    assertThatThrownBy(() -> VolumeLookup.find(catalog(view.asCachedCopy()), "v"))
+    assertThatThrownBy(() -> VolumeLookup.require(catalog(view.asCachedCopy()), "v"))
         .isInstanceOf(BackstayException.class)
         .hasMessage("the catalog cannot be reached");
   }

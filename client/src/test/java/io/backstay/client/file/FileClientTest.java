@@ -10,7 +10,7 @@ import io.backstay.client.point.LocatedPoint;
 import io.backstay.files.FileEntry;
 import io.backstay.model.Role;
 import io.backstay.policy.ChosenPoint;
-import io.backstay.policy.PointSource;
+import io.backstay.policy.RestoreArchiveChoice;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
@@ -62,7 +62,7 @@ class FileClientTest {
     point =
         new LocatedPoint(
             "log0",
-            new PointSource("a0", Optional.empty(), Optional.empty()),
+            new RestoreArchiveChoice("a0", Optional.empty(), Optional.empty()),
             new ChosenPoint(servers.points("log0").getFirst(), Optional.empty()));
   }
 
@@ -246,7 +246,7 @@ class FileClientTest {
   private void restore(ImageFileWriter.OverwritePolicy overwritePolicy) throws Exception {
     try (ImageFileWriter file =
         ImageFileWriter.create(directory.resolve("image"), overwritePolicy)) {
-      files.restore(point, file, 0, _ -> {});
+      files.restoreImage(point, file, 0, _ -> {});
     }
   }
 

@@ -14,7 +14,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.Names;
 import io.backstay.model.Point;
 import io.backstay.policy.ChosenPoint;
-import io.backstay.policy.PointSource;
+import io.backstay.policy.RestoreArchiveChoice;
 import io.backstay.wire.Cbor;
 import java.time.Duration;
 import java.util.List;
@@ -45,7 +45,7 @@ class ExportClientTest {
     return exports.open(
         new LocatedPoint(
             "log0",
-            new PointSource("a0", Optional.empty(), Optional.empty()),
+            new RestoreArchiveChoice("a0", Optional.empty(), Optional.empty()),
             new ChosenPoint(point, Optional.of(gap))),
         name,
         writable);
@@ -102,7 +102,7 @@ class ExportClientTest {
   @Test
   void anExportIsFoundByNameAndClosed() throws Exception {
     open(2, "e", false);
-    exports.close(exports.find("log0", "e", null).archive(), "log0", "e");
+    exports.close(exports.require("log0", "e", null).archive(), "log0", "e");
     assertThat(exports.list(Optional.empty(), null).value()).isEmpty();
   }
 
@@ -116,7 +116,7 @@ class ExportClientTest {
   }
 
   private void assertRefused(String archive, ErrorCode code) {
-    assertThatThrownBy(() -> exports.find("log0", "e", archive))
+    assertThatThrownBy(() -> exports.require("log0", "e", archive))
         .asInstanceOf(type(BackstayException.class))
         .satisfies(e -> assertThat(e.error().code()).isEqualTo(code));
   }

@@ -43,7 +43,7 @@ class PointClientTest {
   void protect() {
     servers.addArchive("a1");
     servers.protectLogged("log0", 10);
-    servers.protect(servers.catalog().volumes().get("log0").withArchive("a1"));
+    servers.protect(servers.catalog().volumes().get("log0").withAddedArchive("a1"));
   }
 
   @Test
@@ -51,7 +51,7 @@ class PointClientTest {
     Instant moment = servers.points("log0").get(4).time().plusSeconds(20);
 
     PointWithNeighbours found =
-        client.findWithNeighbours("log0", new PointSelector(null, moment, null, null), null);
+        client.resolveWithNeighbours("log0", new PointSelector(null, moment, null, null), null);
 
     assertThat(found.point().gid()).isEqualTo(4);
     assertThat(found.gapSeconds()).isEqualTo(20);
@@ -72,12 +72,12 @@ class PointClientTest {
   @Test
   void anotherArchiveAnswersOnlyIfThePrimaryIsUnreachableAndNoneIsNamed() throws Exception {
     assertThat(client.browseReachable("log0", null).archive()).isEqualTo("a0");
-    assertThat(client.recentHistory().volumes()).isEqualTo(Map.of("log0", "a0"));
+    assertThat(client.recentCoverage().volumes()).isEqualTo(Map.of("log0", "a0"));
 
     servers.stop("a0");
 
     assertThat(client.browseReachable("log0", null).archive()).isEqualTo("a1");
-    assertThat(client.recentHistory().volumes()).isEqualTo(Map.of("log0", "a1"));
+    assertThat(client.recentCoverage().volumes()).isEqualTo(Map.of("log0", "a1"));
     assertThatThrownBy(() -> client.browseReachable("log0", "a0").newestWithCount(1))
         .isInstanceOf(UnreachableException.class);
   }

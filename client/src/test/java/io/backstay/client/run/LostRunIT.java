@@ -53,7 +53,7 @@ class LostRunIT {
     }
 
     @Override
-    public String catalogName() {
+    public String firstCatalogNodeName() {
       return "c0";
     }
 

@@ -40,9 +40,9 @@ class BucketDiagnoserTest {
     return new BucketInfo.CheckResult(NOW.minus(ago), 1000, 10, 300, 0, cold, Optional.of(rules));
   }
 
-  private static BucketInfo.BucketCopy copy(
+  private static BucketInfo.UploadedVolume copy(
       Optional<BucketInfo.Damage> damage, Optional<ErrorInfo> error) {
-    return new BucketInfo.BucketCopy(
+    return new BucketInfo.UploadedVolume(
         "vol0",
         1,
         Optional.empty(),
@@ -56,7 +56,7 @@ class BucketDiagnoserTest {
   }
 
   private static Reply.Volumes notified(
-      Optional<BucketInfo.CheckResult> check, BucketInfo.BucketCopy... copies) {
+      Optional<BucketInfo.CheckResult> check, BucketInfo.UploadedVolume... copies) {
     var usage = new BucketInfo.Usage("2026-12", 1, 2, 3);
     return new Reply.Volumes(
         List.of(),
@@ -76,7 +76,7 @@ class BucketDiagnoserTest {
   }
 
   private static List<Problem> problems(
-      BucketInfo.CheckResult check, BucketInfo.BucketCopy... copies) {
+      BucketInfo.CheckResult check, BucketInfo.UploadedVolume... copies) {
     return BucketDiagnoser.diagnose(
         Map.of("a0", notified(Optional.of(check), copies)), Map.of("vol0", VOLUME), NOW);
   }
@@ -182,7 +182,7 @@ class BucketDiagnoserTest {
     Function<Duration, List<OverdueChecker.OverdueItem>> late =
         ago -> {
           var copy =
-              new BucketInfo.BucketCopy(
+              new BucketInfo.UploadedVolume(
                   "vol0",
                   1,
                   Optional.of(point),
@@ -198,7 +198,7 @@ class BucketDiagnoserTest {
                   "a0",
                   new Reply.Volumes(List.of(local), notified(Optional.empty(), copy).buckets()));
           return new OverdueChecker(List.of(schedule), Map.of())
-              .findOverdue(VOLUME, OverdueChecker.InfoSource.from(replies, "vol0"), NOW);
+              .findOverdue(VOLUME, OverdueChecker.VolumeInfoLookup.from(replies, "vol0"), NOW);
         };
     assertThat(late.apply(Duration.ofMinutes(90))).isEmpty();
     assertThat(late.apply(Duration.ofHours(3)))

@@ -8,9 +8,9 @@ import io.backstay.client.status.CatalogStatus.NodeState;
 import io.backstay.client.status.CatalogStatus.RaftRole;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Problem.Kind;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.GroupHistory;
-import io.backstay.model.NodeList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.Membership;
@@ -94,13 +94,13 @@ class CatalogStatusTest {
   }
 
   private Membership group() {
-    List<NodeList.Node> listed =
+    List<CatalogNodeList.Node> listed =
         nodes.keySet().stream()
-            .map(name -> new NodeList.Node(name, spares.contains(name), name, ""))
+            .map(name -> new CatalogNodeList.Node(name, spares.contains(name), name, ""))
             .toList();
     return new Membership(
         List.copyOf(nodes.values()),
-        Optional.of(new NodeList("g", 1, NodeList.VOTERS, "c0", listed, List.of())),
+        Optional.of(new CatalogNodeList("g", 1, CatalogNodeList.VOTERS, "c0", listed, List.of())),
         Optional.empty());
   }
 
@@ -115,7 +115,7 @@ class CatalogStatusTest {
   }
 
   private List<Problem> problems() {
-    StatusReport.State up = StatusReport.State.UP;
+    StatusReport.ProcessState up = StatusReport.ProcessState.UP;
     StatusReport report =
         new StatusReport(
             "g",

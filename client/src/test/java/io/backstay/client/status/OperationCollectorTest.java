@@ -92,7 +92,7 @@ class OperationCollectorTest {
     OperationCollector operations =
         new OperationCollector(
             new VolumeReplies(replies, Map.of(), NOW, OverdueChecker.NONE, PlacementPolicy.NONE));
-    operations.queries(new FakeServerRpc()).forEach(Runnable::run);
+    operations.detailQueries(new FakeServerRpc()).forEach(Runnable::run);
     return operations.all();
   }
 

@@ -16,7 +16,7 @@ import io.backstay.model.VolumeRecord;
 import io.backstay.platform.InodeCounts;
 import io.backstay.policy.OverdueChecker;
 import io.backstay.policy.PlacementPolicy;
-import io.backstay.wire.DiskInfo;
+import io.backstay.wire.DiskSpaceInfo;
 import io.backstay.wire.Reply;
 import java.time.Instant;
 import java.util.List;
@@ -197,7 +197,7 @@ class VolumeStatusBuilderTest {
     assertThat(volume.ageSeconds()).isEmpty();
     assertThat(volume.newestRestorable()).isEmpty();
     assertThat(volume.unknownSince()).contains(ago(500));
-    assertThat(volume.hops().archive("a0").state()).isEqualTo(StatusReport.State.UNKNOWN);
+    assertThat(volume.hops().archive("a0").state()).isEqualTo(StatusReport.ProcessState.UNKNOWN);
     assertThat(volume.hops().archive("a1").ageSeconds()).contains(4L);
     assertThat(volume.errors())
         .containsExactly("a0 does not answer since 2026-11-21T02:51:40Z; run: backstay up");
@@ -227,7 +227,7 @@ class VolumeStatusBuilderTest {
   @Test
   void aFillingDiskIsReportedLongBeforeItIsFull() {
     long total = 100L << 30;
-    for (Map.Entry<DiskInfo, String> disk :
+    for (Map.Entry<DiskSpaceInfo, String> disk :
         Map.of(
                 RecordFixtures.diskInfo(50L << 30, total, Optional.of(3600L)), "the disk",
                 RecordFixtures.diskInfo(9L << 30, total, Optional.empty()),
@@ -261,7 +261,7 @@ class VolumeStatusBuilderTest {
     return ServerDiskUsage.of(
         "a0",
         Role.ARCHIVE,
-        new DiskInfo(
+        new DiskSpaceInfo(
             50L << 30,
             100L << 30,
             Optional.of(1_000_000L),
@@ -324,14 +324,14 @@ class VolumeStatusBuilderTest {
     assertThat(view().errors())
         .containsExactly(
             "a1 has no complete backup of the volume yet; run: backstay replicate vol0 --to a1");
-    assertThat(view().protection()).isEqualTo(StatusReport.Protection.CONTINUOUS);
+    assertThat(view().protection()).isEqualTo(StatusReport.ProtectionLevel.CONTINUOUS);
     archive("a0", Optional.empty(), NONE);
     assertThat(view().errors())
         .as("one backup is enough for both")
         .singleElement()
         .asString()
         .endsWith("no complete backup of the volume yet; run: backstay backup full vol0");
-    assertThat(view().protection()).isEqualTo(StatusReport.Protection.NONE);
+    assertThat(view().protection()).isEqualTo(StatusReport.ProtectionLevel.NONE);
   }
 
   /** As after a reset: all servers are running, but nothing is backed up. */
@@ -343,7 +343,7 @@ class VolumeStatusBuilderTest {
     assertThat(view().errors())
         .containsExactly(
             "no archive is receiving the log; new writes are not being backed up; run: backstay backup hash vol0");
-    assertThat(view().protection()).isEqualTo(StatusReport.Protection.INTERRUPTED);
+    assertThat(view().protection()).isEqualTo(StatusReport.ProtectionLevel.INTERRUPTED);
   }
 
   @Test
@@ -388,6 +388,6 @@ class VolumeStatusBuilderTest {
     assertThat(volume.errors())
         .containsExactly(
             "a0 has no complete backup of the volume yet; run: backstay backup full vol0");
-    assertThat(volume.protection()).isEqualTo(StatusReport.Protection.NONE);
+    assertThat(volume.protection()).isEqualTo(StatusReport.ProtectionLevel.NONE);
   }
 }

@@ -6,7 +6,7 @@ import io.backstay.files.FileEntry;
 import io.backstay.files.GuestPaths;
 import io.backstay.gateway.http.ApiCall;
 import io.backstay.gateway.http.Route;
-import io.backstay.gateway.http.Route.Access;
+import io.backstay.gateway.http.Route.RequiredAccess;
 import io.backstay.model.BackstayException;
 import io.backstay.workflow.core.PointSelector;
 import java.io.IOException;
@@ -24,36 +24,36 @@ final class FileRoutes {
           pointRoute(
                   Route.get(
                       "/volumes/{volume}/files",
-                      Access.FILES,
+                      RequiredAccess.FILES,
                       "The entries of a directory in a point",
                       "api-files",
                       FileRoutes::list))
-              .withOptional("path", "a directory or file; default: the root directory"),
+              .withOptionalParameter("path", "a directory or file; default: the root directory"),
           pointRoute(
                   Route.get(
                       "/volumes/{volume}/versions",
-                      Access.FILES,
+                      RequiredAccess.FILES,
                       "A file in a few earlier points, newest first",
                       "api-versions",
                       FileRoutes::versions))
-              .withRequired("path", "a file or directory"),
+              .withRequiredParameter("path", "a file or directory"),
           pointRoute(
                   Route.of(
                       "POST",
                       "/volumes/{volume}/download",
-                      Access.FILES,
+                      RequiredAccess.FILES,
                       "A file, a directory as a ZIP file, or the whole point as a raw image",
                       Route.DOWNLOAD,
                       FileRoutes::download))
-              .withOptional("path", "a file or directory; default: the whole point"));
+              .withOptionalParameter("path", "a file or directory; default: the whole point"));
 
   private FileRoutes() {}
 
   private static Route pointRoute(Route route) {
     return route
-        .withOptional("gid", "the point; default: the newest")
-        .withOptional("archive", "default: the archive that a restore would use")
-        .withOptional(
+        .withOptionalParameter("gid", "the point; default: the newest")
+        .withOptionalParameter("archive", "default: the archive that a restore would use")
+        .withOptionalParameter(
             "partition",
             "a name from the list of partitions; default: the one that contains the path");
   }
@@ -166,7 +166,7 @@ final class FileRoutes {
         new PointSelector(call.longParameter("gid").orElse(null), null, null, null);
     return call.client()
         .points()
-        .find(call.volume(), selector, call.textParameter("archive").orElse(null));
+        .resolve(call.volume(), selector, call.textParameter("archive").orElse(null));
   }
 
   private static Optional<String> partition(ApiCall call) {

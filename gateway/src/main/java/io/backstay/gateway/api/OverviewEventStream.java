@@ -50,7 +50,7 @@ public final class OverviewEventStream {
         : survey.overview().filter(token::coversVolume);
   }
 
-  void send() throws BackstayException, IOException, InterruptedException {
+  void streamUpdates() throws BackstayException, IOException, InterruptedException {
     try (SurveyPoller.Subscription subscription = call.surveyPoller().subscribe()) {
       SurveyPoller.Result survey = call.surveyPoller().latest();
       OutputStream out = call.openEventStream();
@@ -66,7 +66,7 @@ public final class OverviewEventStream {
               out,
               sent.isEmpty() ? "overview" : "change",
               VolumeNameRedactor.redact(
-                  update(sent, overview, call.surveyPoller().age(survey)),
+                  updateBetween(sent, overview, call.surveyPoller().age(survey)),
                   call.accessToken(),
                   survey));
           sent = Optional.of(overview);
@@ -78,7 +78,7 @@ public final class OverviewEventStream {
     }
   }
 
-  static Update update(Optional<Overview> before, Overview now, Duration age) {
+  static Update updateBetween(Optional<Overview> before, Overview now, Duration age) {
     Map<String, Overview.Row> old = new HashMap<>();
     before.ifPresent(overview -> overview.rows().forEach(row -> old.put(row.id(), row)));
     List<Overview.Row> changed = new ArrayList<>();

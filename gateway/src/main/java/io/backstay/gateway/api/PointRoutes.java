@@ -4,7 +4,7 @@ import io.backstay.client.point.PointBrowser;
 import io.backstay.client.point.PointClient;
 import io.backstay.gateway.http.ApiCall;
 import io.backstay.gateway.http.Route;
-import io.backstay.gateway.http.Route.Access;
+import io.backstay.gateway.http.Route.RequiredAccess;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Timeline;
 import io.backstay.wire.Command.ListPoints;
@@ -23,51 +23,54 @@ final class PointRoutes {
       List.of(
           Route.get(
                   "/volumes/{volume}/timeline",
-                  Access.SEE,
+                  RequiredAccess.SEE,
                   "A summary of the restore points in a span of time, with gaps, locks, proofs and labels",
                   "api-timeline",
                   PointRoutes::timeline)
-              .withOptional(
+              .withOptionalParameter(
                   "from",
                   "start of the span, such as 2027-01-12T09:41:24Z; by default the oldest point")
-              .withOptional("to", "end of the span, exclusive; by default now")
-              .withOptional("steps", "the maximum number of steps, up to " + Timeline.STEPS_MAX)
-              .withOptional("archive", ARCHIVE),
+              .withOptionalParameter("to", "end of the span, exclusive; by default now")
+              .withOptionalParameter(
+                  "steps", "the maximum number of steps, up to " + Timeline.STEPS_MAX)
+              .withOptionalParameter("archive", ARCHIVE),
           Route.get(
                   "/volumes/{volume}/points",
-                  Access.SEE,
+                  RequiredAccess.SEE,
                   "The same as 'backstay point list', one page at a time",
                   "point-list",
                   PointRoutes::list)
-              .withOptional(
+              .withOptionalParameter(
                   "before", "a gid: return the points just before it; by default the newest")
-              .withOptional("after", "a gid: return the points just after it; -1 for the oldest")
-              .withOptional(
+              .withOptionalParameter(
+                  "after", "a gid: return the points just after it; -1 for the oldest")
+              .withOptionalParameter(
                   "limit",
                   "the number of points, up to %d; by default %d"
                       .formatted(ListPoints.POINTS_MAX, POINTS_DEFAULT))
-              .withOptional("archive", ARCHIVE),
+              .withOptionalParameter("archive", ARCHIVE),
           Route.get(
                   "/volumes/{volume}/point",
-                  Access.SEE,
+                  RequiredAccess.SEE,
                   "The point that a restore would use, and its neighbours; by default the newest",
                   "api-point",
                   PointRoutes::point)
-              .withOptional("at", "a time, as for --at")
-              .withOptional("maxGap", "how much older than 'at' the point may be, as for --max-gap")
-              .withOptional("gid", "a gid, as for --gid")
-              .withOptional("label", "a label, as for --label")
-              .withOptional(
+              .withOptionalParameter("at", "a time, as for --at")
+              .withOptionalParameter(
+                  "maxGap", "how much older than 'at' the point may be, as for --max-gap")
+              .withOptionalParameter("gid", "a gid, as for --gid")
+              .withOptionalParameter("label", "a label, as for --label")
+              .withOptionalParameter(
                   "archive", "the archive to ask; by default the one that a restore would use"),
           Route.get(
                   "/history",
-                  Access.SEE,
+                  RequiredAccess.SEE,
                   "An outline of each volume's last 48 hours; up to a minute old",
                   "api-history",
                   call ->
                       call.sendJson(
                           call.surveyPoller().history().filter(call.accessToken()::coversVolume)))
-              .withVolumeFilter());
+              .withScopedTokensAllowed());
 
   private PointRoutes() {}
 
@@ -106,7 +109,7 @@ final class PointRoutes {
             call.instantParameter("at").orElse(null),
             call.textParameter("label").orElse(null),
             call.textParameter("maxGap").orElse(null));
-    call.sendJson(points(call).findWithNeighbours(call.volume(), selector, archive(call)));
+    call.sendJson(points(call).resolveWithNeighbours(call.volume(), selector, archive(call)));
   }
 
   private static PointClient points(ApiCall call) {

@@ -6,10 +6,10 @@ import io.backstay.client.console.RunView;
 import io.backstay.client.console.WorkerClient;
 import io.backstay.gateway.http.ApiCall;
 import io.backstay.gateway.http.Route;
-import io.backstay.gateway.http.Route.Access;
+import io.backstay.gateway.http.Route.RequiredAccess;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.RunAction;
+import io.backstay.model.TokenRunKind;
 import io.backstay.wire.Command;
 import java.io.IOException;
 import java.util.List;
@@ -24,34 +24,34 @@ public final class RunRoutes {
       List.of(
           Route.get(
                   "/runs",
-                  Access.SEE,
+                  RequiredAccess.SEE,
                   "The same as 'backstay run list'",
                   "run-list",
                   RunRoutes::list)
-              .withOptional("volume", "only the runs of this volume")
-              .withOptional("open", "true for only the runs in progress")
-              .withOptional("limit", "maximum number of runs, up to 1000; default: 100")
-              .withVolumeFilter(),
+              .withOptionalParameter("volume", "only the runs of this volume")
+              .withOptionalParameter("open", "true for only the runs in progress")
+              .withOptionalParameter("limit", "maximum number of runs, up to 1000; default: 100")
+              .withScopedTokensAllowed(),
           Route.get(
                   "/run",
-                  Access.SEE,
+                  RequiredAccess.SEE,
                   "Like 'backstay run show', with speed and remaining time",
                   "api-run",
                   RunRoutes::show)
-              .withRequired("id", "the workflow id")
-              .withOptional("runId", "default: the latest run with this workflow id")
-              .withVolumeFilter(),
+              .withRequiredParameter("id", "the workflow id")
+              .withOptionalParameter("runId", "default: the latest run with this workflow id")
+              .withScopedTokensAllowed(),
           Route.get(
                   "/schedules",
-                  Access.SEE,
+                  RequiredAccess.SEE,
                   "The same as 'backstay schedule list'",
                   "schedule-list",
                   RunRoutes::schedules)
-              .withVolumeFilter(),
+              .withScopedTokensAllowed(),
           Route.of(
                   "POST",
                   "/volumes/{volume}/runs",
-                  Access.RUN,
+                  RequiredAccess.RUN,
                   "Start a run; each action at most once per volume in 10 minutes",
                   "api-run-started",
                   RunRoutes::start)
@@ -65,7 +65,7 @@ public final class RunRoutes {
    * @param gid the point to verify or restore; default: the newest
    */
   public record StartRequest(
-      RunAction action, @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> gid) {}
+      TokenRunKind action, @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> gid) {}
 
   private static void list(ApiCall call)
       throws BackstayException, IOException, InterruptedException {
@@ -75,7 +75,7 @@ public final class RunRoutes {
     int limit =
         Math.clamp(call.longParameter("limit").orElse((long) LIMIT_DEFAULT), 0, Integer.MAX_VALUE);
     var wanted = new Command.ListRuns(call.textParameter("volume"), open.equals("true"), limit);
-    if (wanted.volume().isPresent()) call.accessToken().requireAccess(wanted.volume().get());
+    if (wanted.volume().isPresent()) call.accessToken().requireCoversVolume(wanted.volume().get());
     if (call.accessToken().coversAllVolumes()) {
       call.sendPartial(workers(call).listRuns(wanted));
       return;

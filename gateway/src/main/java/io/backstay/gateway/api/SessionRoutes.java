@@ -3,7 +3,7 @@ package io.backstay.gateway.api;
 import io.backstay.client.console.TokenCodec;
 import io.backstay.gateway.http.ApiCall;
 import io.backstay.gateway.http.Route;
-import io.backstay.gateway.http.Route.Access;
+import io.backstay.gateway.http.Route.RequiredAccess;
 import io.backstay.model.AccessToken;
 import io.backstay.model.BackstayException;
 import java.io.IOException;
@@ -18,26 +18,26 @@ public final class SessionRoutes {
           Route.of(
                   "POST",
                   "/session",
-                  Access.ANONYMOUS,
+                  RequiredAccess.ANONYMOUS,
                   "Exchange the link from 'backstay console' for a token",
                   "api-session",
                   SessionRoutes::signIn)
               .withBody("api-sign-in"),
           Route.get(
                   "/session",
-                  Access.ANY_TOKEN,
+                  RequiredAccess.ANY_TOKEN,
                   "Describe the caller's token",
                   "api-session",
                   call -> call.sendJson(session(call, call.accessToken(), Optional.empty())))
-              .withVolumeFilter(),
+              .withScopedTokensAllowed(),
           Route.of(
                   "DELETE",
                   "/session",
-                  Access.ANY_TOKEN,
+                  RequiredAccess.ANY_TOKEN,
                   "Sign out, which revokes the caller's token",
                   "",
                   SessionRoutes::signOut)
-              .withVolumeFilter());
+              .withScopedTokensAllowed());
 
   private SessionRoutes() {}
 

@@ -6,7 +6,7 @@ import io.backstay.client.status.StatusClient;
 import io.backstay.client.status.StatusReport;
 import io.backstay.gateway.http.ApiCall;
 import io.backstay.gateway.http.Route;
-import io.backstay.gateway.http.Route.Access;
+import io.backstay.gateway.http.Route.RequiredAccess;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import java.io.IOException;
@@ -19,7 +19,7 @@ final class StatusRoutes {
       List.of(
           Route.get(
                   "/overview",
-                  Access.SEE,
+                  RequiredAccess.SEE,
                   "Whether everything can be restored, up to when, and what to do",
                   "api-overview",
                   call ->
@@ -27,67 +27,68 @@ final class StatusRoutes {
                           call,
                           OverviewEventStream.visibleOverview(
                               call.surveyPoller().latest(), call.accessToken())))
-              .withVolumeFilter(),
+              .withScopedTokensAllowed(),
           Route.get(
                   "/events",
-                  Access.SEE,
+                  RequiredAccess.SEE,
                   "The overview, followed by its changes, as server-sent events",
                   "text/event-stream",
-                  call -> new OverviewEventStream(call).send())
-              .withVolumeFilter(),
+                  call -> new OverviewEventStream(call).streamUpdates())
+              .withScopedTokensAllowed(),
           Route.get(
               "/status",
-              Access.SEE,
+              RequiredAccess.SEE,
               "The same as 'backstay status'",
               "status",
               call -> call.sendJson(report(call))),
           Route.get(
               "/doctor",
-              Access.SEE,
+              RequiredAccess.SEE,
               "The same as 'backstay doctor'",
               "doctor",
               call ->
                   call.sendJson(
-                      Diagnosis.of(report(call), call.client().connection().catalogName())
+                      Diagnosis.of(report(call), call.client().connection().firstCatalogNodeName())
                           .toReport(Optional.empty()))),
           Route.get(
                   "/health",
-                  Access.SEE,
+                  RequiredAccess.SEE,
                   "The same as 'backstay check', with status 503 unless it is OK or WARNING",
                   "check",
                   StatusRoutes::health)
-              .withOptional("deep", "true, if called as /health outside the API"),
+              .withOptionalParameter("deep", "true, if called as /health outside the API"),
           Route.get(
                   "/volumes",
-                  Access.SEE,
+                  RequiredAccess.SEE,
                   "The same as 'backstay volume list'",
                   "volume-list",
                   call -> sendRedacted(call, volumes(call)))
-              .withVolumeFilter(),
+              .withScopedTokensAllowed(),
           Route.get(
               "/volumes/{volume}",
-              Access.SEE,
+              RequiredAccess.SEE,
               "The state of one volume, and the path of its data",
               "volume",
               call -> sendRedacted(call, volume(call))),
           Route.get(
               "/servers",
-              Access.SEE,
+              RequiredAccess.SEE,
               "The same as 'backstay server list'",
               "server-list",
               call -> call.sendJson(StatusClient.servers(withVolumes(call)))),
           Route.get(
               "/hosts",
-              Access.SEE,
+              RequiredAccess.SEE,
               "The same as 'backstay host list'",
               "host-list",
               call ->
                   call.sendJson(
                       StatusClient.hosts(
-                          report(call).servers(), call.client().connection().catalogName()))),
+                          report(call).servers(),
+                          call.client().connection().firstCatalogNodeName()))),
           Route.get(
               "/policies",
-              Access.SEE,
+              RequiredAccess.SEE,
               "The same as 'backstay policy list'",
               "policy-list",
               call -> call.sendJson(call.client().schedules().policies())));
@@ -106,7 +107,8 @@ final class StatusRoutes {
 
   private static StatusReport withVolumes(ApiCall call)
       throws BackstayException, InterruptedException {
-    return StatusClient.requireVolumes(report(call), call.client().connection().catalogName());
+    return StatusClient.requireVolumeList(
+        report(call), call.client().connection().firstCatalogNodeName());
   }
 
   private static void health(ApiCall call)

@@ -23,21 +23,21 @@ final class AuthThrottle {
   /** Hashes of the tokens that were valid at their last use, least recently used first. */
   private final SequencedSet<String> known = new LinkedHashSet<>();
 
-  interface Check<T> {
+  interface VerifyAction<T> {
     T run() throws BackstayException;
   }
 
   /**
    * @throws BackstayException {@code busy}, or the check's own refusal
    */
-  <T> T runThrottled(Check<T> check) throws BackstayException {
+  <T> T runThrottled(VerifyAction<T> verifyAction) throws BackstayException {
     if (!queueSlots.tryAcquire())
       throw ErrorCode.BUSY
           .exception("too many links and tokens are waiting to be checked")
           .next("try again; if this lasts, find out who floods the console with requests");
     permit.acquireUninterruptibly();
     try {
-      return check.run();
+      return verifyAction.run();
     } finally {
       permit.release();
       queueSlots.release();
@@ -45,10 +45,11 @@ final class AuthThrottle {
   }
 
   /** Like {@link #runThrottled}, but at once if the token is known. */
-  <T> T check(TokenCodec.BearerToken token, Check<T> check) throws BackstayException {
+  <T> T runThrottledUnlessKnown(TokenCodec.BearerToken token, VerifyAction<T> verifyAction)
+      throws BackstayException {
     String hash = Cbor.hash(token.encode());
     try {
-      T result = isKnown(hash) ? check.run() : runThrottled(check);
+      T result = isKnown(hash) ? verifyAction.run() : runThrottled(verifyAction);
       remember(hash);
       return result;
     } catch (BackstayException e) {

@@ -42,7 +42,7 @@ public final class Authenticator implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Authenticator.class);
 
   private final SignatureVerifier signatureVerifier;
-  private final ReceiptSigner receipts;
+  private final LoginReceiptSigner receipts;
   private final ClientConnection connection;
   private final Supplier<Optional<CatalogView>> catalog;
   private final Env env;
@@ -76,14 +76,14 @@ public final class Authenticator implements AutoCloseable {
       Supplier<Optional<CatalogView>> catalog,
       Env env) {
     this.signatureVerifier = signatureVerifier;
-    this.receipts = new ReceiptSigner(key);
+    this.receipts = new LoginReceiptSigner(key);
     this.connection = connection;
     this.catalog = catalog;
     this.env = env;
   }
 
   /** Prepares for a link that was signed with this certificate. */
-  public synchronized void registerCertificate(Bytes certificate) {
+  public synchronized void registerLinkSigner(Bytes certificate) {
     certificates.addFirst(certificate);
     if (certificates.size() > CERTIFICATES_MAX) certificates.removeLast();
   }
@@ -151,7 +151,7 @@ public final class Authenticator implements AutoCloseable {
    *     gateway has never seen the catalog
    */
   public VerifiedToken verify(TokenCodec.BearerToken token) throws BackstayException {
-    return throttle.check(token, () -> holderOf(token));
+    return throttle.runThrottledUnlessKnown(token, () -> holderOf(token));
   }
 
   private VerifiedToken holderOf(TokenCodec.BearerToken token) throws BackstayException {
@@ -237,7 +237,7 @@ public final class Authenticator implements AutoCloseable {
   }
 
   /** Starts to retry the commands that the catalog has missed. */
-  public void start() {
+  public void startCatalogRetries() {
     retries =
         Optional.of(
             new PeriodicTask(env, "store tokens in the catalog", RETRY_INTERVAL, this::retry)

@@ -88,7 +88,10 @@ public final class ApiCall {
    * @throws BackstayException {@code not-authorised}
    */
   public void reauthorise(AccessToken.Right right) throws BackstayException {
-    authenticator().verify(caller.orElseThrow().token()).claims().requireAccess(right, env().now());
+    authenticator()
+        .verify(caller.orElseThrow().token())
+        .claims()
+        .requireCoversVolume(right, env().now());
   }
 
   /** The volume in the path. */

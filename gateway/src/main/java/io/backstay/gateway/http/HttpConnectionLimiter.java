@@ -53,8 +53,8 @@ final class HttpConnectionLimiter implements Connection.Listener {
     idle.remove(connection);
   }
 
-  /** Exempts a connection from the idle limits until {@link #release}. */
-  synchronized void activate(Connection connection, AccessToken token) {
+  /** Exempts a connection from the idle limits until {@link #markIdle}. */
+  synchronized void markActive(Connection connection, AccessToken token) {
     if (active.size() >= ACTIVE_MAX
         || Collections.frequency(active.values(), token.id()) >= ACTIVE_PER_TOKEN_MAX)
       throw new HttpStatusException(
@@ -67,7 +67,7 @@ final class HttpConnectionLimiter implements Connection.Listener {
   }
 
   /** Called after each request. */
-  synchronized void release(Connection connection) {
+  synchronized void markIdle(Connection connection) {
     active.remove(connection);
     if (connection.getEndPoint().isOpen()) idle.putLast(connection, env.nanoTime());
   }

@@ -1,8 +1,8 @@
 package io.backstay.gateway.http;
 
+import io.backstay.model.ConsoleEndpoint;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.WebAddress;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -16,7 +16,7 @@ final class OriginValidator {
   private final String origin;
   private final Set<String> hosts;
 
-  OriginValidator(WebAddress address) {
+  OriginValidator(ConsoleEndpoint address) {
     this.origin = address.origin();
     this.hosts =
         Set.copyOf(
@@ -28,7 +28,7 @@ final class OriginValidator {
   /** Defeats DNS rebinding. Any port is accepted, so that an SSH tunnel works. */
   void requireKnownHost(Request request) {
     String host = ServerRecord.hostOf(authority(request));
-    if (hosts.contains(host) || WebAddress.isLoopback(host)) return;
+    if (hosts.contains(host) || ConsoleEndpoint.isLoopback(host)) return;
     throw new HttpStatusException(
         HttpStatus.MISDIRECTED_REQUEST_421,
         ErrorCode.NOT_AUTHORISED,

@@ -1,7 +1,7 @@
 package io.backstay.gateway.http;
 
 import io.backstay.authority.WebCertificate;
-import io.backstay.model.WebAddress;
+import io.backstay.model.ConsoleEndpoint;
 import io.backstay.platform.Env;
 import io.backstay.platform.PeriodicTask;
 import java.io.IOException;
@@ -24,7 +24,7 @@ final class ReloadingTlsContext {
 
   private static final Logger LOG = LoggerFactory.getLogger(ReloadingTlsContext.class);
 
-  private final WebAddress.Tls files;
+  private final ConsoleEndpoint.Tls files;
   private final Env env;
   private final SslContextFactory.Server context = new SslContextFactory.Server();
   private WebCertificate current;
@@ -33,7 +33,7 @@ final class ReloadingTlsContext {
   /**
    * @throws IOException if the files cannot be used
    */
-  ReloadingTlsContext(WebAddress.Tls files, Env env) throws IOException {
+  ReloadingTlsContext(ConsoleEndpoint.Tls files, Env env) throws IOException {
     this.files = files;
     this.env = env;
     this.current = WebCertificate.read(files);

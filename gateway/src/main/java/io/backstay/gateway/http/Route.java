@@ -24,7 +24,7 @@ import java.util.stream.Stream;
 public record Route(
     String method,
     String path,
-    Access access,
+    RequiredAccess access,
     String summary,
     String result,
     List<Parameter> parameters,
@@ -39,7 +39,7 @@ public record Route(
   static final String VOLUME = "{volume}";
 
   /** What a caller must present. */
-  public enum Access {
+  public enum RequiredAccess {
     ANONYMOUS,
     ANY_TOKEN,
     SEE,
@@ -65,21 +65,26 @@ public record Route(
   }
 
   public static Route of(
-      String method, String path, Access access, String summary, String result, Handler handler) {
+      String method,
+      String path,
+      RequiredAccess access,
+      String summary,
+      String result,
+      Handler handler) {
     return new Route(
         method, path, access, summary, result, List.of(), Optional.empty(), false, handler);
   }
 
   public static Route get(
-      String path, Access access, String summary, String result, Handler handler) {
+      String path, RequiredAccess access, String summary, String result, Handler handler) {
     return of("GET", path, access, summary, result, handler);
   }
 
-  public Route withRequired(String name, String description) {
+  public Route withRequiredParameter(String name, String description) {
     return withParameter(new Parameter(name, true, description));
   }
 
-  public Route withOptional(String name, String description) {
+  public Route withOptionalParameter(String name, String description) {
     return withParameter(new Parameter(name, false, description));
   }
 
@@ -104,7 +109,7 @@ public record Route(
   /**
    * Also accepts tokens for only some volumes. The handler must reveal nothing about the others.
    */
-  public Route withVolumeFilter() {
+  public Route withScopedTokensAllowed() {
     return new Route(method, path, access, summary, result, parameters, body, true, handler);
   }
 
@@ -119,7 +124,7 @@ public record Route(
             .allMatch(i -> own.get(i).equals(VOLUME) || own.get(i).equals(segments.get(i)));
   }
 
-  Optional<String> volume(List<String> segments) {
+  Optional<String> volumeInPath(List<String> segments) {
     int at = segments(path).indexOf(VOLUME);
     return at < 0 ? Optional.empty() : Optional.of(Names.requireValid("volume", segments.get(at)));
   }

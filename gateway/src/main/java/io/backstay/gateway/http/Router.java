@@ -61,7 +61,7 @@ final class Router extends Handler.Abstract {
       metrics
           .counter("backstay.console.requests", "status", String.valueOf(response.getStatus()))
           .increment();
-      connections.release(connection);
+      connections.markIdle(connection);
     }
     if (broken.isEmpty()) {
       done.succeeded();
@@ -131,19 +131,20 @@ final class Router extends Handler.Abstract {
     Fields parameters =
         route.isDownload() ? RequestParser.parseForm(request) : RequestParser.parseQuery(request);
     Optional<ApiCall.Caller> caller = Optional.empty();
-    if (route.access() != Route.Access.ANONYMOUS) {
+    if (route.access() != Route.RequiredAccess.ANONYMOUS) {
       Optional<String> inForm =
           Optional.ofNullable(parameters.getValue(RequestParser.TOKEN))
               .filter(_ -> route.isDownload());
       caller = Optional.of(authenticate(RequestParser.bearerToken(request).or(() -> inForm)));
       AccessToken accessToken = caller.get().verified().claims();
-      authorise(accessToken, route, route.volume(path));
-      connections.activate(request.getConnectionMetaData().getConnection(), accessToken);
+      authorise(accessToken, route, route.volumeInPath(path));
+      connections.markActive(request.getConnectionMetaData().getConnection(), accessToken);
     }
     RequestParser.validateParameters(parameters, route);
     route
         .handler()
-        .handle(new ApiCall(context, request, writer, parameters, route.volume(path), caller));
+        .handle(
+            new ApiCall(context, request, writer, parameters, route.volumeInPath(path), caller));
   }
 
   private Route find(String method, List<String> path) {
@@ -182,8 +183,8 @@ final class Router extends Handler.Abstract {
   private void authorise(AccessToken accessToken, Route route, Optional<String> volume)
       throws BackstayException {
     if (route.access().right().isPresent())
-      accessToken.requireAccess(route.access().right().get(), context.env().now());
-    if (volume.isPresent()) accessToken.requireAccess(volume.get());
+      accessToken.requireCoversVolume(route.access().right().get(), context.env().now());
+    if (volume.isPresent()) accessToken.requireCoversVolume(volume.get());
     else if (!route.filtersVolumes() && !accessToken.coversAllVolumes())
       throw accessToken.accessDenied(
           "this requires a token for all volumes", "the token is for " + accessToken.volumes());

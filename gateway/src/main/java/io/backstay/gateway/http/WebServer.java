@@ -1,8 +1,8 @@
 package io.backstay.gateway.http;
 
 import io.backstay.client.connection.CommandError;
+import io.backstay.model.ConsoleEndpoint;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.WebAddress;
 import io.backstay.platform.Env;
 import io.backstay.platform.PeriodicTask;
 import io.backstay.wire.Cbor;
@@ -44,7 +44,7 @@ public final class WebServer implements AutoCloseable {
   private static final int ACCEPT_QUEUE = 512;
   private static final Logger LOG = LoggerFactory.getLogger(WebServer.class);
 
-  private final WebAddress address;
+  private final ConsoleEndpoint address;
   private final Env env;
   private final HttpConnectionLimiter connections;
   private final Server server = new Server(new VirtualThreadPool(THREADS_MAX));
@@ -52,7 +52,7 @@ public final class WebServer implements AutoCloseable {
   private Optional<PeriodicTask> renewals = Optional.empty();
 
   public WebServer(
-      WebAddress address, List<Route> routes, ApiCall.Context context, MeterRegistry metrics) {
+      ConsoleEndpoint address, List<Route> routes, ApiCall.Context context, MeterRegistry metrics) {
     this.address = address;
     this.env = context.env();
     this.connections = new HttpConnectionLimiter(env);

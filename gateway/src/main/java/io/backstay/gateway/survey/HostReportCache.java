@@ -1,6 +1,6 @@
 package io.backstay.gateway.survey;
 
-import io.backstay.client.status.HostInfo;
+import io.backstay.client.status.HostInspection;
 import io.backstay.client.status.HostProbe;
 import io.backstay.client.status.HostProfile;
 import io.backstay.client.status.HostReport;
@@ -22,14 +22,14 @@ import java.util.concurrent.ConcurrentHashMap;
  * gateways show the same findings.
  */
 public final class HostReportCache implements HostProbe {
-  private final GatewayConnection connection;
+  private final GatewayGroupConnection connection;
   private final Env env;
   private final Map<String, CachedReport> byHost = new ConcurrentHashMap<>();
   private final Map<String, Instant> lastSeen = new ConcurrentHashMap<>();
 
   private record CachedReport(HostReport report, long nanos) {}
 
-  public HostReportCache(GatewayConnection connection) {
+  public HostReportCache(GatewayGroupConnection connection) {
     this.connection = connection;
     this.env = connection.env();
   }
@@ -59,7 +59,7 @@ public final class HostReportCache implements HostProbe {
   }
 
   @Override
-  public List<HostReport> reports() {
+  public List<HostReport> remoteHostReports() {
     byHost
         .values()
         .removeIf(report -> env.nanoTime() - report.nanos() > HostReport.VALID_FOR.toNanos());
@@ -81,12 +81,12 @@ public final class HostReportCache implements HostProbe {
   }
 
   @Override
-  public HostInfo inspect(Instant now) {
-    return HostInfo.empty(lastSeen);
+  public HostInspection inspect(Instant now) {
+    return HostInspection.empty(lastSeen);
   }
 
   @Override
-  public void recordSeen(Collection<String> servers, Instant now) {
+  public void recordServersSeen(Collection<String> servers, Instant now) {
     servers.forEach(name -> lastSeen.put(name, now));
   }
 }

@@ -1,7 +1,7 @@
 package io.backstay.gateway.survey;
 
 import io.backstay.client.GroupClient;
-import io.backstay.client.point.RecentHistory;
+import io.backstay.client.point.RecentPointCoverage;
 import io.backstay.client.status.Overview;
 import io.backstay.client.status.StatusReport;
 import io.backstay.model.BackstayException;
@@ -45,7 +45,7 @@ public final class SurveyPoller implements AutoCloseable {
   private final Supplier<Optional<CatalogView>> catalog;
   private final Env env;
   private final WakeSignal wakeSignal;
-  private final HistoryCache histories;
+  private final RecentHistoryCache histories;
   private final Set<Subscription> subscriptions = ConcurrentHashMap.newKeySet();
   private volatile Optional<Result> latest = Optional.empty();
   private Optional<PeriodicTask> task = Optional.empty();
@@ -68,7 +68,7 @@ public final class SurveyPoller implements AutoCloseable {
     this.catalog = catalog;
     this.env = client.connection().env();
     this.wakeSignal = env.newSignal();
-    this.histories = new HistoryCache(client);
+    this.histories = new RecentHistoryCache(client);
     Gauge.builder("backstay.console.viewers", subscriptions::size)
         .description("open consoles that receive updates")
         .register(metrics);
@@ -111,7 +111,9 @@ public final class SurveyPoller implements AutoCloseable {
   private Result runSurvey(GroupClient with) throws IOException, InterruptedException {
     StatusReport report = with.status().report();
     return new Result(
-        report, Overview.of(report, catalog.get(), with.probe().reports()), env.nanoTime());
+        report,
+        Overview.of(report, catalog.get(), with.probe().remoteHostReports()),
+        env.nanoTime());
   }
 
   /** Requests the next survey as early as possible. */
@@ -139,7 +141,7 @@ public final class SurveyPoller implements AutoCloseable {
   }
 
   /** The last 48 hours of all volumes, as of a minute ago at most. */
-  public RecentHistory history() throws IOException, InterruptedException {
+  public RecentPointCoverage history() throws IOException, InterruptedException {
     return histories.get();
   }
 
@@ -149,7 +151,7 @@ public final class SurveyPoller implements AutoCloseable {
     Set<String> unreachable =
         latest.stream()
             .flatMap(result -> result.report().servers().stream())
-            .filter(server -> server.state() != StatusReport.State.UP)
+            .filter(server -> server.state() != StatusReport.ProcessState.UP)
             .map(StatusReport.Server::name)
             .collect(Collectors.toSet());
     Optional<CatalogView> copy =
@@ -158,7 +160,9 @@ public final class SurveyPoller implements AutoCloseable {
             .filter(_ ->
                 latest
                     .filter(result ->
-                        result.report().isCatalogUnreachable(client.connection().catalogName()))
+                        result
+                            .report()
+                            .isCatalogUnreachable(client.connection().firstCatalogNodeName()))
                     .isPresent())
             .map(CatalogView::asCachedCopy);
     return new FailFastServerRpc(client.connection().servers(), copy, unreachable);

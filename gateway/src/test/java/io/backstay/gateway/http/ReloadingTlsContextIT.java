@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.backstay.authority.WebCertificate;
 import io.backstay.device.ProgramRunner;
 import io.backstay.fake.Prerequisites;
-import io.backstay.model.WebAddress;
+import io.backstay.model.ConsoleEndpoint;
 import io.backstay.platform.Env;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,12 +23,12 @@ class ReloadingTlsContextIT {
 
   @TempDir private Path directory;
 
-  private WebAddress.Tls files;
+  private ConsoleEndpoint.Tls files;
 
   @BeforeEach
   void chooseFiles() {
     Prerequisites.requirePrograms("openssl");
-    files = new WebAddress.Tls(directory + "/chain.pem", directory + "/key.pem");
+    files = new ConsoleEndpoint.Tls(directory + "/chain.pem", directory + "/key.pem");
   }
 
   private void openssl(String arguments) throws Exception {

@@ -3,9 +3,9 @@ package io.backstay.host.attach;
 import io.backstay.device.KernelDisk;
 
 /** The block device of an attached volume. */
-record AttachedDevice(KernelDisk disk, BackendId id) {
+record AttachedDevice(KernelDisk disk, DeviceLabel id) {
   /** False once the disk has been freed, after which another program may use it. */
   boolean exists() {
-    return disk.backend().filter(id.encode()::equals).isPresent();
+    return disk.attachmentId().filter(id.encode()::equals).isPresent();
   }
 }

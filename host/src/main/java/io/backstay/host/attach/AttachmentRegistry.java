@@ -41,7 +41,7 @@ public final class AttachmentRegistry {
    */
   public LocalAttachment forVolume(VolumeRecord record) throws BackstayException, IOException {
     String volume = record.volume();
-    record.requireActive();
+    record.requireNotRetired();
     if (record.kind() != VolumeKind.LOGGED)
       throw ErrorCode.NEEDS_LOG
           .exception("only logged volumes can be attached")
@@ -63,7 +63,7 @@ public final class AttachmentRegistry {
    */
   public LocalAttachment forVolume(String volume, String storage)
       throws BackstayException, IOException {
-    if (group.hasServer(storage))
+    if (group.hasLocalServer(storage))
       return new LocalAttachment(volume, storage, directory(storage), programRunner, env);
     throw wrongHostError(storage + " is on another host");
   }
@@ -98,9 +98,9 @@ public final class AttachmentRegistry {
   }
 
   /** Whether the host is shutting down, so that no server will come back for waiting requests. */
-  public boolean isShuttingDown() throws IOException, InterruptedException {
+  public boolean isHostShuttingDown() throws IOException, InterruptedException {
     Optional<SystemdUnitInstaller> units = SystemdUnitInstaller.of(layout, programRunner);
-    return units.isPresent() && hasAttachments() && units.get().isShuttingDown();
+    return units.isPresent() && hasAttachments() && units.get().isHostShuttingDown();
   }
 
   /**
@@ -123,8 +123,8 @@ public final class AttachmentRegistry {
   }
 
   /** Fails all waiting requests. The servers must be stopped, or they would create new devices. */
-  public void disconnectAll() throws IOException, InterruptedException {
-    for (LocalAttachment attachment : all()) attachment.disconnect();
+  public void destroyAllDevices() throws IOException, InterruptedException {
+    for (LocalAttachment attachment : all()) attachment.destroyDevice();
   }
 
   private List<LocalAttachment> all() throws IOException {

@@ -6,7 +6,7 @@ import io.backstay.device.ProgramRunner;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.nbd.ContentId;
-import io.backstay.nbd.UnixSocketEndpoint;
+import io.backstay.nbd.UnixSocketPublisher;
 import io.backstay.platform.Env;
 import io.backstay.storage.DeviceAttacher;
 import io.backstay.wire.AttachmentStatus;
@@ -41,7 +41,7 @@ public final class DeviceController implements DeviceAttacher {
   private final AttachmentStore store;
   private final DeviceRegistry devices;
   private final MountService mounts;
-  private final UnixSocketEndpoint endpoint;
+  private final UnixSocketPublisher endpoint;
   private final Env env;
   private final Map<String, DeviceReconciler> reconcilers = new ConcurrentHashMap<>();
   private final Map<String, Long> generations = new ConcurrentHashMap<>();
@@ -51,7 +51,7 @@ public final class DeviceController implements DeviceAttacher {
    * @param server the storage server's directory
    */
   public DeviceController(
-      Path server, UnixSocketEndpoint endpoint, ProgramRunner programRunner, Env env) {
+      Path server, UnixSocketPublisher endpoint, ProgramRunner programRunner, Env env) {
     this.store = new AttachmentStore(server);
     this.devices = new DeviceRegistry(store.ownerId(), programRunner);
     this.mounts = MountService.of(server, programRunner);
@@ -125,7 +125,7 @@ public final class DeviceController implements DeviceAttacher {
   }
 
   @Override
-  public boolean hasSeenLaterGeneration(String volume, ContentId content, long generation)
+  public boolean hasSeenLaterLogGeneration(String volume, ContentId content, long generation)
       throws IOException {
     Optional<AttachedDevice> device = device(volume, content);
     return device.isPresent() && DeviceRegistry.generation(device.get()) > generation;

@@ -1,7 +1,7 @@
 package io.backstay.host.attach;
 
 import io.backstay.device.KernelDisk;
-import io.backstay.nbd.UnixSocketEndpoint;
+import io.backstay.nbd.UnixSocketPublisher;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -14,7 +14,7 @@ sealed interface DeviceDriver permits KernelNbdDriver, FuseDriver {
   /**
    * @param socket the server's socket for devices
    */
-  KernelDisk create(BackendId id, Path socket) throws IOException, InterruptedException;
+  KernelDisk create(DeviceLabel id, Path socket) throws IOException, InterruptedException;
 
   /**
    * Reconnects and enlarges the device as necessary.
@@ -22,7 +22,7 @@ sealed interface DeviceDriver permits KernelNbdDriver, FuseDriver {
    * @return false if the device has failed for good
    */
   boolean reconcile(
-      AttachedDevice device, UnixSocketEndpoint.DeviceExport export, UnixSocketEndpoint endpoint)
+      AttachedDevice device, UnixSocketPublisher.DeviceExport export, UnixSocketPublisher endpoint)
       throws IOException, InterruptedException;
 
   /** Fails all requests, and frees the device once it is closed. Needs no server. */

@@ -3,7 +3,7 @@ package io.backstay.host.attach;
 import io.backstay.device.DeviceUseScanner;
 import io.backstay.device.KernelDisk;
 import io.backstay.model.BackstayException;
-import io.backstay.nbd.UnixSocketEndpoint;
+import io.backstay.nbd.UnixSocketPublisher;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Env;
 import io.backstay.wire.AttachmentStatus;
@@ -27,7 +27,7 @@ final class DeviceReconciler {
   private final String volume;
   private final AttachmentStore store;
   private final DeviceRegistry devices;
-  private final UnixSocketEndpoint endpoint;
+  private final UnixSocketPublisher endpoint;
   private final LongSupplier generation;
   private final Env env;
   private final CloseableLock lock = new CloseableLock();
@@ -41,7 +41,7 @@ final class DeviceReconciler {
       String volume,
       AttachmentStore store,
       DeviceRegistry devices,
-      UnixSocketEndpoint endpoint,
+      UnixSocketPublisher endpoint,
       LongSupplier generation,
       Env env) {
     this.volume = volume;
@@ -60,12 +60,12 @@ final class DeviceReconciler {
    */
   boolean reconcile() throws BackstayException, IOException, InterruptedException {
     try (var _ = lock.acquire()) {
-      Optional<UnixSocketEndpoint.DeviceExport> export = endpoint.deviceExport(volume);
+      Optional<UnixSocketPublisher.DeviceExport> export = endpoint.deviceExport(volume);
       Optional<AttachedDevice> device = devices.find(volume);
       recordProgress(device, export);
       if (export.isEmpty()) return false;
       dropOrphanedConnection(device);
-      Path socket = endpoint.deviceSocket();
+      Path socket = endpoint.ensureDeviceSocket();
       boolean isRetained = device.isPresent() && maintainDevice(device.get(), export.get());
       boolean isNew = !isRetained && store.contains(volume) && create(export.get(), socket);
       failure = Optional.empty();
@@ -105,7 +105,7 @@ final class DeviceReconciler {
   }
 
   /** Returns false if the device had to be destroyed. */
-  private boolean maintainDevice(AttachedDevice device, UnixSocketEndpoint.DeviceExport export)
+  private boolean maintainDevice(AttachedDevice device, UnixSocketPublisher.DeviceExport export)
       throws IOException, InterruptedException {
     boolean hasSameContent = device.id().contentId().equals(export.contentId().value());
     if (hasSameContent && devices.driverOf(device).reconcile(device, export, endpoint)) {
@@ -121,11 +121,11 @@ final class DeviceReconciler {
     return false;
   }
 
-  private boolean create(UnixSocketEndpoint.DeviceExport export, Path socket)
+  private boolean create(UnixSocketPublisher.DeviceExport export, Path socket)
       throws BackstayException, IOException, InterruptedException {
     devices.requireFreeName(volume);
     String serial = "%016x".formatted(env.random().nextLong());
-    BackendId id = new BackendId(devices.owner(), volume, export.contentId().value(), serial);
+    DeviceLabel id = new DeviceLabel(devices.owner(), volume, export.contentId().value(), serial);
     AttachedDevice device = new AttachedDevice(devices.chooseDriver().create(id, socket), id);
     if (!store.contains(volume)) { // It was detached in the meantime.
       devices.destroy(device);
@@ -142,7 +142,7 @@ final class DeviceReconciler {
    * makes no progress. The FUSE daemon, though, connects only when it has a request.
    */
   private void recordProgress(
-      Optional<AttachedDevice> device, Optional<UnixSocketEndpoint.DeviceExport> export)
+      Optional<AttachedDevice> device, Optional<UnixSocketPublisher.DeviceExport> export)
       throws IOException {
     if (device.isPresent()) {
       KernelDisk disk = device.get().disk();

@@ -63,8 +63,8 @@ final class DeviceRegistry {
    */
   DeviceDriver chooseDriver() throws BackstayException, IOException, InterruptedException {
     requireRoot();
-    if (NbdNetlink.find().isEmpty()) programRunner.succeeds("modprobe", "nbd");
-    Optional<NbdNetlink> kernel = NbdNetlink.find();
+    if (NbdNetlink.ifAvailable().isEmpty()) programRunner.succeeds("modprobe", "nbd");
+    Optional<NbdNetlink> kernel = NbdNetlink.ifAvailable();
     if (kernel.isPresent()) return new KernelNbdDriver(kernel.get());
     FuseDriver fallback = new FuseDriver(programRunner);
     if (fallback.missingPrerequisites().isEmpty()) return fallback;
@@ -91,7 +91,8 @@ final class DeviceRegistry {
   DeviceDriver driverOf(AttachedDevice device) throws IOException {
     if (device.disk().isLoop()) return new FuseDriver(programRunner);
     return new KernelNbdDriver(
-        NbdNetlink.find().orElseThrow(() -> new IOException("the NBD driver is unavailable")));
+        NbdNetlink.ifAvailable()
+            .orElseThrow(() -> new IOException("the NBD driver is unavailable")));
   }
 
   /** This server's devices, except for those that are only waiting to be closed. */
@@ -127,7 +128,7 @@ final class DeviceRegistry {
   }
 
   private static Optional<AttachedDevice> deviceOf(KernelDisk disk) throws IOException {
-    Optional<BackendId> id = disk.backend().flatMap(BackendId::parse);
+    Optional<DeviceLabel> id = disk.attachmentId().flatMap(DeviceLabel::parse);
     if (id.isEmpty() || read(disk.name()).equals(tombstone(id.get()))) return Optional.empty();
     return Optional.of(new AttachedDevice(disk, id.get()));
   }
@@ -196,7 +197,7 @@ final class DeviceRegistry {
     return device.disk().name() + ".generation";
   }
 
-  private static String tombstone(BackendId id) {
+  private static String tombstone(DeviceLabel id) {
     return "BACKSTAY_DISCONNECTED=" + id.encode() + "\n";
   }
 

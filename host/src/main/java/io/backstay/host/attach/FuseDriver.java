@@ -5,7 +5,7 @@ import io.backstay.device.KernelDisk;
 import io.backstay.device.NativeSocket;
 import io.backstay.device.ProgramRunner;
 import io.backstay.host.group.SystemdSlices;
-import io.backstay.nbd.UnixSocketEndpoint;
+import io.backstay.nbd.UnixSocketPublisher;
 import io.backstay.wire.Cbor;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -46,11 +46,11 @@ final class FuseDriver implements DeviceDriver {
   }
 
   @Override
-  public KernelDisk create(BackendId id, Path socket) throws IOException, InterruptedException {
+  public KernelDisk create(DeviceLabel id, Path socket) throws IOException, InterruptedException {
     Files.createDirectories(
         DIRECTORY,
         PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-    for (BackendId earlier : daemons(id.owner(), id.volume())) stopDaemon(earlier);
+    for (DeviceLabel earlier : daemons(id.owner(), id.volume())) stopDaemon(earlier);
     Files.createFile(file(id));
     try {
       List<String> command =
@@ -65,7 +65,7 @@ final class FuseDriver implements DeviceDriver {
     }
   }
 
-  private List<String> daemonCommand(BackendId id, Path socket) {
+  private List<String> daemonCommand(DeviceLabel id, Path socket) {
     return List.of(
         programRunner.path(DAEMON),
         "--daemonize",
@@ -83,9 +83,9 @@ final class FuseDriver implements DeviceDriver {
 
   @Override
   public boolean reconcile(
-      AttachedDevice device, UnixSocketEndpoint.DeviceExport export, UnixSocketEndpoint endpoint)
+      AttachedDevice device, UnixSocketPublisher.DeviceExport export, UnixSocketPublisher endpoint)
       throws IOException, InterruptedException {
-    BackendId id = device.id();
+    DeviceLabel id = device.id();
     if (daemon(id).isEmpty()) return false;
     if (device.disk().sizeBytes() >= export.sizeBytes()) return true;
     // The daemon learns the size only when it connects, and connects only for a request.
@@ -98,7 +98,7 @@ final class FuseDriver implements DeviceDriver {
     return true;
   }
 
-  private static void resizeFile(BackendId id, long sizeBytes) throws IOException {
+  private static void resizeFile(DeviceLabel id, long sizeBytes) throws IOException {
     String commands =
         """
         {"execute": "qmp_capabilities"}
@@ -129,23 +129,23 @@ final class FuseDriver implements DeviceDriver {
   }
 
   /** The daemon caches nothing, so killing it loses no completed write. */
-  private void stopDaemon(BackendId id) throws IOException, InterruptedException {
+  private void stopDaemon(DeviceLabel id) throws IOException, InterruptedException {
     daemon(id).ifPresent(ProcessHandle::destroyForcibly);
     programRunner.succeeds("umount", "--lazy", "--no-canonicalize", file(id).toString());
     for (Path file : List.of(monitor(id), pidFile(id), file(id))) Files.deleteIfExists(file);
   }
 
   /** Includes daemons that have no loop device because a server was killed while creating it. */
-  private static List<BackendId> daemons(String owner, String volume) throws IOException {
+  private static List<DeviceLabel> daemons(String owner, String volume) throws IOException {
     try (Stream<Path> files = Files.list(DIRECTORY)) {
       return files
-          .flatMap(file -> BackendId.parse(file.getFileName().toString()).stream())
+          .flatMap(file -> DeviceLabel.parse(file.getFileName().toString()).stream())
           .filter(id -> id.owner().equals(owner) && id.volume().equals(volume))
           .toList();
     }
   }
 
-  private static Optional<ProcessHandle> daemon(BackendId id) throws IOException {
+  private static Optional<ProcessHandle> daemon(DeviceLabel id) throws IOException {
     try {
       String pid = Files.readString(pidFile(id)).strip();
       byte[] arguments = Files.readAllBytes(Path.of("/proc", pid, "cmdline"));
@@ -156,15 +156,15 @@ final class FuseDriver implements DeviceDriver {
     }
   }
 
-  private static Path file(BackendId id) {
+  private static Path file(DeviceLabel id) {
     return DIRECTORY.resolve(id.encode());
   }
 
-  private static Path pidFile(BackendId id) {
+  private static Path pidFile(DeviceLabel id) {
     return DIRECTORY.resolve(id.serial() + ".pid");
   }
 
-  private static Path monitor(BackendId id) {
+  private static Path monitor(DeviceLabel id) {
     return DIRECTORY.resolve(id.serial() + ".qmp");
   }
 }

@@ -4,7 +4,7 @@ import io.backstay.device.KernelDisk;
 import io.backstay.device.NativeSocket;
 import io.backstay.device.NbdNetlink;
 import io.backstay.nbd.NegotiatedExport;
-import io.backstay.nbd.UnixSocketEndpoint;
+import io.backstay.nbd.UnixSocketPublisher;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -27,7 +27,7 @@ final class KernelNbdDriver implements DeviceDriver {
   }
 
   @Override
-  public KernelDisk create(BackendId id, Path socket) throws IOException {
+  public KernelDisk create(DeviceLabel id, Path socket) throws IOException {
     try (NativeSocket connection = NativeSocket.connect(socket)) {
       NegotiatedExport export = NegotiatedExport.negotiate(connection, id.exportName());
       KernelDisk disk =
@@ -44,10 +44,10 @@ final class KernelNbdDriver implements DeviceDriver {
    */
   @Override
   public boolean reconcile(
-      AttachedDevice device, UnixSocketEndpoint.DeviceExport export, UnixSocketEndpoint endpoint)
+      AttachedDevice device, UnixSocketPublisher.DeviceExport export, UnixSocketPublisher endpoint)
       throws IOException {
     if (!export.isConnected()) {
-      try (NativeSocket connection = NativeSocket.connect(endpoint.deviceSocket())) {
+      try (NativeSocket connection = NativeSocket.connect(endpoint.ensureDeviceSocket())) {
         NegotiatedExport.negotiate(connection, device.id().exportName());
         return netlink.reconnect(device.disk(), device.id().encode(), connection);
       }

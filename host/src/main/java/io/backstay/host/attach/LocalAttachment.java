@@ -54,7 +54,7 @@ public final class LocalAttachment {
   }
 
   /** Sends SIGKILL to a frozen storage server, which closes its sockets and unblocks the kernel. */
-  public interface KillAction {
+  public interface KillServerAction {
     void kill(String storage) throws IOException, InterruptedException;
   }
 
@@ -181,7 +181,8 @@ public final class LocalAttachment {
    *
    * @throws BackstayException {@code in-use}, naming the users; the mount is then unchanged
    */
-  public void release() throws BackstayException, IOException, InterruptedException {
+  public void unmountAndRequireUnused()
+      throws BackstayException, IOException, InterruptedException {
     Optional<KernelDisk> disk = disk();
     if (disk.isEmpty()) return;
     Optional<Path> mounted = managedMountPoint();
@@ -203,7 +204,7 @@ public final class LocalAttachment {
                 .formatted(volume));
   }
 
-  /** Mounts the device again after {@link #release}, if it exists. */
+  /** Mounts the device again after {@link #unmountAndRequireUnused}, if it exists. */
   public void remount() throws BackstayException, IOException, InterruptedException {
     Optional<Attachment> attachment = store.find(volume);
     Optional<KernelDisk> disk = disk();
@@ -217,7 +218,7 @@ public final class LocalAttachment {
    * @param ifFrozen called if the server neither reads from its socket nor closes it, in which case
    *     the kernel cannot disconnect the device
    */
-  public void detach(KillAction ifFrozen)
+  public void detach(KillServerAction ifFrozen)
       throws BackstayException, IOException, InterruptedException {
     DeviceRegistry.requireRoot();
     Optional<Path> mounted = managedMountPoint();
@@ -233,7 +234,7 @@ public final class LocalAttachment {
     mounts.uninstallUnits(volume);
   }
 
-  private void killUnless(WakeSignal done, KillAction killer) {
+  private void killUnless(WakeSignal done, KillServerAction killer) {
     try {
       if (!done.await(DISCONNECT_TIMEOUT)) killer.kill(storage);
     } catch (IOException e) {
@@ -262,7 +263,7 @@ public final class LocalAttachment {
   }
 
   /** Destroys the device, but keeps the attachment. */
-  void disconnect() throws IOException, InterruptedException {
+  void destroyDevice() throws IOException, InterruptedException {
     devices.destroy(volume);
   }
 

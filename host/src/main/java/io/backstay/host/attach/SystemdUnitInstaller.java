@@ -3,7 +3,7 @@ package io.backstay.host.attach;
 import io.backstay.device.AtomicFiles;
 import io.backstay.device.ProgramRunner;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.ServerUser;
+import io.backstay.host.group.ServerSystemUser;
 import io.backstay.host.group.SystemdSlices;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
@@ -65,7 +65,7 @@ final class SystemdUnitInstaller {
   /** Returns empty unless this is the group that the package's backstay.service starts. */
   static Optional<SystemdUnitInstaller> of(GroupLayout layout, ProgramRunner programRunner) {
     boolean isPackaged =
-        layout.directory().equals(ServerUser.PACKAGED_GROUP)
+        layout.directory().equals(ServerSystemUser.PACKAGED_GROUP)
             && Files.exists(Path.of("/lib/systemd/system", SERVICE));
     return isPackaged && SystemdSlices.detect().enabled()
         ? Optional.of(new SystemdUnitInstaller(programRunner))
@@ -125,7 +125,7 @@ final class SystemdUnitInstaller {
     programRunner.run("systemctl", "start", "--", name(mountPoint, "mount"));
   }
 
-  boolean isShuttingDown() throws IOException, InterruptedException {
+  boolean isHostShuttingDown() throws IOException, InterruptedException {
     return programRunner
         .run("systemctl", "show", "--property=SystemState", "--value")
         .equals("stopping");

@@ -77,7 +77,7 @@ public final class BucketAdmin {
    * @param kitKey becomes the key of the group's recovery kits
    * @return the archives that could not be told, with the reasons
    */
-  public Map<String, String> add(AddRequest request, KitKey kitKey)
+  public Map<String, String> addOrUpdate(AddRequest request, KitKey kitKey)
       throws BackstayException, IOException, InterruptedException {
     CatalogView view = currentCatalog();
     requireFree(request, view);
@@ -154,7 +154,7 @@ public final class BucketAdmin {
       AddRequest request, Optional<BucketSettings> named, CatalogView view)
       throws BackstayException, IOException, InterruptedException {
     List<String> archives =
-        BucketResolver.archives(view).stream()
+        BucketResolver.allArchiveNames(view).stream()
             .filter(archive ->
                 request.archives().isEmpty()
                     ? named.map(settings -> settings.isUsedBy(archive)).orElse(true)
@@ -191,7 +191,7 @@ public final class BucketAdmin {
           .exception("a server is named %s already".formatted(request.name()))
           .next("choose another name for the bucket");
     for (String archive : request.archives())
-      if (!BucketResolver.archives(view).contains(archive))
+      if (!BucketResolver.allArchiveNames(view).contains(archive))
         throw ErrorCode.UNKNOWN_SERVER
             .exception("there is no archive named " + archive)
             .next("to see all servers: backstay server list");
@@ -200,7 +200,7 @@ public final class BucketAdmin {
   private void probe(BucketSettings settings, CatalogView view, boolean isNew)
       throws BackstayException, IOException, InterruptedException {
     List<String> archives =
-        BucketResolver.archives(view).stream().filter(settings::isUsedBy).toList();
+        BucketResolver.allArchiveNames(view).stream().filter(settings::isUsedBy).toList();
     for (String archive : archives) {
       try {
         new BucketRpcClient(servers)
@@ -287,7 +287,7 @@ public final class BucketAdmin {
     List<BucketSettings> all = BucketSettingsStore.readFromKit(kit);
     Bytes encrypted = Bytes.of(kit.encrypt(key.get(), env.random()));
     Map<String, String> missed = new TreeMap<>();
-    for (String archive : BucketResolver.archives(servers.catalog())) {
+    for (String archive : BucketResolver.allArchiveNames(servers.catalog())) {
       List<BucketSettings> own =
           all.stream().filter(settings -> settings.isUsedBy(archive)).toList();
       try {

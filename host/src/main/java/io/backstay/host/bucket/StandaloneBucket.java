@@ -113,7 +113,7 @@ public final class StandaloneBucket implements Closeable {
     Optional<ErrorInfo> unsupported = Optional.empty();
     for (ObjectStore.Entry entry : entries) {
       try {
-        byte[] file = EncryptedBucket.download(store, entry.object());
+        byte[] file = EncryptedBucket.downloadRaw(store, entry.object());
         if (keys.stream().noneMatch(key -> RecoveryKit.isEncryptedWith(key, file)))
           keys.add(RecoveryKit.deriveKey(file, passphrase));
         KitKey key =
@@ -175,7 +175,7 @@ public final class StandaloneBucket implements Closeable {
       List<CatalogCopy> copies =
           Stream.concat(best.stream(), catalog(bucket, entry).stream()).toList();
       best =
-          CatalogCopyFinder.filterVerified(copies, kit.content.authority()).stream()
+          CatalogCopyFinder.filterVerified(copies, kit.content.signatureVerifier()).stream()
               .max(Comparator.comparing(CatalogCopy::confirmed));
     }
     CatalogCopy newest =
@@ -205,7 +205,9 @@ public final class StandaloneBucket implements Closeable {
     List<StoredPoint> points = new ArrayList<>();
     List<PointIndex.UnusableRecord> unusable = new ArrayList<>();
     for (String pseudonym :
-        volume.isPresent() ? Set.of(bucket.key().pseudonym(volume.get())) : index.volumes()) {
+        volume.isPresent()
+            ? Set.of(bucket.key().pseudonym(volume.get()))
+            : index.volumePseudonyms()) {
       PointIndex.Listing listing = index.list(pseudonym, this::isTrusted);
       points.addAll(listing.points());
       unusable.addAll(listing.unusable());

@@ -54,10 +54,10 @@ public final class GroupConnection implements GroupController.Connector, Closeab
   private final Optional<String> identity;
   private Optional<NettyNetwork> network = Optional.empty();
   private Optional<GroupDialer> dialer = Optional.empty();
-  private Optional<RemoteServerClient> servers = Optional.empty();
+  private Optional<RemoteServerClient> serverRpc = Optional.empty();
 
   /** By address. A connection stays open after Temporal has moved, as other threads may use it. */
-  private final Map<String, TemporalRunClient> runs = new HashMap<>();
+  private final Map<String, TemporalRunClient> runClient = new HashMap<>();
 
   private boolean hasLocated;
 
@@ -76,8 +76,8 @@ public final class GroupConnection implements GroupController.Connector, Closeab
 
   /** The group's servers, accessed with the operator's certificate. */
   @Override
-  public synchronized ServerRpc servers(GroupFile group) throws IOException {
-    if (servers.isEmpty()) {
+  public synchronized ServerRpc serverRpc(GroupFile group) throws IOException {
+    if (serverRpc.isEmpty()) {
       OperatorCredentials files = files(group);
       network =
           Optional.of(
@@ -89,21 +89,21 @@ public final class GroupConnection implements GroupController.Connector, Closeab
               group.group(),
               files.name(),
               Version.fullVersion(),
-              () -> servers.flatMap(RemoteServerClient::history),
+              () -> serverRpc.flatMap(RemoteServerClient::groupHistoryId),
               env);
       dialer = Optional.of(new GroupDialer(network.get(), hello));
-      servers =
+      serverRpc =
           Optional.of(
               new RemoteServerClient(
                   group.group(),
-                  group.firstCatalogNode().address(),
+                  group.firstHostNode().address(),
                   dialer.get(),
                   GroupConnection::read,
                   FileDirectory.openOrCreate(layout.operatorDirectory()),
                   env));
-      servers.get().setCatalogFallback(() -> newestCopy(group));
+      serverRpc.get().setCatalogFallback(() -> newestCopy(group));
     }
-    return servers.get();
+    return serverRpc.get();
   }
 
   private Optional<CatalogCopy> newestCopy(GroupFile group) {
@@ -120,8 +120,8 @@ public final class GroupConnection implements GroupController.Connector, Closeab
 
   private OperatorCredentials files(GroupFile group) throws IOException {
     if (identity.isPresent()) return OperatorCredentials.ofServer(layout, identity.get());
-    if (group.isFirstHost()) return operator();
-    return operator().exist()
+    if (group.isFirstHost()) return operatorCredentials();
+    return operatorCredentials().exist()
         ? OperatorCredentials.ofRemoteOperator(layout)
         : OperatorCredentials.ofServer(layout, group);
   }
@@ -134,7 +134,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
   @Override
   public X509Certificate fetchCertificate(GroupFile group, ServerRecord server)
       throws IOException, InterruptedException {
-    servers(group);
+    serverRpc(group);
     try (Channel channel = dialer.orElseThrow().dial(server.name(), server.address())) {
       return channel.certificate().orElseThrow();
     }
@@ -143,8 +143,8 @@ public final class GroupConnection implements GroupController.Connector, Closeab
   @Override
   public Optional<String> findOtherCatalog(GroupFile group)
       throws IOException, InterruptedException {
-    servers(group);
-    RemoteServerClient asked = servers.orElseThrow();
+    serverRpc(group);
+    RemoteServerClient asked = serverRpc.orElseThrow();
     try {
       boolean answers = !asked.catalog().isCopy();
       boolean isOther = asked.catalogInfo().filter(info -> info.other().isPresent()).isPresent();
@@ -173,8 +173,8 @@ public final class GroupConnection implements GroupController.Connector, Closeab
     }
 
     @Override
-    public String catalogName() {
-      return file.firstCatalogNode().name();
+    public String firstCatalogNodeName() {
+      return file.firstHostNode().name();
     }
 
     @Override
@@ -183,13 +183,13 @@ public final class GroupConnection implements GroupController.Connector, Closeab
     }
 
     @Override
-    public boolean isReplicated() {
+    public boolean isCatalogReplicated() {
       return membership().isReplicated();
     }
 
     @Override
     public TemporalRunClient runs() throws UnreachableException {
-      return GroupConnection.this.runs(afterMove());
+      return GroupConnection.this.runClient(afterMove());
     }
 
     /**
@@ -209,14 +209,14 @@ public final class GroupConnection implements GroupController.Connector, Closeab
 
     private Membership membership() {
       synchronized (GroupConnection.this) {
-        return servers.map(RemoteServerClient::membership).orElse(Membership.UNKNOWN);
+        return serverRpc.map(RemoteServerClient::membership).orElse(Membership.UNKNOWN);
       }
     }
 
     @Override
     public Signer signer() throws IOException {
       requireKey(file);
-      return operator().signing().load();
+      return operatorCredentials().signing().load();
     }
 
     @Override
@@ -226,27 +226,27 @@ public final class GroupConnection implements GroupController.Connector, Closeab
 
     @Override
     public Reply call(String server, Command command) throws IOException, InterruptedException {
-      return GroupConnection.this.servers(file).call(server, command);
+      return GroupConnection.this.serverRpc(file).call(server, command);
     }
 
     @Override
     public Channel openChannel(String server)
         throws BackstayException, IOException, InterruptedException {
-      return GroupConnection.this.servers(file).openChannel(server);
+      return GroupConnection.this.serverRpc(file).openChannel(server);
     }
 
     @Override
     public CatalogView catalog() throws IOException, InterruptedException {
-      return GroupConnection.this.servers(file).catalog();
+      return GroupConnection.this.serverRpc(file).catalog();
     }
   }
 
   private void requireKey(GroupFile group) throws UnreachableException {
-    if (operator().exist()) return;
+    if (operatorCredentials().exist()) return;
     throw new UnreachableException(
         "this host has no operator key; run the command on host "
-            + group.firstCatalogNode().addressHost(),
-        new NoOperatorKeyException(group.firstCatalogNode().addressHost()));
+            + group.firstHostNode().addressHost(),
+        new NoOperatorKeyException(group.firstHostNode().addressHost()));
   }
 
   /**
@@ -267,38 +267,45 @@ public final class GroupConnection implements GroupController.Connector, Closeab
    *     would retry for many seconds
    */
   @Override
-  public synchronized TemporalRunClient runs(GroupFile group) throws UnreachableException {
+  public synchronized TemporalRunClient runClient(GroupFile group) throws UnreachableException {
     requireKey(group);
-    GroupFile found = resolveTemporal(group);
+    GroupFile found = withCurrentTemporalAddress(group);
     GroupFile.TemporalEndpoint place = found.temporal();
-    if (!runs.containsKey(place.address())) {
+    if (!runClient.containsKey(place.address())) {
       requireListener(place.address());
-      runs.put(
+      runClient.put(
           place.address(),
           TemporalRunClient.connect(
-              operator().temporalAccess(layout, found), place.namespace(), group.group(), env));
+              operatorCredentials().temporalClientConfig(layout, found),
+              place.namespace(),
+              group.group(),
+              env));
     }
-    return runs.get(place.address());
+    return runClient.get(place.address());
   }
 
   /**
    * The group file with the present address of the group's own Temporal server. The first call asks
    * the catalog; later ones use the newest records that this connection has seen.
    */
-  public synchronized GroupFile resolveTemporal(GroupFile group) throws UnreachableException {
+  public synchronized GroupFile withCurrentTemporalAddress(GroupFile group)
+      throws UnreachableException {
     try {
       boolean isFixed =
-          !group.temporal().hasOwnCertificate()
+          !group.temporal().usesGroupCertificate()
               || group.isFirstHost() && ActiveHostStatus.read(layout, group).active().isEmpty();
       if (isFixed) return group;
-      ServerRpc asked = servers(group);
+      ServerRpc asked = serverRpc(group);
       if (!hasLocated) asked.catalog();
       hasLocated = true;
       return group.with(
           group
               .temporal()
               .withAddress(
-                  servers.orElseThrow().membership().temporalAddress(group.temporal().address())));
+                  serverRpc
+                      .orElseThrow()
+                      .membership()
+                      .temporalAddress(group.temporal().address())));
     } catch (IOException e) {
       throw new UnreachableException(e.getMessage(), e);
     } catch (InterruptedException e) {
@@ -346,14 +353,14 @@ public final class GroupConnection implements GroupController.Connector, Closeab
     }
   }
 
-  public OperatorCredentials operator() {
+  public OperatorCredentials operatorCredentials() {
     return OperatorCredentials.of(layout);
   }
 
   @Override
   public synchronized void close() {
-    runs.values().forEach(TemporalRunClient::close);
-    servers.ifPresent(RemoteServerClient::close);
+    runClient.values().forEach(TemporalRunClient::close);
+    serverRpc.ifPresent(RemoteServerClient::close);
     network.ifPresent(NettyNetwork::close);
   }
 }

@@ -93,7 +93,7 @@ public final class HostReporter {
             vms);
     Command command = new Command.ReportHost(Bytes.of(Cbor.write(report)));
     if (connection.isEmpty()) connection = Optional.of(new GroupConnection(layout, env));
-    ServerRpc servers = connection.get().servers(group);
+    ServerRpc servers = connection.get().serverRpc(group);
     for (String gateway : gateways)
       if (!sending.containsKey(gateway) || !sending.get(gateway).isAlive())
         sending.put(

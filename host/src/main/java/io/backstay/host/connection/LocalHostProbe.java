@@ -1,16 +1,16 @@
 package io.backstay.host.connection;
 
 import io.backstay.authority.WebCertificate;
-import io.backstay.client.status.HostInfo;
+import io.backstay.client.status.HostInspection;
 import io.backstay.client.status.HostProbe;
 import io.backstay.client.status.HostProfile;
 import io.backstay.host.bucket.BucketSettingsStore;
 import io.backstay.host.group.ActiveHostStatus;
+import io.backstay.host.group.CertificateExpiryCheck;
 import io.backstay.host.group.CrashLog;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupFilesChecker;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.HostCertificates;
 import io.backstay.host.group.InvitationMisuseStore;
 import io.backstay.host.group.ProcessSpec;
 import io.backstay.host.group.TaskFailureFile;
@@ -18,7 +18,7 @@ import io.backstay.host.supervisor.LastOutputReader;
 import io.backstay.host.supervisor.ProcessIdentity;
 import io.backstay.host.supervisor.ProcessRegistry;
 import io.backstay.host.supervisor.ProcessTable;
-import io.backstay.model.WebAddress;
+import io.backstay.model.ConsoleEndpoint;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -45,7 +45,7 @@ public final class LocalHostProbe implements HostProbe {
         group.group(),
         layout.directory().toString(),
         group.isFirstHost(),
-        group.firstCatalogNode(),
+        group.firstHostNode(),
         group.servers(),
         new HostProfile.TemporalEndpoint(
             place.address(),
@@ -55,26 +55,27 @@ public final class LocalHostProbe implements HostProbe {
   }
 
   @Override
-  public HostInfo inspect(Instant now) throws IOException {
+  public HostInspection inspect(Instant now) throws IOException {
     ProcessTable table = ProcessTable.ofThisHost();
-    Map<String, HostInfo.LocalProcess> processes = new TreeMap<>();
+    Map<String, HostInspection.LocalProcess> processes = new TreeMap<>();
     for (String name : ProcessSpec.stopOrder(group)) processes.put(name, process(table, name, now));
     if (!runsTemporal()) processes.remove(ProcessSpec.TEMPORAL);
     processes.put(ProcessSpec.SUPERVISOR, process(table, ProcessSpec.SUPERVISOR, now));
-    processes.put(HostInfo.UPKEEP, process(table, HostInfo.UPKEEP, Optional.empty(), now));
-    LostServers lost = LostServers.find(layout, group);
+    processes.put(
+        HostInspection.UPKEEP, process(table, HostInspection.UPKEEP, Optional.empty(), now));
+    LostServerDirectories lost = LostServerDirectories.find(layout, group);
 
-    return new HostInfo(
+    return new HostInspection(
         processes,
         table.loadPerCpu(),
         lost.missingDirectories(),
         lost.names(),
         new CrashLog(layout).activeAt(now),
-        layout.simulatedFailures().activeAt(now),
+        layout.simulatedFailureStore().activeAt(now),
         LastSeenStore.read(layout.lastSeenFile()).all(),
         new GroupFilesChecker(layout).brokenFiles(),
         List.copyOf(new InvitationMisuseStore(layout).hosts()),
-        layout.restoresDirectory().toString(),
+        layout.unsignedRestoresDirectory().toString(),
         new BucketSettingsStore(layout).names(),
         new TaskFailureFile(layout).failures());
   }
@@ -87,29 +88,30 @@ public final class LocalHostProbe implements HostProbe {
     }
   }
 
-  private HostInfo.LocalProcess process(ProcessTable table, String name, Instant now) {
+  private HostInspection.LocalProcess process(ProcessTable table, String name, Instant now) {
     return process(
         table, name, new ProcessRegistry(layout, table).find(name).map(ProcessIdentity::pid), now);
   }
 
-  private HostInfo.LocalProcess process(
+  private HostInspection.LocalProcess process(
       ProcessTable table, String name, Optional<Long> pid, Instant now) {
-    Path log = name.equals(ProcessSpec.TEMPORAL) ? layout.outputFile(name) : layout.logFile(name);
-    return new HostInfo.LocalProcess(
+    Path log =
+        name.equals(ProcessSpec.TEMPORAL) ? layout.processOutputFile(name) : layout.logFile(name);
+    return new HostInspection.LocalProcess(
         pid,
-        pid.filter(table::isStopped).isPresent(),
-        pid.filter(table::isStuck).isPresent(),
+        pid.filter(table::isSuspended).isPresent(),
+        pid.filter(table::isStuckExiting).isPresent(),
         pid.flatMap(ProcessHandle::of).flatMap(process -> process.info().startInstant()),
         new LastOutputReader(layout).read(name),
         log.toString(),
-        new HostCertificates(layout, group).daysLeft(name, now),
+        new CertificateExpiryCheck(layout, group).daysLeft(name, now),
         Optional.ofNullable(group.consoles().get(name))
-            .flatMap(WebAddress::tls)
+            .flatMap(ConsoleEndpoint::tls)
             .flatMap(LocalHostProbe::end));
   }
 
   /** Empty if the files are unreadable, as they are for a moment during a renewal. */
-  private static Optional<Instant> end(WebAddress.Tls files) {
+  private static Optional<Instant> end(ConsoleEndpoint.Tls files) {
     try {
       return Optional.of(WebCertificate.read(files).expiry());
     } catch (IOException e) {
@@ -118,7 +120,7 @@ public final class LocalHostProbe implements HostProbe {
   }
 
   @Override
-  public void recordSeen(Collection<String> servers, Instant now) {
+  public void recordServersSeen(Collection<String> servers, Instant now) {
     LastSeenStore lastSeen = LastSeenStore.read(layout.lastSeenFile());
     servers.forEach(name -> lastSeen.recordSeen(name, now));
     lastSeen.write();

@@ -19,7 +19,7 @@ public record ActiveHostStatus(GroupFile group, Optional<ActiveHost> active) {
   public static ActiveHostStatus read(GroupLayout layout, GroupFile group) throws IOException {
     Optional<Path> file =
         group
-            .localNode()
+            .localCatalogNode()
             .map(node -> layout.serverDirectory(node.name()).resolve(ServerProcess.ACTIVE_HOST))
             .filter(Files::exists);
     try {
@@ -36,7 +36,7 @@ public record ActiveHostStatus(GroupFile group, Optional<ActiveHost> active) {
   }
 
   public boolean isThisHostActive() {
-    return active.map(host -> group.hasServer(host.node())).orElse(group.isFirstHost());
+    return active.map(host -> group.hasLocalServer(host.node())).orElse(group.isFirstHost());
   }
 
   /** Whether this host should be running the group's own Temporal server. */

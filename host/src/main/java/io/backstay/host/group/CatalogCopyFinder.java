@@ -3,8 +3,8 @@ package io.backstay.host.group;
 import io.backstay.authority.SignatureVerifier;
 import io.backstay.device.FileDirectory;
 import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.CatalogVersion;
-import io.backstay.model.NodeList;
 import io.backstay.model.UnsupportedFormatException;
 import io.backstay.server.CatalogCopy;
 import io.backstay.wire.CatalogDigest;
@@ -42,7 +42,7 @@ public final class CatalogCopyFinder {
 
   /** A copy that can be read. */
   public record StoredCopy(Path file, CatalogCopy copy) {
-    public CatalogVersion mark() {
+    public CatalogVersion catalogVersion() {
       return copy.records().version();
     }
 
@@ -59,7 +59,7 @@ public final class CatalogCopyFinder {
         servers.sorted().forEach(places::add);
       }
     // A gateway could forge its copy, so that counts only on a host without other servers.
-    GatewayUser gateways = new GatewayUser(layout);
+    GatewaySystemUser gateways = new GatewaySystemUser(layout);
     if (!places.stream().allMatch(gateways::owns)) places.removeIf(gateways::owns);
     places.addFirst(layout.operatorDirectory());
     return places.stream()
@@ -95,7 +95,7 @@ public final class CatalogCopyFinder {
    */
   public static List<CatalogCopy> filterVerified(
       Collection<CatalogCopy> copies, SignatureVerifier signatureVerifier) {
-    Optional<NodeList> nodes = Optional.empty();
+    Optional<CatalogNodeList> nodes = Optional.empty();
     for (CatalogCopy copy : copies) {
       try {
         nodes = signatureVerifier.newerNodeList(nodes, copy.records().nodes());
@@ -132,13 +132,15 @@ public final class CatalogCopyFinder {
 
   private static Optional<StoredCopy> newest(List<StoredCopy> copies) {
     Map<String, List<StoredCopy>> histories =
-        copies.stream().collect(Collectors.groupingBy(copy -> copy.mark().history().id()));
+        copies.stream()
+            .collect(Collectors.groupingBy(copy -> copy.catalogVersion().history().id()));
     return histories.values().stream()
         .max(
             Comparator.<List<StoredCopy>>comparingInt(List::size)
                 .thenComparing(value ->
                     value.stream().map(StoredCopy::confirmedAt).max(Instant::compareTo).get()))
         .flatMap(candidates ->
-            candidates.stream().max(Comparator.comparingLong(copy -> copy.mark().revision())));
+            candidates.stream()
+                .max(Comparator.comparingLong(copy -> copy.catalogVersion().revision())));
   }
 }

@@ -2,9 +2,9 @@ package io.backstay.host.group;
 
 import io.backstay.authority.WebCertificate;
 import io.backstay.model.BackstayException;
+import io.backstay.model.ConsoleEndpoint;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.WebAddress;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -51,7 +51,7 @@ public record ConsoleOptions(
    * @param current the addresses of the existing gateways
    * @throws BackstayException {@code bad-input} if the console could not be served like this
    */
-  public void requireUsable(int gateways, List<WebAddress> current, Instant now)
+  public void requireUsable(int gateways, List<ConsoleEndpoint> current, Instant now)
       throws BackstayException {
     if (isEmpty()) return;
     if (gateways == 0)
@@ -59,14 +59,15 @@ public record ConsoleOptions(
           "this host has no gateway",
           "add one with 'backstay up --gateways 1', or for a joined host with 'backstay host invite HOST --gateways 1'");
     for (int i = 0; i < gateways; i++) {
-      WebAddress web =
-          applyTo(i < current.size() ? current.get(i) : new WebAddress(GroupFile.LOOPBACK + 0), i);
+      ConsoleEndpoint web =
+          applyTo(
+              i < current.size() ? current.get(i) : new ConsoleEndpoint(GroupFile.LOOPBACK + 0), i);
       if (web.tls().isPresent()) requireCertificate(web.tls().get(), now);
       if (listen.isPresent() || i < current.size()) requireAddress(web, current);
     }
   }
 
-  private static void requireCertificate(WebAddress.Tls files, Instant now)
+  private static void requireCertificate(ConsoleEndpoint.Tls files, Instant now)
       throws BackstayException {
     String next =
         "specify a valid certificate chain and its key with --console-cert and --console-key";
@@ -79,7 +80,7 @@ public record ConsoleOptions(
     }
   }
 
-  private static void requireAddress(WebAddress web, List<WebAddress> current)
+  private static void requireAddress(ConsoleEndpoint web, List<ConsoleEndpoint> current)
       throws BackstayException {
     int port = GroupFile.parsePort(web.listen());
     String next = "choose another address with --console-listen";
@@ -117,17 +118,19 @@ public record ConsoleOptions(
    * @param index position of the gateway among this host's gateways
    * @throws IllegalArgumentException if the result is not a valid address
    */
-  WebAddress applyTo(WebAddress current, int index) {
-    Optional<WebAddress.Tls> tls =
-        key.map(file -> new WebAddress.Tls(absolute(certificate.orElseThrow()), absolute(file)));
-    WebAddress first =
-        new WebAddress(
+  ConsoleEndpoint applyTo(ConsoleEndpoint current, int index) {
+    Optional<ConsoleEndpoint.Tls> tls =
+        key.map(
+            file -> new ConsoleEndpoint.Tls(absolute(certificate.orElseThrow()), absolute(file)));
+    ConsoleEndpoint first =
+        new ConsoleEndpoint(
             listen.orElse(current.listen()),
             url.or(current::url).filter(address -> !address.equals(NONE)),
             certificate.isPresent() ? tls : current.tls());
     if (listen.isEmpty()) return first;
     String port = ":" + (GroupFile.parsePort(first.listen()) + index);
-    return new WebAddress(first.listen().replaceFirst(":\\d+$", port), first.url(), first.tls());
+    return new ConsoleEndpoint(
+        first.listen().replaceFirst(":\\d+$", port), first.url(), first.tls());
   }
 
   private static String absolute(String file) {

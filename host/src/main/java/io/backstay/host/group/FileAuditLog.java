@@ -52,7 +52,7 @@ public final class FileAuditLog implements AuditLog {
     this(layout, layout.logFile("commands"));
   }
 
-  /** For a server that may run as {@link ServerUser}, who cannot write to the host's log. */
+  /** For a server that may run as {@link ServerSystemUser}, who cannot write to the host's log. */
   public static FileAuditLog ofServer(GroupLayout layout, String server) {
     return new FileAuditLog(
         layout, layout.logFile(server).resolveSibling(server + SERVER_LOG + ".log"));

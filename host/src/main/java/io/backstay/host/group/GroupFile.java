@@ -6,11 +6,11 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.device.AtomicFiles;
 import io.backstay.model.ActiveHost;
 import io.backstay.model.BackstayException;
+import io.backstay.model.ConsoleEndpoint;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.UnsupportedFormatException;
-import io.backstay.model.WebAddress;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.net.URI;
@@ -55,7 +55,7 @@ public record GroupFile(
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Set<String> removed,
     boolean test,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<HostNetworkConfig> hosts,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, WebAddress> consoles) {
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, ConsoleEndpoint> consoles) {
   public static final int FORMAT = 2;
   public static final String LOOPBACK = "127.0.0.1:";
   private static final Pattern PORT = Pattern.compile(":(\\d{1,5})(/|$)");
@@ -70,8 +70,8 @@ public record GroupFile(
    * @param closed whether connecting requires a group member's certificate
    * @param cluster the host name in an external cluster's certificate, which is issued by a
    *     different CA; empty for the group's own server
-   * @param payloadKey secret of the {@link io.backstay.worker.PayloadKey}; empty if the cluster is
-   *     allowed to read inputs and results
+   * @param payloadKey secret of the {@link io.backstay.worker.PayloadCipher}; empty if the cluster
+   *     is allowed to read inputs and results
    */
   public record TemporalEndpoint(
       String address,
@@ -107,7 +107,7 @@ public record GroupFile(
     }
 
     /** Whether the group runs this server itself. */
-    public boolean hasOwnCertificate() {
+    public boolean usesGroupCertificate() {
       return closed && cluster.isEmpty();
     }
 
@@ -130,7 +130,7 @@ public record GroupFile(
 
     /** See {@link ActiveHost#external}. */
     public Optional<String> externalAddress() {
-      return hasOwnCertificate()
+      return usesGroupCertificate()
           ? Optional.empty()
           : Optional.of(ActiveHost.externalTemporalId(address, namespace));
     }
@@ -148,7 +148,7 @@ public record GroupFile(
     Objects.requireNonNull(temporal, "temporal");
     servers = List.copyOf(servers);
     removed = removed == null ? Set.of() : Set.copyOf(removed);
-    Map<String, WebAddress> known = new TreeMap<>(consoles == null ? Map.of() : consoles);
+    Map<String, ConsoleEndpoint> known = new TreeMap<>(consoles == null ? Map.of() : consoles);
     known.keySet().retainAll(servers.stream().map(ServerRecord::name).toList());
     consoles = Collections.unmodifiableMap(known);
     if (format != FORMAT) {
@@ -162,14 +162,14 @@ public record GroupFile(
   }
 
   /** The first host's catalog node, which may be on this host or another. */
-  public ServerRecord firstCatalogNode() {
+  public ServerRecord firstHostNode() {
     return hosts
         .flatMap(HostNetworkConfig::catalog)
         .orElseGet(() -> servers(Role.CATALOG).getFirst());
   }
 
   /** This host's catalog node, if it has one. */
-  public Optional<ServerRecord> localNode() {
+  public Optional<ServerRecord> localCatalogNode() {
     return servers(Role.CATALOG).stream().findFirst();
   }
 
@@ -222,7 +222,7 @@ public record GroupFile(
     joined.servers().forEach(server -> given.remove(server.name()));
     HostNetworkConfig now =
         HostNetworkConfig.forFirstHost(theirs.address(), theirs.listen(), mine.invitationPort())
-            .withAssignedNames(given);
+            .withAssignedServerNames(given);
     List<ServerRecord> all =
         Stream.concat(
                 servers.stream()
@@ -252,7 +252,7 @@ public record GroupFile(
   }
 
   /** This host's group file when the first host is that of this node. */
-  public GroupFile withFirstNode(ServerRecord firstNode) {
+  public GroupFile withFirstHostNode(ServerRecord firstNode) {
     return with(hosts.orElseThrow().withCatalog(firstNode));
   }
 
@@ -264,14 +264,14 @@ public record GroupFile(
    */
   public GroupFile asSuccessorOf(GroupFile former, Set<String> others) throws BackstayException {
     HostNetworkConfig own = hosts.orElseThrow();
-    Set<String> given = new TreeSet<>(former.reservedNames());
+    Set<String> given = new TreeSet<>(former.reservedServerNames());
     given.addAll(others);
     former.servers.forEach(server -> given.add(server.name()));
     servers.forEach(server -> given.remove(server.name()));
     return with(
         HostNetworkConfig.forFirstHost(
                 own.address(), own.listen(), former.hosts.orElseThrow().invitationPort())
-            .withAssignedNames(given));
+            .withAssignedServerNames(given));
   }
 
   /** A copy with the given host name; all servers get the announced address. */
@@ -304,7 +304,7 @@ public record GroupFile(
   /**
    * A copy with the server marked as removed. The server stays listed until the catalog drops it.
    */
-  public GroupFile withRemoved(String server) {
+  public GroupFile withServerRemoved(String server) {
     Set<String> names = new TreeSet<>(removed);
     names.add(server);
     return new GroupFile(
@@ -316,20 +316,20 @@ public record GroupFile(
         format, group, host, made, temporal, servers, removed, test, Optional.of(hosts), consoles);
   }
 
-  public GroupFile withConsoles(Map<String, WebAddress> newConsoles) {
+  public GroupFile withConsoles(Map<String, ConsoleEndpoint> newConsoles) {
     return new GroupFile(
         format, group, host, made, temporal, servers, removed, test, hosts, newConsoles);
   }
 
   /** Names that must not be assigned to new servers. */
-  public Set<String> reservedNames() {
+  public Set<String> reservedServerNames() {
     Set<String> names = new TreeSet<>(removed);
     hosts.ifPresent(known -> names.addAll(known.given()));
     return names;
   }
 
   /** Whether this host runs the named server. */
-  public boolean hasServer(String server) {
+  public boolean hasLocalServer(String server) {
     return servers.stream().anyMatch(record -> record.name().equals(server));
   }
 

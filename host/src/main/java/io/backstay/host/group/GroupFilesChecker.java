@@ -92,7 +92,7 @@ public final class GroupFilesChecker {
     if (group.isFirstHost()) {
       names.add("ca/ca.key");
       addPairs(names, "operator/" + OperatorCredentials.NAME, true);
-      if (group.temporal().hasOwnCertificate())
+      if (group.temporal().usesGroupCertificate())
         addPairs(names, "certs/" + ProcessSpec.TEMPORAL, false);
     }
     if (group.temporal().cluster().isPresent()) names.add("ca/temporal.crt");

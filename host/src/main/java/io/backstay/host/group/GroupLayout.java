@@ -24,9 +24,9 @@ import java.util.Optional;
  * temporal/             state file of the Temporal server
  * temporal-build/       the build that owns the state file
  * logs/NAME.log         rotated by the server itself; NAME.out: what the process printed
- * logs/NAME/NAME.log    the same, for a server that runs as {@link ServerUser}
+ * logs/NAME/NAME.log    the same, for a server that runs as {@link ServerSystemUser}
  * logs/NAME.commands.log the runs that a worker started for the console; next to its log
- * logs/NAME, servers/NAME  links, for a gateway that runs as {@link GatewayUser}
+ * logs/NAME, servers/NAME  links, for a gateway that runs as {@link GatewaySystemUser}
  * logs/crashes/         recent crashes, see {@link CrashLog}
  * invitations/HOST.json hosts that may join the group, for an hour each
  * recovery-kit.key      see {@link io.backstay.host.kit.KitKey}
@@ -49,7 +49,7 @@ public record GroupLayout(Path directory) {
   }
 
   /** The CA certificate of an external Temporal cluster. */
-  public Path clusterCaFile() {
+  public Path temporalClusterCaFile() {
     return caDirectory().resolve("temporal.crt");
   }
 
@@ -99,7 +99,7 @@ public record GroupLayout(Path directory) {
   }
 
   /** Restores may create files under this directory without an operator's signature. */
-  public Path restoresDirectory() {
+  public Path unsignedRestoresDirectory() {
     return directory.resolve("restores");
   }
 
@@ -113,28 +113,28 @@ public record GroupLayout(Path directory) {
   }
 
   /** The Temporal build. Root executes it, so it is kept outside the server's directory. */
-  Path temporalBuild() {
+  Path temporalBuildDirectory() {
     return directory.resolve("temporal-build");
   }
 
   /** The version of the only build that may open {@link #temporalDatabaseFile()}. */
   public Path temporalVersionFile() {
-    return temporalBuild().resolve("version");
+    return temporalBuildDirectory().resolve("version");
   }
 
   /** The generation that {@link #temporalDatabaseFile()} belongs to; missing for generation 0. */
   public Path temporalGenerationFile() {
-    return temporalBuild().resolve("generation");
+    return temporalBuildDirectory().resolve("generation");
   }
 
   /** The path of the Temporal build that may open the state file. */
-  Path temporalBinary() {
-    return temporalBuild().resolve("path");
+  Path temporalBinaryPathFile() {
+    return temporalBuildDirectory().resolve("path");
   }
 
   /** The group's own copy of the Temporal build, if the build came from a package. */
   Path savedTemporalBinary() {
-    return temporalBuild().resolve("temporal");
+    return temporalBuildDirectory().resolve("temporal");
   }
 
   public Path logFile(String process) {
@@ -142,13 +142,13 @@ public record GroupLayout(Path directory) {
     return (Files.isDirectory(own) ? own : own.getParent()).resolve(process + ".log");
   }
 
-  /** Exists only for a server that runs as another user: see {@link ServerUser}. */
+  /** Exists only for a server that runs as another user: see {@link ServerSystemUser}. */
   Path serverLogDirectory(String server) {
     return directory.resolve("logs").resolve(server);
   }
 
   /** The file that captures a process's stdout and stderr. */
-  public Path outputFile(String process) {
+  public Path processOutputFile(String process) {
     return directory.resolve("logs").resolve(process + ".out");
   }
 
@@ -156,17 +156,17 @@ public record GroupLayout(Path directory) {
     return directory.resolve("logs").resolve("crashes");
   }
 
-  public Path processFile(String process) {
+  public Path processIdentityFile(String process) {
     return directory.resolve("run").resolve(process + ".json");
   }
 
   /** The supervisor holds this lock while it runs. */
-  public Path supervisorLock() {
+  public Path supervisorLockFile() {
     return directory.resolve("run").resolve("supervisor.lock");
   }
 
   /** Held by each command that starts or stops processes: up, down, demo. */
-  public Path changeLock() {
+  public Path startStopLockFile() {
     return directory.resolve("run").resolve("change.lock");
   }
 
@@ -176,7 +176,7 @@ public record GroupLayout(Path directory) {
   }
 
   /** The host's name before a takeover or rename; kept until the catalog has the new name. */
-  public Path formerHostFile() {
+  public Path formerHostNameFile() {
     return directory.resolve("former-host");
   }
 
@@ -191,7 +191,7 @@ public record GroupLayout(Path directory) {
   }
 
   /** The simulated failures of a test group. */
-  public SimulatedFailureStore simulatedFailures() {
+  public SimulatedFailureStore simulatedFailureStore() {
     return new SimulatedFailureStore(directory.resolve("run").resolve("failures"));
   }
 

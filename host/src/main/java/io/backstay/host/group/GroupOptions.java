@@ -33,7 +33,7 @@ public record GroupOptions(
     Optional<String> address,
     String listen,
     ConsoleOptions console,
-    DiskOptions disks) {
+    PoolDiskOptions disks) {
   public static final GroupOptions DEFAULT =
       new GroupOptions(Optional.empty(), Optional.empty(), Optional.empty());
   private static final String NAMESPACE = "backstay";
@@ -87,7 +87,7 @@ public record GroupOptions(
         address,
         listen,
         ConsoleOptions.UNCHANGED,
-        DiskOptions.NONE);
+        PoolDiskOptions.NONE);
   }
 
   /** The defaults for a group that must stop with this process, even if the process is killed. */
@@ -128,7 +128,7 @@ public record GroupOptions(
         temporal, namespace, ownerPid, servers, labels, test, address, listen, newConsole, disks);
   }
 
-  public GroupOptions with(DiskOptions newDisks) {
+  public GroupOptions with(PoolDiskOptions newDisks) {
     return new GroupOptions(
         temporal, namespace, ownerPid, servers, labels, test, address, listen, console, newDisks);
   }

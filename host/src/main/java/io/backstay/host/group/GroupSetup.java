@@ -6,10 +6,10 @@ import io.backstay.device.AtomicFiles;
 import io.backstay.device.LinuxPoolMounts;
 import io.backstay.device.ProgramRunner;
 import io.backstay.model.BackstayException;
+import io.backstay.model.ConsoleEndpoint;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.WebAddress;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.platform.Env;
 import io.backstay.server.ServerConfig;
@@ -81,7 +81,7 @@ public final class GroupSetup implements Closeable {
     group
         .with(new GroupFile.TemporalEndpoint(place.address(), "", place.namespace(), false, true))
         .write(layout);
-    return temporal.start(place.address(), TemporalServerSetup.identity(layout));
+    return temporal.start(place.address(), TemporalServerSetup.tlsIdentity(layout));
   }
 
   /** Starts a Temporal server in this process. */
@@ -129,13 +129,13 @@ public final class GroupSetup implements Closeable {
   private static List<ServerNameAllocator.PlannedServer> missingServers(
       GroupFile group, GroupOptions options) throws BackstayException {
     if (group.isFirstHost())
-      return new ServerNameAllocator(group.servers(), group.reservedNames())
+      return new ServerNameAllocator(group.servers(), group.reservedServerNames())
           .missingServers(options.servers());
     if (options.servers().isEmpty() && options.address().isEmpty()) return List.of();
     throw ErrorCode.WRONG_STATE
         .exception("this host joined another host's group")
         .attempted("change the servers in " + layoutOf(group))
-        .found("the catalog is at " + group.firstCatalogNode().address())
+        .found("the catalog is at " + group.firstHostNode().address())
         .next(
             "on the catalog's host, run: backstay host invite %s --archives N; then join again from this host"
                 .formatted(group.host()));
@@ -183,7 +183,7 @@ public final class GroupSetup implements Closeable {
         authority, OperatorCredentials.NAME, Role.OPERATOR, layout.operatorDirectory());
     // The web UI has an operator's certificate, but no signing certificate, so it cannot sign
     // grants.
-    if (group.temporal().hasOwnCertificate())
+    if (group.temporal().usesGroupCertificate())
       issueCertificate(
           authority,
           ProcessSpec.TEMPORAL,
@@ -252,7 +252,7 @@ public final class GroupSetup implements Closeable {
             hostName,
             env.now(),
             temporal(options, ports, hosts),
-            nobody.with(
+            nobody.serversIncluding(
                 toServerRecords(
                     planned,
                     hostName,
@@ -284,14 +284,15 @@ public final class GroupSetup implements Closeable {
             : PortBlock.findPublicPorts(1, free).getFirst();
     HostNetworkConfig hosts =
         HostNetworkConfig.forFirstHost(options.address().get(), options.listen(), port)
-            .withAssignedNames(group.hosts().map(HostNetworkConfig::given).orElse(Set.of()));
+            .withAssignedServerNames(group.hosts().map(HostNetworkConfig::given).orElse(Set.of()));
     // Other hosts, and paths such as HOST:/PATH, need this host's real name from now on.
     String hostName =
         group.hosts().isEmpty() ? NbdAddress.shortHostName().orElse(group.host()) : group.host();
     GroupFile moved =
         group.with(hosts).with(group.temporal().withAnnouncedAddress(hosts)).withHostName(hostName);
     if (!hostName.equals(group.host()))
-      AtomicFiles.replace(layout.formerHostFile(), group.host().getBytes(StandardCharsets.UTF_8));
+      AtomicFiles.replace(
+          layout.formerHostNameFile(), group.host().getBytes(StandardCharsets.UTF_8));
     readdress(moved);
     moved.write(layout);
     return moved;
@@ -304,15 +305,15 @@ public final class GroupSetup implements Closeable {
       ObjectNode config = (ObjectNode) Cbor.jsonMapper().readTree(Files.readAllBytes(file));
       config.put("host", moved.host());
       config.put("listen", moved.hosts().orElseThrow().listenAddress(server.address()));
-      config.put("catalog", moved.firstCatalogNode().address());
+      config.put("catalog", moved.firstHostNode().address());
       AtomicFiles.replace(
           file, Cbor.jsonMapper().writerWithDefaultPrettyPrinter().writeValueAsBytes(config));
     }
   }
 
   /** Writes the first host's node, which is new or has a new address, to this host's files. */
-  public void updateFirstNode(GroupFile group, ServerRecord firstNode) throws IOException {
-    GroupFile moved = group.withFirstNode(firstNode);
+  public void updateFirstHostNode(GroupFile group, ServerRecord firstNode) throws IOException {
+    GroupFile moved = group.withFirstHostNode(firstNode);
     readdress(moved);
     moved.write(layout);
   }
@@ -329,8 +330,8 @@ public final class GroupSetup implements Closeable {
         group.hosts().isPresent() ? PortBlock.findPublicPorts(count, usable) : claim(count, usable);
     GroupFile grown =
         group.with(
-            new ServerNameAllocator(group.servers(), group.reservedNames())
-                .with(
+            new ServerNameAllocator(group.servers(), group.reservedServerNames())
+                .serversIncluding(
                     toServerRecords(
                         planned, group.host(), group.hosts(), ports, options.labels())));
     grown.write(layout);
@@ -341,9 +342,9 @@ public final class GroupSetup implements Closeable {
   private GroupFile withStandbyTemporal(GroupFile group) throws IOException {
     GroupFile.TemporalEndpoint place = group.temporal();
     if (group.isFirstHost()
-        || group.localNode().isEmpty()
+        || group.localCatalogNode().isEmpty()
         || place.embedded()
-        || !place.hasOwnCertificate()) return group;
+        || !place.usesGroupCertificate()) return group;
     Set<Integer> own = group.ports();
     IntPredicate usable = port -> !own.contains(port) && free.test(port);
     Optional<Integer> port = rootPort(usable);
@@ -363,14 +364,14 @@ public final class GroupSetup implements Closeable {
   private GroupFile withConsoles(GroupFile group, ConsoleOptions options) throws IOException {
     Set<Integer> own = group.ports();
     IntPredicate usable = port -> !own.contains(port) && free.test(port);
-    Map<String, WebAddress> consoles = new TreeMap<>();
+    Map<String, ConsoleEndpoint> consoles = new TreeMap<>();
     for (String gateway :
         group.servers(Role.GATEWAY).stream().map(ServerRecord::name).sorted().toList()) {
-      WebAddress current = group.consoles().get(gateway);
+      ConsoleEndpoint current = group.consoles().get(gateway);
       if (current == null) {
         Optional<Integer> port = rootPort(usable);
         current =
-            new WebAddress(
+            new ConsoleEndpoint(
                 GroupFile.LOOPBACK + (port.isPresent() ? port.get() : claim(1, usable).getFirst()));
       }
       consoles.put(gateway, options.applyTo(current, consoles.size()));
@@ -446,7 +447,7 @@ public final class GroupSetup implements Closeable {
       CertificateAuthority authority, String name, Role role, Path directory, String... hosts)
       throws IOException {
     Path tls = directory.resolve(name + ".crt");
-    if (authority.isUsable(tls)) authority.renewIfDue(tls, hosts);
+    if (authority.isUsableCertificate(tls)) authority.renewIfDue(tls, hosts);
     else authority.issue(name, role, directory, hosts);
   }
 
@@ -456,7 +457,7 @@ public final class GroupSetup implements Closeable {
     issueCertificate(authority, name, role, directory, hosts);
     if (role != Role.CATALOG && role != Role.OPERATOR) return;
     Path signing = directory.resolve(name + "-signing.crt");
-    if (authority.isUsable(signing)) authority.renewIfDue(signing);
+    if (authority.isUsableCertificate(signing)) authority.renewIfDue(signing);
     else authority.issueSigning(name, role, directory);
   }
 
@@ -466,7 +467,7 @@ public final class GroupSetup implements Closeable {
     Path file = layout.configFile(server.name());
     Optional<ServerConfig.Temporal> temporal =
         server.role() == Role.WORKER ? Optional.of(temporal(group)) : Optional.empty();
-    Optional<WebAddress> web = Optional.ofNullable(group.consoles().get(server.name()));
+    Optional<ConsoleEndpoint> web = Optional.ofNullable(group.consoles().get(server.name()));
     if (Files.exists(file)) {
       if (temporal.isPresent()) change(file, "temporal", temporal.get());
       if (web.isPresent()) change(file, "web", web.get());
@@ -483,12 +484,12 @@ public final class GroupSetup implements Closeable {
                 .map(hosts -> hosts.listenAddress(server.address()))
                 .orElse(server.address()),
             Optional.of(server.metricsAddress()),
-            group.firstCatalogNode().address(),
+            group.firstHostNode().address(),
             layout.serverDirectory(server.name()).toString(),
             layout.certificatesDirectory().resolve(server.name() + ".crt").toString(),
             layout.certificatesDirectory().resolve(server.name() + ".key").toString(),
             caFile.toString(),
-            List.of(layout.restoresDirectory().toString()),
+            List.of(layout.unsignedRestoresDirectory().toString()),
             List.of(),
             temporal,
             null,
@@ -509,7 +510,7 @@ public final class GroupSetup implements Closeable {
             .cluster()
             .map(name ->
                 new ServerConfig.ExternalCluster(
-                    name, layout.clusterCaFile().toString(), place.payloadKey())),
+                    name, layout.temporalClusterCaFile().toString(), place.payloadKey())),
         place.uiOrigin());
   }
 

@@ -103,7 +103,7 @@ public record HostNetworkConfig(
   }
 
   /** A copy that records these server names as assigned to other hosts. */
-  public HostNetworkConfig withAssignedNames(Set<String> names) {
+  public HostNetworkConfig withAssignedServerNames(Set<String> names) {
     Set<String> all = new TreeSet<>(given);
     all.addAll(names);
     return new HostNetworkConfig(address, listen, invitationPort, all, catalog);
@@ -115,7 +115,7 @@ public record HostNetworkConfig(
   }
 
   /** Ports for the servers of a joining host. */
-  public static List<Integer> freePorts(int count, Set<Integer> taken) throws IOException {
+  public static List<Integer> findFreePorts(int count, Set<Integer> taken) throws IOException {
     return PortBlock.findPublicPorts(
         count,
         port -> port >= PortBlock.JOINED_FIRST && !taken.contains(port) && PortBlock.isFree(port));

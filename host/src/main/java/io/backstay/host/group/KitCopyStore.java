@@ -141,7 +141,7 @@ public final class KitCopyStore {
     if (!Files.isDirectory(layout.serversDirectory())) return List.of();
     try (Stream<Path> directories = Files.list(layout.serversDirectory())) {
       return directories
-          .filter(path -> !new GatewayUser(layout).owns(path))
+          .filter(path -> !new GatewaySystemUser(layout).owns(path))
           .map(path -> path.resolve(FILE))
           .filter(Files::exists)
           .sorted(Comparator.comparingLong((Path kit) -> kit.toFile().lastModified()).reversed())

@@ -3,7 +3,7 @@ package io.backstay.host.group;
 import io.backstay.authority.PeerUri;
 import io.backstay.model.ActiveHost;
 import io.backstay.model.BackstayException;
-import io.backstay.model.NodeList;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.SignedContent;
 import io.backstay.pki.CertificateFiles;
 import io.backstay.wire.Cbor;
@@ -26,13 +26,13 @@ public final class NodeListEditor {
   }
 
   /** This host's node, with the keys that its certificates have now. */
-  public NodeList.Node localNode() throws IOException {
-    String name = group.localNode().orElseThrow().name();
-    return new NodeList.Node(
+  public CatalogNodeList.Node localNode() throws IOException {
+    String name = group.localCatalogNode().orElseThrow().name();
+    return new CatalogNodeList.Node(
         name,
         false,
         key(name + "-signing"),
-        group.temporal().hasOwnCertificate() ? key(ProcessSpec.TEMPORAL) : "");
+        group.temporal().usesGroupCertificate() ? key(ProcessSpec.TEMPORAL) : "");
   }
 
   private String key(String certificate) throws IOException {
@@ -40,7 +40,7 @@ public final class NodeListEditor {
     return PeerUri.keyHash(CertificateFiles.readCertificate(file));
   }
 
-  public SignedContent sign(NodeList list) throws IOException {
+  public SignedContent sign(CatalogNodeList list) throws IOException {
     return OperatorCredentials.of(layout).signing().load().sign(Cbor.write(list));
   }
 
@@ -57,7 +57,7 @@ public final class NodeListEditor {
    *
    * @param change gets the present list, and returns it or the next one
    */
-  public void update(ServerRpc servers, UnaryOperator<NodeList> change)
+  public void update(ServerRpc servers, UnaryOperator<CatalogNodeList> change)
       throws BackstayException, IOException, InterruptedException {
     Membership now = readMembership(servers);
     if (now.active().isEmpty())
@@ -65,9 +65,9 @@ public final class NodeListEditor {
           ServerRpc.CATALOG,
           new Command.SetActiveHost(
               new ActiveHost(localNode().name(), 0, group.temporal().externalAddress())));
-    NodeList present =
-        now.list().isPresent() ? now.list().get() : NodeList.of(group.group(), localNode());
-    NodeList next = change.apply(present);
+    CatalogNodeList present =
+        now.list().isPresent() ? now.list().get() : CatalogNodeList.of(group.group(), localNode());
+    CatalogNodeList next = change.apply(present);
     boolean isSame =
         next.nodes().equals(present.nodes())
             && next.voters() == present.voters()
@@ -79,12 +79,13 @@ public final class NodeListEditor {
    * Lists a node's keys. A new node is a spare until 'catalog add' gives it its part; a known one
    * keeps its part.
    */
-  public void enrol(ServerRpc servers, NodeList.Node node)
+  public void enrol(ServerRpc servers, CatalogNodeList.Node node)
       throws BackstayException, IOException, InterruptedException {
     update(
         servers,
         list ->
             list.withNode(
-                node.withSpare(list.node(node.name()).map(NodeList.Node::spare).orElse(true))));
+                node.withSpare(
+                    list.node(node.name()).map(CatalogNodeList.Node::spare).orElse(true))));
   }
 }

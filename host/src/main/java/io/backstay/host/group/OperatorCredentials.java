@@ -5,7 +5,7 @@ import io.backstay.authority.Pem;
 import io.backstay.authority.Signer;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.worker.PayloadKey;
+import io.backstay.worker.PayloadCipher;
 import io.backstay.worker.TemporalClientConfig;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -27,15 +27,15 @@ public record OperatorCredentials(
   }
 
   /** The operator's connection to the Temporal server of the group. */
-  public TemporalClientConfig temporalAccess(GroupLayout layout, GroupFile group) {
+  public TemporalClientConfig temporalClientConfig(GroupLayout layout, GroupFile group) {
     GroupFile.TemporalEndpoint place = group.temporal();
     if (!place.closed()) return TemporalClientConfig.unauthenticated(place.address());
-    Path authority = place.cluster().isPresent() ? layout.clusterCaFile() : ca;
+    Path authority = place.cluster().isPresent() ? layout.temporalClusterCaFile() : ca;
     return new TemporalClientConfig(
         place.address(),
         Optional.of(new TemporalClientConfig.TlsIdentity(certificate, key, authority)),
         place.cluster().orElse(TemporalClientConfig.SERVER_NAME),
-        place.payloadKey().map(PayloadKey::new));
+        place.payloadKey().map(PayloadCipher::new));
   }
 
   /** Key and certificate for signing grants. */
@@ -119,7 +119,7 @@ public record OperatorCredentials(
   }
 
   /** This host's identity for Temporal: the operator, or the worker of a joined host. */
-  public static OperatorCredentials ofMember(GroupLayout layout, GroupFile group) {
+  public static OperatorCredentials forTemporalClient(GroupLayout layout, GroupFile group) {
     return group.isFirstHost() ? of(layout) : ofWorker(layout, group);
   }
 }

@@ -41,11 +41,11 @@ public final class PoolCreator {
    * @param archives the existing and the new archives of this host
    */
   public static PoolCreator plan(
-      GroupLayout layout, List<String> archives, DiskOptions options, PoolMounts mounts)
+      GroupLayout layout, List<String> archives, PoolDiskOptions options, PoolMounts mounts)
       throws IOException, BackstayException {
     PoolCreator plan = new PoolCreator(layout, mounts);
     Map<String, List<String>> given = new TreeMap<>();
-    for (DiskOptions.DiskArgument disk : options.disks())
+    for (PoolDiskOptions.DiskArgument disk : options.disks())
       given.computeIfAbsent(plan.owner(disk, archives), _ -> new ArrayList<>()).add(disk.path());
     for (var pool : given.entrySet()) {
       String archive = pool.getKey();
@@ -60,7 +60,7 @@ public final class PoolCreator {
     return plan;
   }
 
-  private String owner(DiskOptions.DiskArgument disk, List<String> archives)
+  private String owner(PoolDiskOptions.DiskArgument disk, List<String> archives)
       throws IOException, BackstayException {
     List<String> candidates = new ArrayList<>(archives);
     if (disk.archive().isPresent()) candidates.retainAll(Set.of(disk.archive().get()));
@@ -146,7 +146,7 @@ public final class PoolCreator {
   /** Can be repeated. */
   public void create(GroupFile group, Env env) throws IOException, BackstayException {
     for (var pool : pools.entrySet())
-      Pool.create(Pool.Settings.of(pool.getValue(), group.group(), pool.getKey()), mounts, env);
+      Pool.create(Pool.Definition.of(pool.getValue(), group.group(), pool.getKey()), mounts, env);
   }
 
   Optional<ServerConfig.PoolDisks> configFor(String server) {

@@ -13,26 +13,26 @@ import java.util.Optional;
 public final class ProcessLauncher {
   private static final File NOTHING = new File("/dev/null");
 
-  private final List<String> backstay;
+  private final List<String> baseCommand;
   private final Map<String, String> environment;
   private final Optional<Path> source;
 
   /**
-   * @param backstay the command line without arguments
+   * @param baseCommand the command line without arguments
    * @param environment variables that are added to those of this process
    * @param source directory of the launcher, if there is one
    */
   public ProcessLauncher(
-      List<String> backstay, Map<String, String> environment, Optional<Path> source) {
-    backstay = List.copyOf(backstay);
+      List<String> baseCommand, Map<String, String> environment, Optional<Path> source) {
+    baseCommand = List.copyOf(baseCommand);
     environment = Map.copyOf(environment);
-    this.backstay = backstay;
+    this.baseCommand = baseCommand;
     this.environment = environment;
     this.source = source;
   }
 
-  public List<String> backstay() {
-    return backstay;
+  public List<String> baseCommand() {
+    return baseCommand;
   }
 
   public Map<String, String> environment() {
@@ -72,7 +72,7 @@ public final class ProcessLauncher {
 
   /** The command line that runs this build with the given arguments. */
   public List<String> command(String... arguments) {
-    List<String> command = new ArrayList<>(backstay);
+    List<String> command = new ArrayList<>(baseCommand);
     command.addAll(List.of(arguments));
     return command;
   }

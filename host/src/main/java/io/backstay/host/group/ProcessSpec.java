@@ -1,6 +1,6 @@
 package io.backstay.host.group;
 
-import io.backstay.client.status.HostInfo;
+import io.backstay.client.status.HostInspection;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.Peer;
@@ -17,7 +17,7 @@ import java.util.Optional;
  */
 public record ProcessSpec(String name, List<String> command) {
   public static final String TEMPORAL = Peer.TEMPORAL;
-  public static final String SUPERVISOR = HostInfo.SUPERVISOR;
+  public static final String SUPERVISOR = HostInspection.SUPERVISOR;
 
   /** Shutdown order: dependants first, in the direction that log data flows. */
   private static final List<Role> STOP_ORDER =
@@ -42,7 +42,7 @@ public record ProcessSpec(String name, List<String> command) {
       GroupLayout layout, ProcessLauncher launch, String name, boolean test) {
     List<String> command = new ArrayList<>(launch.command());
     command.addAll(identifyingArguments(layout, name));
-    GroupLayout seen = new GatewayUser(layout).layoutFor(name);
+    GroupLayout seen = new GatewaySystemUser(layout).layoutFor(name);
     Path log =
         seen.equals(layout)
             ? layout.logFile(name)
@@ -50,7 +50,7 @@ public record ProcessSpec(String name, List<String> command) {
     command.addAll(List.of("--log-file", log.toString()));
     if (test)
       command.addAll(
-          List.of("--simulated-failures", layout.simulatedFailures().directory().toString()));
+          List.of("--simulated-failures", layout.simulatedFailureStore().directory().toString()));
     return new ProcessSpec(name, command);
   }
 
@@ -88,7 +88,7 @@ public record ProcessSpec(String name, List<String> command) {
               "server",
               "run",
               "--config",
-              new GatewayUser(layout).layoutFor(name).configFile(name).toString());
+              new GatewaySystemUser(layout).layoutFor(name).configFile(name).toString());
     };
   }
 }

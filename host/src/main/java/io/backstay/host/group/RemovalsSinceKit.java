@@ -38,7 +38,7 @@ public record RemovalsSinceKit(
   private static final String GROUP = "group.json";
 
   public static RemovalsSinceKit find(GroupLayout layout, RecoveryKit kit) throws IOException {
-    Optional<CatalogCopy> then = kit.catalog();
+    Optional<CatalogCopy> then = kit.catalogCopy();
     Optional<CatalogCopy> now = newest(layout, group(kit), authority(kit));
     if (now.isEmpty() || revision(then) >= revision(now))
       return new RemovalsSinceKit(
@@ -69,7 +69,7 @@ public record RemovalsSinceKit(
 
   private static Optional<CatalogCopy> ofCatalog(GroupLayout layout, GroupFile group)
       throws IOException {
-    Path own = layout.catalogDirectory(group.firstCatalogNode().name());
+    Path own = layout.catalogDirectory(group.firstHostNode().name());
     if (!Files.isDirectory(own)) return Optional.empty();
     Instant written = Files.getLastModifiedTime(own).toInstant();
     try {
@@ -116,7 +116,7 @@ public record RemovalsSinceKit(
     GroupFile group = group(kit);
     SortedMap<String, byte[]> files = new TreeMap<>(kit.files());
     for (String server : servers) {
-      group = group.withRemoved(server);
+      group = group.withServerRemoved(server);
       Pattern pattern =
           Pattern.compile("(certs|configs)/%s(-signing)?\\..*".formatted(Pattern.quote(server)));
       files.keySet().removeIf(name -> pattern.matcher(name).matches());

@@ -123,7 +123,9 @@ public final class ServerDirectoryCheck {
             .next(
                 "%sif the server's files are lost: backstay up --replace %s"
                     .formatted(
-                        wasMounted() ? "mount the server's disk, then run: backstay up; " : "",
+                        wasOnSeparateDisk()
+                            ? "mount the server's disk, then run: backstay up; "
+                            : "",
                         server)));
   }
 
@@ -184,7 +186,7 @@ public final class ServerDirectoryCheck {
   }
 
   /** Whether the directory was on a separate disk, which may simply be unmounted now. */
-  public boolean wasMounted() throws IOException {
+  public boolean wasOnSeparateDisk() throws IOException {
     return read(outside).filter(Identity::mounted).isPresent();
   }
 
@@ -244,7 +246,7 @@ public final class ServerDirectoryCheck {
    * @return the path of the quarantined files
    * @throws BackstayException {@code not-empty} if the server's files are not lost
    */
-  public Optional<Path> replaceLost() throws IOException, BackstayException {
+  public Optional<Path> replaceLostWithEmpty() throws IOException, BackstayException {
     Optional<ErrorInfo> unsupported = checkFormat();
     if (unsupported.isPresent()) throw new BackstayException(unsupported.get());
     Optional<Path> quarantined =

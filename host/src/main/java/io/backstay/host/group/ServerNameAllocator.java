@@ -77,7 +77,7 @@ public final class ServerNameAllocator {
     return role.externalName().substring(0, 1);
   }
 
-  List<ServerRecord> with(List<ServerRecord> added) {
+  List<ServerRecord> serversIncluding(List<ServerRecord> added) {
     return Stream.concat(present.stream(), added.stream())
         .sorted(Comparator.comparingInt(server -> ROLES.indexOf(server.role())))
         .toList();

@@ -63,7 +63,7 @@ public final class TemporalServerSetup {
   }
 
   /** The certificate that the server presents to its clients. */
-  public static TemporalClientConfig.TlsIdentity identity(GroupLayout layout) {
+  public static TemporalClientConfig.TlsIdentity tlsIdentity(GroupLayout layout) {
     return new TemporalClientConfig.TlsIdentity(
         layout.certificatesDirectory().resolve(ProcessSpec.TEMPORAL + ".crt"),
         layout.certificatesDirectory().resolve(ProcessSpec.TEMPORAL + ".key"),
@@ -76,7 +76,7 @@ public final class TemporalServerSetup {
    * @return the group, with a secret path for the web UI
    */
   static GroupFile configure(GroupLayout layout, GroupFile group) throws IOException {
-    TemporalClientConfig.TlsIdentity tlsIdentity = identity(layout);
+    TemporalClientConfig.TlsIdentity tlsIdentity = tlsIdentity(layout);
     GroupFile closed = withSecretPath(layout, group, tlsIdentity.key());
     String address = closed.temporal().address();
     configure(
@@ -85,7 +85,7 @@ public final class TemporalServerSetup {
         closed.hosts().map(hosts -> hosts.listenAddress(address)).orElse(address),
         tlsIdentity,
         layout
-            .serverDirectory(group.localNode().orElseThrow().name())
+            .serverDirectory(group.localCatalogNode().orElseThrow().name())
             .resolve(ServerProcess.TEMPORAL_MEMBERS));
     return closed;
   }
@@ -139,7 +139,7 @@ public final class TemporalServerSetup {
 
   /** The build that {@link #ensureBinary} chose. */
   public static Optional<String> recordedBinary(GroupLayout layout) throws IOException {
-    Path file = layout.temporalBinary();
+    Path file = layout.temporalBinaryPathFile();
     return Files.isRegularFile(file)
         ? Optional.of(Files.readString(file).trim()).filter(path -> !path.isEmpty())
         : Optional.empty();
@@ -163,7 +163,7 @@ public final class TemporalServerSetup {
     }
     AtomicFiles.replace(recorded, version.getBytes(StandardCharsets.UTF_8));
     AtomicFiles.replace(
-        layout.temporalBinary(), saveBinary(binary).getBytes(StandardCharsets.UTF_8));
+        layout.temporalBinaryPathFile(), saveBinary(binary).getBytes(StandardCharsets.UTF_8));
   }
 
   private static boolean hasFormat(String owner, String version) {

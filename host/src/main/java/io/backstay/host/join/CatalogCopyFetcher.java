@@ -54,21 +54,21 @@ public final class CatalogCopyFetcher {
    */
   public void fetch(RecoveryKit kit, Optional<Path> kitFile, GroupLayout into)
       throws IOException, InterruptedException {
-    if (kit.catalog().isEmpty()) return;
+    if (kit.catalogCopy().isEmpty()) return;
     // The requests need the kit's keys, which must not be installed in the group's directory yet.
     Path keys = Files.createTempDirectory(Files.createDirectories(into.directory()), "asking-");
     try {
       kit.restore(keys);
       Optional<CatalogCopy> here = newestIn(into, kit.groupId());
       List<CatalogCopy> copies =
-          new ArrayList<>(copies(new GroupLayout(keys), kit.catalog().get()));
+          new ArrayList<>(copies(new GroupLayout(keys), kit.catalogCopy().get()));
       SignatureVerifier signatureVerifier = authority(new GroupLayout(keys), kit.groupId());
       if (kitFile.isPresent())
         copies.addAll(
             CatalogCopyFinder.filterVerified(
                 readNextToKit(kitFile.get()).stream().toList(), signatureVerifier));
       if (here.isPresent()) storeNewestOfSameHistory(copies, here.get(), into);
-      else storeNewest(copies.stream(), kit.catalog().get(), into);
+      else storeNewest(copies.stream(), kit.catalogCopy().get(), into);
     } finally {
       try (Stream<Path> files = Files.walk(keys)) {
         for (Path file : files.sorted(Comparator.reverseOrder()).toList()) Files.delete(file);
@@ -121,12 +121,12 @@ public final class CatalogCopyFetcher {
     GroupFile group = GroupFile.read(keys);
     List<ServerRecord> others =
         known.records().servers().stream()
-            .filter(server -> !group.hasServer(server.name()))
+            .filter(server -> !group.hasLocalServer(server.name()))
             .toList();
     if (others.isEmpty()) return List.of();
     List<CatalogCopy> copies = new ArrayList<>(List.of(known));
     try (GroupConnection connection = new GroupConnection(keys, env)) {
-      copies.addAll(queryCopies(connection.servers(group), others).values());
+      copies.addAll(queryCopies(connection.serverRpc(group), others).values());
     }
     return CatalogCopyFinder.filterVerified(copies, authority(keys, group.group()));
   }

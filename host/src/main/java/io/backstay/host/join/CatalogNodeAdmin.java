@@ -7,8 +7,8 @@ import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.NodeListEditor;
 import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.NodeList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.platform.Env;
@@ -66,8 +66,8 @@ public final class CatalogNodeAdmin {
           .attempted("change the nodes")
           .next(
               "run the command on %s. If that host is lost, first run 'backstay kit restore' on a host with a node"
-                  .formatted(group.firstCatalogNode().addressHost()));
-    this.servers = local.connection().servers(group);
+                  .formatted(group.firstHostNode().addressHost()));
+    this.servers = local.connection().serverRpc(group);
     this.lists = new NodeListEditor(layout, group);
     this.env = env;
     this.onProgress = onProgress;
@@ -110,7 +110,7 @@ public final class CatalogNodeAdmin {
         servers,
         list ->
             list.nextVersion(
-                NodeList.VOTERS,
+                CatalogNodeList.VOTERS,
                 list.authority(),
                 list.nodes().stream()
                     .map(node ->
@@ -139,19 +139,20 @@ public final class CatalogNodeAdmin {
   private static void requireCount(Membership known, Set<String> hosts, String attempted)
       throws BackstayException {
     long count =
-        known.nodes().size() + hosts.stream().filter(host -> nodeOn(known, host).isEmpty()).count();
-    if (count >= NodeList.VOTERS && count <= NodeList.NODES_MAX) return;
+        known.catalogNodes().size()
+            + hosts.stream().filter(host -> nodeOn(known, host).isEmpty()).count();
+    if (count >= CatalogNodeList.VOTERS && count <= CatalogNodeList.NODES_MAX) return;
     throw ErrorCode.BAD_INPUT
         .exception(
             "a replicated catalog has %d to %d nodes"
-                .formatted(NodeList.VOTERS, NodeList.NODES_MAX))
+                .formatted(CatalogNodeList.VOTERS, CatalogNodeList.NODES_MAX))
         .attempted(attempted)
         .found(
             count == 2
                 ? "only 2 nodes; losing either would stop the catalog"
                 : count + (count == 1 ? " node" : " nodes"))
         .next(
-            count < NodeList.VOTERS
+            count < CatalogNodeList.VOTERS
                 ? "name two other hosts: backstay catalog add HOST HOST"
                 : "remove a node first");
   }
@@ -163,7 +164,7 @@ public final class CatalogNodeAdmin {
     List<String> obstacles = new ArrayList<>();
     Optional<String> own =
         report.servers().stream()
-            .filter(server -> group.hasServer(server.name()))
+            .filter(server -> group.hasLocalServer(server.name()))
             .flatMap(server -> server.software().stream())
             .findFirst();
     for (StatusReport.Server server : report.servers()) {
@@ -171,7 +172,7 @@ public final class CatalogNodeAdmin {
         obstacles.add("%s runs %s".formatted(server.name(), server.software().get()));
       else if (hosts.contains(server.host())
           && server.role().storesVolumes()
-          && server.state() != StatusReport.State.UP)
+          && server.state() != StatusReport.ProcessState.UP)
         obstacles.add("%s on %s does not answer".formatted(server.name(), server.host()));
     }
     if (report.protocol() < ProtocolVersion.VERSION_MAX)
@@ -185,7 +186,7 @@ public final class CatalogNodeAdmin {
   }
 
   private static Optional<ServerRecord> nodeOn(Membership known, String host) {
-    return known.nodes().stream().filter(node -> node.host().equals(host)).findFirst();
+    return known.catalogNodes().stream().filter(node -> node.host().equals(host)).findFirst();
   }
 
   /** The host joins again, with the additional servers. Its keys never leave it. */
@@ -194,7 +195,7 @@ public final class CatalogNodeAdmin {
     List<ServerRecord> there = new ArrayList<>();
     for (ServerRecord server : known.servers()) {
       if (!server.host().equals(host)) continue;
-      if (known.hasRetired(server.name()))
+      if (known.isRetiredNode(server.name()))
         servers.send(ServerRpc.CATALOG, new Command.RemoveServer(server.name()));
       else there.add(server);
     }
@@ -205,7 +206,7 @@ public final class CatalogNodeAdmin {
             earlier
                 .servers()
                 .forEach((name, role) -> {
-                  if ((role == Role.CATALOG || role == Role.WORKER) && !known.hasRetired(name))
+                  if ((role == Role.CATALOG || role == Role.WORKER) && !known.isRetiredNode(name))
                     planned.put(name, role);
                 }));
     there.forEach(server -> planned.put(server.name(), server.role()));
@@ -236,17 +237,17 @@ public final class CatalogNodeAdmin {
             .map(ServerRecord::name)
             .toList();
     // An interrupted attempt may have deleted the records of some of the nodes.
-    boolean isResumed = !leaving.isEmpty() && leaving.stream().allMatch(known::hasRetired);
+    boolean isResumed = !leaving.isEmpty() && leaving.stream().allMatch(known::isRetiredNode);
     if (!isResumed || hosts.contains(group.host()))
       for (String host : hosts) requireRemovable(known, host, attempted);
     List<ServerRecord> staying =
-        known.nodes().stream().filter(node -> !leaving.contains(node.name())).toList();
+        known.catalogNodes().stream().filter(node -> !leaving.contains(node.name())).toList();
     if (known.isReplicated()) requireMajority(staying, attempted);
     lists.update(
         servers,
         list ->
             list.nextVersion(
-                staying.size() >= NodeList.VOTERS ? list.voters() : 1,
+                staying.size() >= CatalogNodeList.VOTERS ? list.voters() : 1,
                 list.authority(),
                 list.nodes().stream().filter(node -> !leaving.contains(node.name())).toList()));
     // Raft needs the leaving nodes until the change is committed, and only members can connect.
@@ -290,7 +291,8 @@ public final class CatalogNodeAdmin {
     CatalogStatus status = status();
     List<String> unreachable =
         staying.stream().map(ServerRecord::name).filter(node -> !status.isReachable(node)).toList();
-    if (staying.size() - unreachable.size() >= Math.min(staying.size(), NodeList.VOTERS)) return;
+    if (staying.size() - unreachable.size() >= Math.min(staying.size(), CatalogNodeList.VOTERS))
+      return;
     throw ErrorCode.WRONG_STATE
         .exception("too few of the remaining nodes answer")
         .attempted(attempted)

@@ -63,7 +63,7 @@ public final class CatalogRecovery {
    * @param without hosts that are not trusted, even if they answer or lead
    * @param export a file from 'catalog export'
    */
-  public record Request(Set<String> lost, Set<String> without, Optional<Path> export) {}
+  public record Options(Set<String> lost, Set<String> without, Optional<Path> export) {}
 
   /**
    * What a recovery would do.
@@ -87,22 +87,22 @@ public final class CatalogRecovery {
    * @throws BackstayException {@code wrong-state} while a leader answers, or if a silent node was
    *     not named as lost
    */
-  public Plan plan(Request request) throws BackstayException, IOException, InterruptedException {
+  public Plan plan(Options options) throws BackstayException, IOException, InterruptedException {
     GroupFile group = requireFirstHost();
-    ServerRpc servers = local.connection().servers(group);
+    ServerRpc servers = local.connection().serverRpc(group);
     Optional<CatalogView> view = view(servers);
     Membership known = view.map(CatalogView::membership).orElse(Membership.UNKNOWN);
     List<ServerRecord> others =
-        known.nodes().stream().filter(node -> !group.hasServer(node.name())).toList();
-    requireHosts(request, known, group);
+        known.catalogNodes().stream().filter(node -> !group.hasLocalServer(node.name())).toList();
+    requireHosts(options, known, group);
     Map<String, NodeInfo> nodes = new TreeMap<>(local.client(group).catalog().describeNode(known));
-    if (request.without().isEmpty()) requireNoLeader(nodes.values());
-    requireNamed(request, others, nodes);
+    if (options.without().isEmpty()) requireNoLeader(nodes.values());
+    requireNamed(options, others, nodes);
 
     List<ServerRecord> trusted =
         known.servers().stream()
             .filter(server ->
-                !group.hasServer(server.name()) && !request.without().contains(server.host()))
+                !group.hasLocalServer(server.name()) && !options.without().contains(server.host()))
             .toList();
     Map<String, CatalogCopy> copies =
         new TreeMap<>(new CatalogCopyFetcher(env).queryCopies(servers, trusted));
@@ -110,8 +110,8 @@ public final class CatalogRecovery {
     new CatalogCopyFinder(local.layout(), group.group())
         .newestVerified()
         .ifPresent(storedCopy -> copies.put(storedCopy.file().toString(), storedCopy.copy()));
-    if (request.export().isPresent())
-      copies.put(request.export().get().toString(), read(request.export().get(), group));
+    if (options.export().isPresent())
+      copies.put(options.export().get().toString(), read(options.export().get(), group));
     List<CatalogCopy> proven = CatalogCopyFinder.filterVerified(copies.values(), authority(group));
     // A rehearsal has higher revisions than the group itself.
     Optional<Map.Entry<String, CatalogCopy>> newest =
@@ -120,7 +120,7 @@ public final class CatalogRecovery {
             .filter(entry ->
                 view.isEmpty()
                     || mark(entry).history().id().equals(view.get().version().history().id())
-                    || group.hasServer(entry.getKey())
+                    || group.hasLocalServer(entry.getKey())
                         && mark(entry).includes(view.get().version()))
             .max(
                 Comparator.comparingLong(
@@ -134,14 +134,14 @@ public final class CatalogRecovery {
             view,
             others.stream()
                 .filter(node ->
-                    !nodes.containsKey(node.name()) || request.without().contains(node.host()))
+                    !nodes.containsKey(node.name()) || options.without().contains(node.host()))
                 .map(ServerRecord::host)
                 .toList()),
         others.stream().map(ServerRecord::host).toList(),
         newest.map(Map.Entry::getValue),
         known.servers().stream()
             .filter(server ->
-                server.role() == Role.CATALOG && request.without().contains(server.host()))
+                server.role() == Role.CATALOG && options.without().contains(server.host()))
             .map(ServerRecord::name)
             .toList());
   }
@@ -188,7 +188,7 @@ public final class CatalogRecovery {
       throws IOException {
     record Log(String node, long term, long index) {}
     List<Log> logs = new ArrayList<>();
-    String own = group.firstCatalogNode().name();
+    String own = group.firstHostNode().name();
     try {
       Optional<CatalogCopy> copy =
           new CatalogLossHandler(local.layout(), group).exportLocalState(env.now());
@@ -237,12 +237,12 @@ public final class CatalogRecovery {
         .attempted("recover the catalog")
         .next(
             "run the command on %s. If that host is lost, first run this on a surviving host, preferably one with a node: backstay kit restore"
-                .formatted(group.firstCatalogNode().addressHost()));
+                .formatted(group.firstHostNode().addressHost()));
   }
 
-  private static void requireHosts(Request request, Membership known, GroupFile group)
+  private static void requireHosts(Options options, Membership known, GroupFile group)
       throws BackstayException {
-    for (String host : Stream.concat(request.lost().stream(), request.without().stream()).toList())
+    for (String host : Stream.concat(options.lost().stream(), options.without().stream()).toList())
       if (host.equals(group.host())
           || !known.servers().isEmpty()
               && known.servers().stream().noneMatch(server -> server.host().equals(host)))
@@ -267,15 +267,15 @@ public final class CatalogRecovery {
 
   /** Two silent nodes may be a working majority on the other side of a network failure. */
   private static void requireNamed(
-      Request request, List<ServerRecord> others, Map<String, NodeInfo> nodes)
+      Options options, List<ServerRecord> others, Map<String, NodeInfo> nodes)
       throws BackstayException {
     List<String> unreachable =
         others.stream()
             .filter(node -> !nodes.containsKey(node.name()))
             .map(ServerRecord::host)
-            .filter(host -> !request.without().contains(host))
+            .filter(host -> !options.without().contains(host))
             .toList();
-    if (request.lost().containsAll(unreachable)) return;
+    if (options.lost().containsAll(unreachable)) return;
     throw ErrorCode.WRONG_STATE
         .exception("some nodes do not answer, and may still be running")
         .attempted("recover the catalog")
@@ -306,7 +306,7 @@ public final class CatalogRecovery {
     local.controller().up(GroupOptions.DEFAULT, local.connection(), onProgress);
     // The records of lost nodes stay, so that those can connect and learn that they were replaced.
     for (String node : plan.distrusted())
-      local.connection().servers(group).send(ServerRpc.CATALOG, new Command.RemoveServer(node));
+      local.connection().serverRpc(group).send(ServerRpc.CATALOG, new Command.RemoveServer(node));
     if (plan.copy().isPresent()) return List.of();
     GroupClient client = local.client(group);
     List<String> adopted = new ArrayList<>();

@@ -11,7 +11,7 @@ import io.backstay.host.kit.RecoveryKit;
 import io.backstay.host.supervisor.GroupController;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
-import io.backstay.model.NodeList;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.SignedContent;
@@ -62,12 +62,12 @@ public final class CredentialDistributor {
               Bytes.of(
                   RecoveryKit.of(layout.directory(), env.now()).encrypt(key.get(), env.random())));
     Optional<SignedContent> operators = new OperatorStore(layout).readSigned();
-    ServerRpc servers = connection.servers(group);
+    ServerRpc servers = connection.serverRpc(group);
     for (ServerRecord server : servers.catalog().servers()) {
       try {
         if (operators.isPresent())
           send(servers, server, new Command.ChangeOperators(operators.get()));
-        if (group.hasServer(server.name())) continue;
+        if (group.hasLocalServer(server.name())) continue;
         Optional<X509Certificate> next =
             authority.reissueIfDue(connection.fetchCertificate(group, server));
         if (next.isPresent())
@@ -98,7 +98,7 @@ public final class CredentialDistributor {
             .catalog()
             .nodes()
             .flatMap(list -> list.node(node.name()))
-            .map(NodeList.Node::temporalKey);
+            .map(CatalogNodeList.Node::temporalKey);
     Optional<Bytes> pem =
         servers
             .query(node.name(), new Command.DescribeNode(true), NodeInfo.class)

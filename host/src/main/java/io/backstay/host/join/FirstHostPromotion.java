@@ -10,8 +10,8 @@ import io.backstay.host.kit.KitKey;
 import io.backstay.host.kit.RecoveryKit;
 import io.backstay.host.supervisor.GroupController;
 import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.NodeList;
 import io.backstay.model.ServerRecord;
 import io.backstay.platform.Env;
 import io.backstay.server.CatalogCopy;
@@ -46,7 +46,8 @@ public final class FirstHostPromotion {
 
   /** Whether this host has a node, and is not the first host. */
   public static boolean isPossible(GroupLayout layout) throws IOException {
-    return FirstHostTakeover.isPossible(layout) && GroupFile.read(layout).localNode().isPresent();
+    return FirstHostTakeover.isPossible(layout)
+        && GroupFile.read(layout).localCatalogNode().isPresent();
   }
 
   /**
@@ -68,9 +69,10 @@ public final class FirstHostPromotion {
     Optional<ServerRecord> other =
         known
             .firstHostNode()
-            .or(() -> Optional.of(joined.firstCatalogNode()))
-            .filter(node -> !joined.hasServer(node.name()));
-    if (other.isPresent()) FirstHostTakeover.requireLost(joined.withFirstNode(other.get()));
+            .or(() -> Optional.of(joined.firstHostNode()))
+            .filter(node -> !joined.hasLocalServer(node.name()));
+    if (other.isPresent())
+      FirstHostTakeover.requireFirstHostLost(joined.withFirstHostNode(other.get()));
 
     List<String> names =
         kit.files().keySet().stream()
@@ -80,10 +82,10 @@ public final class FirstHostPromotion {
             .toList();
     int files = kit.restore(layout.directory(), names).size();
     key.write(layout.directory());
-    boolean hasLeader = claim(joined, known.list().map(NodeList::authority));
+    boolean hasLeader = claim(joined, known.list().map(CatalogNodeList::authority));
 
     GroupFile former = Cbor.jsonMapper().readValue(kit.files().get("group.json"), GroupFile.class);
-    processes.join(
+    processes.prepareJoin(
         joined.asSuccessorOf(
             former, known.servers().stream().map(ServerRecord::name).collect(Collectors.toSet())),
         onProgress);
@@ -101,9 +103,9 @@ public final class FirstHostPromotion {
    */
   private boolean claim(GroupFile group, Optional<String> lost)
       throws IOException, InterruptedException, BackstayException {
-    String own = group.localNode().orElseThrow().name();
+    String own = group.localCatalogNode().orElseThrow().name();
     try (GroupConnection connection = new GroupConnection(layout, env)) {
-      ServerRpc servers = connection.servers(group);
+      ServerRpc servers = connection.serverRpc(group);
       servers.catalog();
       new NodeListEditor(layout, group)
           .update(

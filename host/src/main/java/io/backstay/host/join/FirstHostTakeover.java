@@ -69,7 +69,7 @@ public final class FirstHostTakeover {
   public int run(KitKey key, GroupController.Connector connection, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     GroupFile joined = GroupFile.read(layout);
-    requireLost(joined);
+    requireFirstHostLost(joined);
     requireNoNode(joined);
     GroupFile lost = Cbor.jsonMapper().readValue(kit.files().get(GROUP), GroupFile.class);
     try (var _ = claim(joined, lost)) {
@@ -87,10 +87,10 @@ public final class FirstHostTakeover {
     for (CatalogCopyFinder.StoredCopy copy :
         new CatalogCopyFinder(layout, joined.group()).newest().stream().toList())
       copy.copy().records().servers().forEach(server -> others.add(server.addressHost()));
-    others.removeAll(List.of(own, joined.firstCatalogNode().addressHost()));
+    others.removeAll(List.of(own, joined.firstHostNode().addressHost()));
     int port = lost.hosts().orElseThrow().invitationPort();
     return TakeoverLock.acquire(
-        own, others, port, GroupFile.parsePort(joined.firstCatalogNode().address()), env);
+        own, others, port, GroupFile.parsePort(joined.firstHostNode().address()), env);
   }
 
   /** The other lost servers start only when an operator confirms that their files are gone. */
@@ -98,7 +98,7 @@ public final class FirstHostTakeover {
       throws IOException, InterruptedException, BackstayException {
     CatalogLossHandler catalog = new CatalogLossHandler(layout, GroupFile.read(layout));
     if (catalog.detectLoss().isPresent() || catalog.exportLocalState(env.now()).isEmpty())
-      catalog.beginHistoryFromNewest();
+      catalog.beginHistoryFromNewestCopy();
     try {
       processes.up(GroupOptions.DEFAULT, connection, onProgress);
     } catch (BackstayException e) {
@@ -110,7 +110,7 @@ public final class FirstHostTakeover {
   private int convert(GroupFile joined, GroupFile lost, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     GroupFile here = lost.takenOverBy(joined);
-    onProgress.accept("this host is taking over from " + joined.firstCatalogNode().addressHost());
+    onProgress.accept("this host is taking over from " + joined.firstHostNode().addressHost());
     processes.down(onProgress); // the servers must switch to a different catalog
     List<String> missing =
         kit.files().keySet().stream()
@@ -125,17 +125,17 @@ public final class FirstHostTakeover {
       // The certificate authority is now on this host.
       Files.deleteIfExists(layout.serverDirectory(server.name()).resolve(OperatorKeyStore.FILE));
     }
-    AtomicFiles.replace(layout.formerHostFile(), lost.host().getBytes(StandardCharsets.UTF_8));
+    AtomicFiles.replace(layout.formerHostNameFile(), lost.host().getBytes(StandardCharsets.UTF_8));
     here.write(layout);
     return restored.size() + 1;
   }
 
-  static void requireLost(GroupFile joined) throws BackstayException {
-    String catalog = joined.firstCatalogNode().address();
+  static void requireFirstHostLost(GroupFile joined) throws BackstayException {
+    String catalog = joined.firstHostNode().address();
     if (!GroupConnection.isListening(catalog)) return;
     throw ErrorCode.WRONG_STATE
         .exception("the first host of the group is still running")
-        .attempted("take over from " + joined.firstCatalogNode().addressHost())
+        .attempted("take over from " + joined.firstHostNode().addressHost())
         .found("a process is listening at " + catalog)
         .next("to replace that host, shut it down permanently first");
   }
@@ -144,12 +144,12 @@ public final class FirstHostTakeover {
   private void requireNoNode(GroupFile joined) throws IOException, BackstayException {
     for (CatalogCopyFinder.StoredCopy copy :
         new CatalogCopyFinder(layout, joined.group()).newest().stream().toList())
-      for (ServerRecord node : copy.copy().records().membership().nodes())
-        if (!node.name().equals(joined.firstCatalogNode().name())
+      for (ServerRecord node : copy.copy().records().membership().catalogNodes())
+        if (!node.name().equals(joined.firstHostNode().name())
             && GroupConnection.isListening(node.address()))
           throw ErrorCode.WRONG_STATE
               .exception("a host with a catalog node is still running")
-              .attempted("take over from " + joined.firstCatalogNode().addressHost())
+              .attempted("take over from " + joined.firstHostNode().addressHost())
               .found("%s answers at %s".formatted(node.name(), node.address()))
               .next("ssh %s backstay kit restore".formatted(node.addressHost()));
   }
@@ -157,7 +157,7 @@ public final class FirstHostTakeover {
   private String formerDirectory(GroupFile lost) throws IOException {
     JsonNode catalog =
         Cbor.jsonMapper()
-            .readTree(kit.files().get(CONFIGS + lost.firstCatalogNode().name() + ".json"));
+            .readTree(kit.files().get(CONFIGS + lost.firstHostNode().name() + ".json"));
     return GroupLayout.ofServer(catalog.path("directory").asText())
         .orElseThrow()
         .directory()
@@ -179,7 +179,7 @@ public final class FirstHostTakeover {
       HostNetworkConfig hosts = here.hosts().orElseThrow();
       content.put("host", here.host());
       content.put("listen", hosts.listenAddress(server.get().address()));
-      content.put("catalog", here.firstCatalogNode().address());
+      content.put("catalog", here.firstHostNode().address());
     }
     AtomicFiles.replace(
         file,

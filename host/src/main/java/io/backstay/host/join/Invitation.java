@@ -105,7 +105,7 @@ public record Invitation(
     return now.isBefore(until);
   }
 
-  Invitation boundTo(String shown) {
+  Invitation withBoundKey(String shown) {
     return new Invitation(host, address, servers, labels, secret, until, Optional.of(shown));
   }
 

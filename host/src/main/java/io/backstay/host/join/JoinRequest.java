@@ -13,7 +13,7 @@ import java.util.TreeMap;
  *     adds them to the catalog
  */
 public record JoinRequest(
-    String host, String secret, SortedMap<String, Server> servers, boolean serving) {
+    String host, String secret, SortedMap<String, JoiningServer> servers, boolean serving) {
   public JoinRequest {
     Names.requireValidNew("host", host);
     servers = new TreeMap<>(servers);
@@ -25,18 +25,18 @@ public record JoinRequest(
    * @param port port on which the server listens for other servers
    * @param metricsPort metrics port, on loopback
    */
-  public record Server(
+  public record JoiningServer(
       String request,
       int port,
       int metricsPort,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<NodeKeys> node) {}
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<NodeCertificateRequests> node) {}
 
   /**
    * The further PKCS#10 requests of a catalog node, in base64.
    *
    * @param temporal for the Temporal server on the node's host
    */
-  public record NodeKeys(String signing, String temporal) {}
+  public record NodeCertificateRequests(String signing, String temporal) {}
 
   public JoinRequest asServing() {
     return new JoinRequest(host, secret, servers, true);

@@ -13,9 +13,9 @@ import io.backstay.host.kit.KitKey;
 import io.backstay.host.kit.RecoveryKit;
 import io.backstay.host.supervisor.GroupController;
 import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.model.NodeList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.net.HostPort;
@@ -70,7 +70,7 @@ public final class JoinService {
     GroupFile group = GroupFile.read(layout);
     HostNetworkConfig hosts = group.hosts().orElseThrow();
     Path certificates = layout.certificatesDirectory();
-    String catalog = group.firstCatalogNode().name();
+    String catalog = group.firstHostNode().name();
     try (JoinListener listener =
         new JoinListener(
             new HostPort(hosts.listen(), hosts.invitationPort()),
@@ -117,7 +117,7 @@ public final class JoinService {
     }
     Map<String, String> unreached = unreachableServers(group, own);
     if (unreached.isEmpty()) {
-      ServerRpc servers = connection.servers(group);
+      ServerRpc servers = connection.serverRpc(group);
       for (ServerRecord server : own)
         write(servers, server.withKey(PeerUri.keyHash(keys.get(server.name()))));
       for (ServerRecord node : own)
@@ -125,13 +125,13 @@ public final class JoinService {
           new NodeListEditor(layout, group)
               .enrol(
                   servers,
-                  new NodeList.Node(
+                  new CatalogNodeList.Node(
                       node.name(),
                       true,
                       PeerUri.keyHash(keys.get(node.name() + SIGNING)),
                       PeerUri.keyHash(keys.get(ProcessSpec.TEMPORAL))));
       // Cache the catalog, so that this host can find its successor after a takeover.
-      connection.servers(group).catalog();
+      connection.serverRpc(group).catalog();
       invitation.withGracePeriod(env.now()).write(layout);
       LOG.info("{} joined with {}", invitation.host(), keys.keySet());
     }
@@ -165,7 +165,7 @@ public final class JoinService {
     for (var server : request.servers().entrySet()) {
       keys.put(server.getKey(), key(server.getValue().request()));
       if (invitation.servers().get(server.getKey()) != Role.CATALOG) continue;
-      JoinRequest.NodeKeys node =
+      JoinRequest.NodeCertificateRequests node =
           server
               .getValue()
               .node()
@@ -186,7 +186,7 @@ public final class JoinService {
     if (name.equals(ProcessSpec.TEMPORAL))
       return authority.certify(name, Role.OPERATOR, key, TemporalClientConfig.SERVER_NAME);
     if (name.endsWith(SIGNING))
-      return authority.certifySigning(name.substring(0, name.length() - SIGNING.length()), key);
+      return authority.certifySigningKey(name.substring(0, name.length() - SIGNING.length()), key);
     return authority.certify(name, invitation.servers().get(name), key, invitation.address());
   }
 
@@ -199,7 +199,7 @@ public final class JoinService {
         JoinChannel.sha256(
             keys.values().stream().map(PublicKey::getEncoded).toArray(byte[][]::new));
     if (invitation.key().isEmpty()) {
-      Invitation bound = invitation.boundTo(shown);
+      Invitation bound = invitation.withBoundKey(shown);
       bound.write(layout);
       return bound;
     }
@@ -216,7 +216,7 @@ public final class JoinService {
   private static List<ServerRecord> records(Invitation invitation, JoinRequest request) {
     List<ServerRecord> records = new ArrayList<>();
     for (Map.Entry<String, Role> server : invitation.servers().entrySet()) {
-      JoinRequest.Server ports = request.servers().get(server.getKey());
+      JoinRequest.JoiningServer ports = request.servers().get(server.getKey());
       records.add(
           new ServerRecord(
                   server.getKey(),
@@ -246,18 +246,18 @@ public final class JoinService {
         group.test(),
         text(Pem.encode(authority.certificate())),
         group.temporal().cluster().isPresent()
-            ? Optional.of(Files.readString(layout.clusterCaFile()))
+            ? Optional.of(Files.readString(layout.temporalClusterCaFile()))
             : Optional.empty(),
-        group.firstCatalogNode(),
+        group.firstHostNode(),
         certificates,
         own,
-        connection.servers(group).catalog().servers().stream()
+        connection.serverRpc(group).catalog().servers().stream()
             .filter(server -> !keys.containsKey(server.name()))
             .toList(),
         Base64.getEncoder()
             .encodeToString(
                 RecoveryKit.of(layout.directory(), env.now()).encrypt(kitKey, env.random())),
-        OperatorKeyStore.linesOf(new OperatorStore(layout).list(group.group())));
+        OperatorKeyStore.toKeyFileLines(new OperatorStore(layout).list(group.group())));
   }
 
   private static String text(byte[] pem) {

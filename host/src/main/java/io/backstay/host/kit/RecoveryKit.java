@@ -105,13 +105,13 @@ public record RecoveryKit(Instant createdAt, SortedMap<String, byte[]> files) {
   }
 
   /** Checks the signatures of the kit's group. */
-  public SignatureVerifier authority() throws IOException {
+  public SignatureVerifier signatureVerifier() throws IOException {
     return new SignatureVerifier(
         groupId(), Pem.parseCertificate(files.get("ca/ca.crt"), "the recovery kit"));
   }
 
   /** The catalog's records at the time the kit was created. Their revision is the kit's version. */
-  public Optional<CatalogCopy> catalog() {
+  public Optional<CatalogCopy> catalogCopy() {
     return Optional.ofNullable(files.get(CATALOG_COPY))
         .flatMap(file -> CatalogCopy.read(file, "a recovery kit"));
   }

@@ -46,7 +46,7 @@ public final class CatalogLossHandler {
     this.layout = layout;
     this.group = group;
     this.copies = new CatalogCopyFinder(layout, group.group());
-    this.name = group.localNode().orElseGet(group::firstCatalogNode).name();
+    this.name = group.localCatalogNode().orElseGet(group::firstHostNode).name();
   }
 
   /**
@@ -68,7 +68,7 @@ public final class CatalogLossHandler {
 
   /** Empty if nothing is lost, if the group is new, or if another host runs the catalog. */
   public Optional<Loss> checkFiles() throws IOException {
-    if (!group.hasServer(name)) return Optional.empty();
+    if (!group.hasLocalServer(name)) return Optional.empty();
     Optional<ErrorInfo> unsupported = new ServerDirectoryCheck(layout, name).checkFormat();
     if (unsupported.isPresent()) return unsupported.map(CatalogLossHandler::loss);
     Path kept = directory();
@@ -80,7 +80,7 @@ public final class CatalogLossHandler {
               && CatalogService.existsIn(FileDirectory.openOrCreate(kept), group.group());
       if (exists)
         return detectRollback(
-            CatalogService.readMark(FileDirectory.openOrCreate(kept), group.group()));
+            CatalogService.readCatalogVersion(FileDirectory.openOrCreate(kept), group.group()));
     } catch (UnsupportedFormatException e) {
       return Optional.of(loss(e.error()));
     } catch (IOException e) {
@@ -117,9 +117,9 @@ public final class CatalogLossHandler {
   }
 
   /** Call before the node starts, so that an empty one does not begin a catalog of its own. */
-  public void prepare() throws IOException {
+  public void prepareNodeStart() throws IOException {
     if (new ServerDirectoryCheck(layout, name).checkFormat().isPresent()) return;
-    if (group.hasServer(name)
+    if (group.hasLocalServer(name)
         && isEmpty()
         && isReplicated()
         && new ServerDirectoryCheck(layout, name).check().isEmpty()) createEmpty();
@@ -137,7 +137,8 @@ public final class CatalogLossHandler {
   /** A catalog with stale files would reuse epochs. */
   private Optional<Loss> detectRollback(Optional<CatalogVersion> files) throws IOException {
     if (files.isEmpty()) return Optional.empty();
-    Optional<CatalogVersion> newest = copies.newest().map(CatalogCopyFinder.StoredCopy::mark);
+    Optional<CatalogVersion> newest =
+        copies.newest().map(CatalogCopyFinder.StoredCopy::catalogVersion);
     return newest
         .filter(copy -> !files.get().includes(copy))
         .map(copy ->
@@ -174,14 +175,14 @@ public final class CatalogLossHandler {
           .exception("the files of %s still exist".formatted(name))
           .attempted(attempted)
           .next("backstay up");
-    if (!isReplicated()) return beginHistoryFromNewest();
+    if (!isReplicated()) return beginHistoryFromNewestCopy();
     if (Files.exists(directory())) quarantine(directory());
     createEmpty();
     return Optional.empty();
   }
 
   /** Begins a new history from the newest copy on this host. See {@link #replaceLostFiles}. */
-  public Optional<Instant> beginHistoryFromNewest() throws IOException, BackstayException {
+  public Optional<Instant> beginHistoryFromNewestCopy() throws IOException, BackstayException {
     String attempted = "start %s from a copy of its data".formatted(name);
     List<Path> files = copies.files();
     Optional<CatalogCopyFinder.StoredCopy> newest = copies.newestVerified();
@@ -267,7 +268,7 @@ public final class CatalogLossHandler {
     Optional<CatalogCopy> copy = exportLocalState(now);
     if (copy.isPresent()) beginHistoryFrom(copy);
     // An empty node would try to join the original.
-    else if (isReplicated()) beginHistoryFromNewest();
+    else if (isReplicated()) beginHistoryFromNewestCopy();
   }
 
   private Path directory() {

@@ -40,7 +40,7 @@ final class CertificateRenewer {
     Instant now = env.now();
     if (now.isBefore(due)) return;
     try {
-      Optional<DirectoryLock> change = DirectoryLock.tryAcquire(layout.changeLock());
+      Optional<DirectoryLock> change = DirectoryLock.tryAcquire(layout.startStopLockFile());
       if (change.isEmpty()) return; // Another command may be writing the certificates.
       try (DirectoryLock held = change.get()) {
         new GroupSetup(layout, env).issueCertificates(group);

@@ -6,13 +6,13 @@ import io.backstay.device.AtomicFiles;
 import io.backstay.device.DirectoryOwnerCheck;
 import io.backstay.device.ProgramRunner;
 import io.backstay.host.attach.AttachmentRegistry;
+import io.backstay.host.group.CertificateExpiryCheck;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupFilesChecker;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.GroupRelocationCheck;
 import io.backstay.host.group.GroupSetup;
-import io.backstay.host.group.HostCertificates;
 import io.backstay.host.group.NodeListEditor;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.host.group.ProcessSpec;
@@ -21,12 +21,12 @@ import io.backstay.host.group.ServerNameAllocator;
 import io.backstay.host.group.SystemdSlices;
 import io.backstay.host.group.TemporalServerSetup;
 import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogNodeList;
+import io.backstay.model.ConsoleEndpoint;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.model.NodeList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.WebAddress;
 import io.backstay.pki.CertificateFiles;
 import io.backstay.platform.Env;
 import io.backstay.server.CatalogCopy;
@@ -73,12 +73,12 @@ public final class GroupController {
 
   /** Connects to the group's servers and to Temporal, once the operator's certificate exists. */
   public interface Connector {
-    ServerRpc servers(GroupFile group) throws IOException;
+    ServerRpc serverRpc(GroupFile group) throws IOException;
 
     /**
      * @throws UnreachableException if nothing is listening at Temporal's address
      */
-    TemporalRunClient runs(GroupFile group) throws UnreachableException;
+    TemporalRunClient runClient(GroupFile group) throws UnreachableException;
 
     /**
      * Connects to a server at its address, even if it is not in the catalog.
@@ -120,12 +120,12 @@ public final class GroupController {
       // The old supervisor knows only the existing servers. Stop it before the group changes, so
       // that no supervisor ever manages fewer servers than the group has. The servers keep running.
       if (setup.wouldAddServers(options) || isSupervisorOld()) stopSupervisor(onProgress);
-      Map<String, WebAddress> consoles =
+      Map<String, ConsoleEndpoint> consoles =
           layout.exists() ? GroupFile.read(layout).consoles() : Map.of();
       GroupFile group = setup.create(options);
       stopMovedGateways(consoles, group, onProgress);
-      new HostCertificates(layout, group).requireValid(env.now());
-      new CatalogLossHandler(layout, group).prepare();
+      new CertificateExpiryCheck(layout, group).requireValid(env.now());
+      new CatalogLossHandler(layout, group).prepareNodeStart();
       Optional<CatalogLossHandler.Loss> lost = new CatalogLossHandler(layout, group).detectLoss();
       if (lost.isPresent()) {
         // Applications need their disks even without a catalog, which the supervisor leaves
@@ -160,7 +160,7 @@ public final class GroupController {
 
   /** The supervisor restarts them at their new addresses. */
   private void stopMovedGateways(
-      Map<String, WebAddress> before, GroupFile group, Consumer<String> onProgress)
+      Map<String, ConsoleEndpoint> before, GroupFile group, Consumer<String> onProgress)
       throws InterruptedException {
     List<String> moved =
         before.keySet().stream()
@@ -202,7 +202,7 @@ public final class GroupController {
         .found("the directory contains only an operator's keys, and no servers")
         .next(
             "start the servers on their hosts, for example: ssh %s backstay up"
-                .formatted(group.firstCatalogNode().addressHost()));
+                .formatted(group.firstHostNode().addressHost()));
   }
 
   /**
@@ -243,7 +243,7 @@ public final class GroupController {
     try (DirectoryLock change = acquireChangeLock(onProgress);
         GroupSetup setup = new GroupSetup(layout, env)) {
       GroupFile group = setup.create(GroupOptions.DEFAULT.withAddress(address));
-      seedCatalog(group, connector.servers(group));
+      seedCatalog(group, connector.serverRpc(group));
       // The supervisor restarts the workers, which read Temporal's address only at startup.
       List<String> workers = group.servers(Role.WORKER).stream().map(ServerRecord::name).toList();
       new ProcessStopper(processes, env).stopInOrder(workers, onProgress);
@@ -258,7 +258,7 @@ public final class GroupController {
    *
    * @param joined the group file, listing all of this host's servers
    */
-  public void join(GroupFile joined, Consumer<String> onProgress)
+  public void prepareJoin(GroupFile joined, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     try (DirectoryLock change = acquireChangeLock(onProgress)) {
       stopSupervisor(onProgress); // The next supervisor will manage all servers.
@@ -268,7 +268,7 @@ public final class GroupController {
           .stopInOrder(
               former.stream()
                   .map(ServerRecord::name)
-                  .filter(name -> !joined.hasServer(name))
+                  .filter(name -> !joined.hasLocalServer(name))
                   .toList(),
               onProgress);
       joined.write(layout);
@@ -287,13 +287,13 @@ public final class GroupController {
     try (DirectoryLock change = acquireChangeLock(onProgress)) {
       GroupFile group = GroupFile.read(layout);
       ServerNameAllocator nameAllocator =
-          new ServerNameAllocator(group.servers(), group.reservedNames());
+          new ServerNameAllocator(group.servers(), group.reservedServerNames());
       Map<String, Role> named = new TreeMap<>();
       requested.forEach((role, count) ->
           nameAllocator
               .allocate(role, count)
               .forEach(planned -> named.put(planned.name(), planned.role())));
-      group.with(group.hosts().orElseThrow().withAssignedNames(named.keySet())).write(layout);
+      group.with(group.hosts().orElseThrow().withAssignedServerNames(named.keySet())).write(layout);
       return named;
     }
   }
@@ -326,7 +326,7 @@ public final class GroupController {
       stop.stopInOrder(
           group.servers(Role.WORKER).stream().map(ServerRecord::name).toList(), onProgress);
       if (group.temporal().embedded()) stop.stopInOrder(List.of(ProcessSpec.TEMPORAL), onProgress);
-      AtomicFiles.replace(layout.clusterCaFile(), authority);
+      AtomicFiles.replace(layout.temporalClusterCaFile(), authority);
       group.with(place).write(layout);
     }
   }
@@ -339,7 +339,7 @@ public final class GroupController {
     try (DirectoryLock change = acquireChangeLock(onProgress)) {
       GroupFile group = GroupFile.read(layout);
       stopSupervisor(onProgress);
-      kill(group.firstCatalogNode().name());
+      killProcess(group.firstHostNode().name());
       new CatalogLossHandler(layout, group).beginHistoryFrom(copy);
     }
   }
@@ -360,7 +360,7 @@ public final class GroupController {
   /** Does not wait for a server that 'backstay drill' stopped. */
   private Set<String> stoppedByTest(Consumer<String> onProgress) throws IOException {
     Set<String> stopped = new TreeSet<>();
-    for (SimulatedFailure failure : layout.simulatedFailures().activeAt(env.now())) {
+    for (SimulatedFailure failure : layout.simulatedFailureStore().activeAt(env.now())) {
       if (failure.kind() != SimulatedFailure.Kind.SERVER) continue;
       onProgress.accept(
           "%s until %s, simulated by 'backstay drill'"
@@ -375,7 +375,7 @@ public final class GroupController {
     long deadline = env.nanoTime() + CHANGE_LOCK_TIMEOUT.toNanos();
     boolean output = false;
     while (true) {
-      Optional<DirectoryLock> lock = DirectoryLock.tryAcquire(layout.changeLock());
+      Optional<DirectoryLock> lock = DirectoryLock.tryAcquire(layout.startStopLockFile());
       if (lock.isPresent()) return lock.get();
       if (!output)
         onProgress.accept(
@@ -391,7 +391,7 @@ public final class GroupController {
         .exception("another backstay process is starting or stopping this group")
         .attempted("start or stop the group in " + layout.directory())
         .found(
-            layout.changeLock()
+            layout.startStopLockFile()
                 + " has been locked for "
                 + CHANGE_LOCK_TIMEOUT.toMinutes()
                 + " minutes")
@@ -410,14 +410,14 @@ public final class GroupController {
                     ProcessSpec.SUPERVISOR,
                     ProcessSpec.supervisor(layout, launch, ownerPid).command()),
             layout.directory(),
-            layout.outputFile(ProcessSpec.SUPERVISOR));
+            layout.processOutputFile(ProcessSpec.SUPERVISOR));
     while (!isSupervised()) {
       if (!process.isAlive() || env.nanoTime() - deadline > 0) {
         throw ErrorCode.OTHER
             .exception("the supervisor did not start")
             .attempted("start the supervisor for " + layout.directory())
             .found(process.isAlive() ? "the supervisor is not ready" : "it exited immediately")
-            .next("see " + layout.outputFile(ProcessSpec.SUPERVISOR));
+            .next("see " + layout.processOutputFile(ProcessSpec.SUPERVISOR));
       }
       env.sleep(POLL_INTERVAL);
     }
@@ -447,7 +447,7 @@ public final class GroupController {
 
   /** Checks the lock, which only a running supervisor holds. */
   private boolean isSupervised() throws IOException {
-    Optional<DirectoryLock> lock = DirectoryLock.tryAcquire(layout.supervisorLock());
+    Optional<DirectoryLock> lock = DirectoryLock.tryAcquire(layout.supervisorLockFile());
     if (lock.isPresent()) lock.get().close();
     return lock.isEmpty();
   }
@@ -465,7 +465,7 @@ public final class GroupController {
       ReadinessWaiter.awaitReachable(layout, started, connector, env, onProgress);
       return;
     }
-    ServerRpc servers = connector.servers(group);
+    ServerRpc servers = connector.serverRpc(group);
     if (new CatalogLossHandler(layout, group).usesRaft()) {
       ReadinessWaiter.awaitReachable(layout, started, connector, env, onProgress);
       try {
@@ -477,11 +477,12 @@ public final class GroupController {
       return;
     }
     ReadinessWaiter readiness =
-        new ReadinessWaiter(layout, started, servers, () -> connector.runs(group), env);
+        new ReadinessWaiter(layout, started, servers, () -> connector.runClient(group), env);
     readiness.awaitServers(role -> role == Role.CATALOG, onProgress);
     seedCatalog(group, servers);
     readiness.awaitServers(role -> role != Role.CATALOG && role != Role.WORKER, onProgress);
-    readiness.awaitTemporal(NodeListEditor.readMembership(servers).generation(), onProgress);
+    readiness.awaitTemporal(
+        NodeListEditor.readMembership(servers).activeHostGeneration(), onProgress);
     readiness.awaitServers(role -> role == Role.WORKER, onProgress);
     readiness.awaitWorkerPolling(ignored -> {});
   }
@@ -495,12 +496,12 @@ public final class GroupController {
     servers.catalog(); // The catalog may have begun a new history, with other nodes.
     Reply.CatalogRecords records =
         servers.query(ServerRpc.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class);
-    Optional<NodeList> nodes = records.membership().list();
+    Optional<CatalogNodeList> nodes = records.membership().list();
     // Another host has become the first one, and may have replaced this host's servers.
-    if (nodes.filter(list -> !group.hasServer(list.authority())).isPresent()) return;
+    if (nodes.filter(list -> !group.hasLocalServer(list.authority())).isPresent()) return;
     for (Command permission : TakeoverPathApprover.signPermissions(layout, group, records))
       servers.send(ServerRpc.CATALOG, permission);
-    Files.deleteIfExists(layout.formerHostFile());
+    Files.deleteIfExists(layout.formerHostNameFile());
     for (ServerRecord server : group.servers().reversed()) {
       if (group.removed().contains(server.name())) continue;
       Optional<ServerRecord> known = records.server(server.name());
@@ -550,7 +551,8 @@ public final class GroupController {
    * @param servers their names, in any order
    * @throws BackstayException if a server does not stop or does not come back in time
    */
-  public void restart(Collection<String> servers, Connector connector, Consumer<String> onProgress)
+  public void restartServers(
+      Collection<String> servers, Connector connector, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     try (DirectoryLock change = acquireChangeLock(onProgress)) {
       GroupFile group = GroupFile.read(layout);
@@ -578,7 +580,7 @@ public final class GroupController {
             group.servers().stream().filter(record -> record.name().equals(server)).toList());
     ReadinessWaiter readiness =
         new ReadinessWaiter(
-            layout, alone, connector.servers(group), () -> connector.runs(group), env);
+            layout, alone, connector.serverRpc(group), () -> connector.runClient(group), env);
     readiness.awaitServers(_ -> true, onProgress);
     if (!alone.servers(Role.WORKER).isEmpty()) readiness.awaitWorkerPolling(_ -> {});
   }
@@ -607,14 +609,14 @@ public final class GroupController {
   }
 
   /** Kills all the group's processes immediately. Used to clean up after a demo was killed. */
-  public void kill() throws IOException, InterruptedException {
+  public void killProcess() throws IOException, InterruptedException {
     List<String> names = new ArrayList<>(List.of(ProcessSpec.SUPERVISOR));
     if (layout.exists()) names.addAll(ProcessSpec.stopOrder(GroupFile.read(layout)));
-    for (String name : names) kill(name);
+    for (String name : names) killProcess(name);
   }
 
   /** Kills one process. The supervisor restarts it, unless its files are lost or stale. */
-  public void kill(String name) throws IOException, InterruptedException {
+  public void killProcess(String name) throws IOException, InterruptedException {
     ProcessStopper stop = new ProcessStopper(processes, env);
     for (ProcessIdentity process : processes.findAll(name)) stop.kill(process);
   }

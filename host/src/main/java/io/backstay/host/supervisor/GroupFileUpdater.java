@@ -40,7 +40,7 @@ final class GroupFileUpdater {
   }
 
   void poll() throws IOException, InterruptedException {
-    try (DirectoryLock change = DirectoryLock.tryAcquire(layout.changeLock()).orElse(null)) {
+    try (DirectoryLock change = DirectoryLock.tryAcquire(layout.startStopLockFile()).orElse(null)) {
       if (change == null) return;
       GroupFile group = GroupFile.read(layout);
       if (group.isFirstHost() && ActiveHostStatus.read(layout, group).active().isEmpty()) return;
@@ -57,20 +57,20 @@ final class GroupFileUpdater {
     Optional<ServerRecord> first =
         known
             .firstHostNode()
-            .filter(node -> !group.hasServer(node.name()))
+            .filter(node -> !group.hasLocalServer(node.name()))
             .filter(node ->
-                !node.name().equals(group.firstCatalogNode().name())
-                    || !node.address().equals(group.firstCatalogNode().address()));
+                !node.name().equals(group.firstHostNode().name())
+                    || !node.address().equals(group.firstHostNode().address()));
     // Wait until the server record is deleted too, because Raft needs the node until then.
     Optional<String> removed =
         group
-            .localNode()
+            .localCatalogNode()
             .map(ServerRecord::name)
-            .filter(node -> known.hasRetired(node) && known.server(node).isEmpty());
+            .filter(node -> known.isRetiredNode(node) && known.server(node).isEmpty());
     if (first.isPresent()) {
       LOG.info("the first host is now {}, at {}", first.get().host(), first.get().address());
       try (GroupSetup setup = new GroupSetup(layout, env)) {
-        setup.updateFirstNode(group, first.get());
+        setup.updateFirstHostNode(group, first.get());
       }
     } else if (removed.isPresent()) {
       // The supervisor does not restart a server that has no configuration.

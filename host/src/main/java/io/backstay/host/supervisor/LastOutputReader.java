@@ -32,7 +32,7 @@ public final class LastOutputReader {
 
   /** What the process printed last; empty if nothing, or if it has written to its log since. */
   public Optional<String> read(String process) {
-    Path printed = layout.outputFile(process);
+    Path printed = layout.processOutputFile(process);
     try {
       if (isOlder(printed, layout.logFile(process))) return Optional.empty();
       return extractReason(tail(printed));
@@ -44,7 +44,7 @@ public final class LastOutputReader {
   /** Like {@link #read}, but only if the output is not older than {@code startedAt}. */
   Optional<String> readSince(Instant startedAt, String process) {
     try {
-      FileTime output = Files.getLastModifiedTime(layout.outputFile(process));
+      FileTime output = Files.getLastModifiedTime(layout.processOutputFile(process));
       return output.toInstant().isBefore(startedAt) ? Optional.empty() : read(process);
     } catch (IOException e) {
       return Optional.empty();

@@ -24,7 +24,7 @@ final class OutputFileRotator {
   private OutputFileRotator() {}
 
   static void rotate(GroupLayout layout) {
-    Path logs = layout.outputFile(ProcessSpec.SUPERVISOR).getParent();
+    Path logs = layout.processOutputFile(ProcessSpec.SUPERVISOR).getParent();
     if (!Files.isDirectory(logs)) return;
     try (DirectoryStream<Path> files = Files.newDirectoryStream(logs, "*.out")) {
       for (Path file : files) rotate(file);

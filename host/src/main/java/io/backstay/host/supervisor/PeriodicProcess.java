@@ -56,7 +56,7 @@ final class PeriodicProcess {
   }
 
   /** Starts the command at the next check, regardless of when it last started. */
-  void scheduleNow() {
+  void markDue() {
     dueNanos = env.nanoTime();
   }
 
@@ -69,7 +69,8 @@ final class PeriodicProcess {
       command.addAll(arguments);
       command.addAll(List.of("--dir", layout.directory().toString()));
       running =
-          Optional.of(launch.startDetached(command, layout.directory(), layout.outputFile(name)));
+          Optional.of(
+              launch.startDetached(command, layout.directory(), layout.processOutputFile(name)));
     } catch (IOException e) {
       LOG.warn("'backstay {}' did not start: {}", String.join(" ", arguments), e.getMessage());
     }

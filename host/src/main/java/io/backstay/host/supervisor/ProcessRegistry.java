@@ -3,7 +3,7 @@ package io.backstay.host.supervisor;
 import io.backstay.host.group.CrashLog;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.ProcessSpec;
-import io.backstay.host.group.ServerUser;
+import io.backstay.host.group.ServerSystemUser;
 import io.backstay.host.group.Version;
 import java.io.IOException;
 import java.util.List;
@@ -25,7 +25,7 @@ public final class ProcessRegistry {
   }
 
   public Optional<ProcessIdentity> find(String name) {
-    return ProcessIdentity.read(layout.processFile(name))
+    return ProcessIdentity.read(layout.processIdentityFile(name))
         .filter(table::isAlive)
         .or(() -> findByArguments(name).stream().findFirst());
   }
@@ -33,7 +33,7 @@ public final class ProcessRegistry {
   /** All running processes with this name. There are two only if a start was interrupted. */
   List<ProcessIdentity> findAll(String name) {
     return Stream.concat(
-            ProcessIdentity.read(layout.processFile(name)).filter(table::isAlive).stream(),
+            ProcessIdentity.read(layout.processIdentityFile(name)).filter(table::isAlive).stream(),
             findByArguments(name).stream())
         .distinct()
         .toList();
@@ -41,7 +41,7 @@ public final class ProcessRegistry {
 
   private List<ProcessIdentity> findByArguments(String name) {
     return table.findByArguments(
-        ProcessSpec.identifyingArguments(layout, name), ServerUser.of(layout, name));
+        ProcessSpec.identifyingArguments(layout, name), ServerSystemUser.of(layout, name));
   }
 
   /** Whether the process runs the same build as we do, as far as we can tell. */
@@ -62,8 +62,8 @@ public final class ProcessRegistry {
     new CrashLog(layout).clear(name);
   }
 
-  boolean isStuck(ProcessIdentity process) {
-    return table.isStuck(process.pid());
+  boolean isStuckExiting(ProcessIdentity process) {
+    return table.isStuckExiting(process.pid());
   }
 
   boolean isAlive(ProcessIdentity process) {
@@ -72,7 +72,7 @@ public final class ProcessRegistry {
 
   Optional<ProcessIdentity> register(String name, long pid) throws IOException {
     Optional<ProcessIdentity> process = table.find(pid);
-    if (process.isPresent()) process.get().write(layout.processFile(name));
+    if (process.isPresent()) process.get().write(layout.processIdentityFile(name));
     return process;
   }
 }

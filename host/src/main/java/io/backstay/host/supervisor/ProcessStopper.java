@@ -1,6 +1,6 @@
 package io.backstay.host.supervisor;
 
-import io.backstay.client.status.HostInfo;
+import io.backstay.client.status.HostInspection;
 import io.backstay.platform.Env;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -36,14 +36,14 @@ final class ProcessStopper {
     for (String name : names) {
       for (ProcessIdentity process : processes.findAll(name)) {
         if (terminate(process)) onProgress.accept(name + " stopped");
-        else if (processes.isStuck(process))
+        else if (processes.isStuckExiting(process))
           left.add(
               "%s (pid %d): %s; %s"
                   .formatted(
                       name,
                       process.pid(),
-                      HostInfo.LocalProcess.STUCK,
-                      HostInfo.LocalProcess.UNSTICK));
+                      HostInspection.LocalProcess.STUCK,
+                      HostInspection.LocalProcess.UNSTICK));
         else left.add("%s (pid %d)".formatted(name, process.pid()));
       }
       processes.clearCrashes(name);

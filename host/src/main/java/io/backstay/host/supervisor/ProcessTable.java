@@ -46,7 +46,7 @@ public final class ProcessTable {
   }
 
   /** Whether the process is stopped by a signal such as SIGSTOP. */
-  public boolean isStopped(long pid) {
+  public boolean isSuspended(long pid) {
     return hasState(pid, "T");
   }
 
@@ -54,7 +54,7 @@ public final class ProcessTable {
    * Whether the process has exited, but some of its threads have not. A thread cannot end while it
    * waits for a disk.
    */
-  public boolean isStuck(long pid) {
+  public boolean isStuckExiting(long pid) {
     return hasState(pid, "Z") && find(pid).isPresent();
   }
 

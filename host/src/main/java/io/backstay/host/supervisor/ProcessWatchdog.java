@@ -6,7 +6,7 @@ import io.backstay.host.group.CrashLog;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.host.group.ProcessSpec;
-import io.backstay.host.group.ServerUser;
+import io.backstay.host.group.ServerSystemUser;
 import io.backstay.host.group.SystemdSlices;
 import io.backstay.model.Role;
 import io.backstay.platform.Env;
@@ -36,7 +36,7 @@ final class ProcessWatchdog {
 
   private final ProcessSpec spec;
   private final PreStartHook startHook;
-  private final ServerUser user;
+  private final ServerSystemUser user;
   private final GroupLayout layout;
   private final ProcessLauncher launch;
   private final ProcessRegistry processes;
@@ -58,7 +58,7 @@ final class ProcessWatchdog {
   ProcessWatchdog(
       ProcessSpec spec,
       PreStartHook startHook,
-      ServerUser user,
+      ServerSystemUser user,
       GroupLayout layout,
       ProcessLauncher launch,
       ProcessRegistry processes,
@@ -78,7 +78,7 @@ final class ProcessWatchdog {
   }
 
   /** Restarts the process if a restart is due. Blocks only while the {@link PreStartHook} runs. */
-  void poll() throws InterruptedException {
+  void restartIfDue() throws InterruptedException {
     isSuspended = false;
     if (running.isPresent()) {
       if (processes.isAlive(running.get())) return;
@@ -89,11 +89,12 @@ final class ProcessWatchdog {
   }
 
   /**
-   * Stops looking after the process until the next {@link #poll}, so that its exit is no crash.
+   * Stops looking after the process until the next {@link #restartIfDue}, so that its exit is no
+   * crash.
    *
    * @return false if it had already been released
    */
-  boolean suspend() {
+  boolean suspendMonitoring() {
     boolean wasWatched = !isSuspended;
     isSuspended = true;
     running = Optional.empty();
@@ -141,7 +142,7 @@ final class ProcessWatchdog {
   }
 
   private boolean isSimulated() throws IOException {
-    return layout.simulatedFailures().activeAt(env.now()).stream()
+    return layout.simulatedFailureStore().activeAt(env.now()).stream()
         .anyMatch(failure ->
             failure.kind() == SimulatedFailure.Kind.SERVER
                 && failure.servers().contains(spec.name()));
@@ -176,7 +177,7 @@ final class ProcessWatchdog {
               launch.startDetached(
                   withoutSlice ? command : slices.wrapCommand(spec.name(), command),
                   layout.directory(),
-                  layout.outputFile(spec.name()));
+                  layout.processOutputFile(spec.name()));
       Process process = isStorage() ? MemoryPressureGuard.startIoFlusher(starter) : starter.start();
       child = Optional.of(process);
       running = processes.register(spec.name(), process.pid());

@@ -1,6 +1,6 @@
 package io.backstay.host.supervisor;
 
-import io.backstay.client.status.HostInfo;
+import io.backstay.client.status.HostInspection;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.ProcessSpec;
@@ -77,7 +77,8 @@ final class ReadinessWaiter {
       Env env,
       Consumer<String> onProgress)
       throws BackstayException, InterruptedException, IOException {
-    new ReadinessWaiter(layout, group, connector.servers(group), () -> connector.runs(group), env)
+    new ReadinessWaiter(
+            layout, group, connector.serverRpc(group), () -> connector.runClient(group), env)
         .await(
             group.servers().stream()
                 .map(server ->
@@ -101,7 +102,7 @@ final class ReadinessWaiter {
       throws BackstayException, InterruptedException, IOException {
     ReadinessWaiter readiness =
         new ReadinessWaiter(
-            layout, group, connector.servers(group), () -> connector.runs(group), env);
+            layout, group, connector.serverRpc(group), () -> connector.runClient(group), env);
     Check.Probe probe =
         group.isFirstHost()
             ? () -> readiness.describe(gateway)
@@ -153,7 +154,8 @@ final class ReadinessWaiter {
 
   private void describe(ServerRecord server) throws IOException, InterruptedException {
     // After a takeover, the copy of the catalog may still place its nodes on the lost hosts.
-    if (server.role() == Role.CATALOG && Files.exists(layout.formerHostFile())) servers.catalog();
+    if (server.role() == Role.CATALOG && Files.exists(layout.formerHostNameFile()))
+      servers.catalog();
     Reply reply = servers.call(server.name(), new Command.DescribeServer());
     if (reply instanceof Reply.ServerInfo info
         && info.name().equals(server.name())
@@ -208,11 +210,11 @@ final class ReadinessWaiter {
   private BackstayException notReadyError(
       Check check, String how, Optional<String> words, IOException last) {
     ProcessRegistry processes = new ProcessRegistry(layout, ProcessTable.ofThisHost());
-    if (processes.find(check.name()).filter(processes::isStuck).isPresent())
+    if (processes.find(check.name()).filter(processes::isStuckExiting).isPresent())
       return ErrorCode.UNREACHABLE
           .exception(check.name() + " " + how)
-          .found(HostInfo.LocalProcess.STUCK)
-          .next(HostInfo.LocalProcess.UNSTICK);
+          .found(HostInspection.LocalProcess.STUCK)
+          .next(HostInspection.LocalProcess.UNSTICK);
     return ErrorCode.UNREACHABLE
         .exception(check.name() + " " + how)
         .attempted("start the group in " + layout.directory())
@@ -220,6 +222,6 @@ final class ReadinessWaiter {
             words.map(text -> "it ended with: " + text).orElse(String.valueOf(last.getMessage())))
         .next(
             "see %s and %s; the supervisor keeps retrying; to check progress: backstay status"
-                .formatted(layout.logFile(check.name()), layout.outputFile(check.name())));
+                .formatted(layout.logFile(check.name()), layout.processOutputFile(check.name())));
   }
 }

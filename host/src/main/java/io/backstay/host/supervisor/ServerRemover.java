@@ -28,14 +28,14 @@ final class ServerRemover {
   List<String> remove(String server, ServerRpc servers, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     GroupFile group = GroupFile.read(layout);
-    GroupFile removing = group.withRemoved(server);
-    if (group.hasServer(server)) removing.write(layout);
+    GroupFile removing = group.withServerRemoved(server);
+    if (group.hasLocalServer(server)) removing.write(layout);
     Reply reply = servers.call(ServerRpc.CATALOG, new Command.RemoveServer(server));
     if (reply instanceof Reply.Refused refused) {
       group.write(layout);
       throw new BackstayException(refused.error());
     }
-    if (!group.hasServer(server)) return List.of();
+    if (!group.hasLocalServer(server)) return List.of();
     // The supervisor does not restart a server that has no configuration.
     Files.deleteIfExists(layout.configFile(server));
     List<String> left = stopper.stopInOrder(List.of(server), onProgress);

@@ -3,11 +3,11 @@ package io.backstay.host.supervisor;
 import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.KitCopyStore;
-import io.backstay.host.group.OfferedInvitation;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.host.group.ProcessSpec;
+import io.backstay.host.group.ReceivedInvitationFile;
 import io.backstay.host.group.ServerDirectoryCheck;
-import io.backstay.host.group.ServerUser;
+import io.backstay.host.group.ServerSystemUser;
 import io.backstay.host.group.TaskFailureFile;
 import io.backstay.host.group.TemporalServerSetup;
 import io.backstay.model.ErrorInfo;
@@ -99,7 +99,7 @@ public final class Supervisor {
   /** Retries, because commands briefly hold the lock to check whether a supervisor is running. */
   private Optional<DirectoryLock> acquireLock() throws IOException, InterruptedException {
     for (int attempt = 0; attempt < LOCK_TRIES_MAX; attempt++) {
-      Optional<DirectoryLock> lock = DirectoryLock.tryAcquire(layout.supervisorLock());
+      Optional<DirectoryLock> lock = DirectoryLock.tryAcquire(layout.supervisorLockFile());
       if (lock.isPresent()) return lock;
       time.sleep(POLL_INTERVAL);
     }
@@ -110,8 +110,8 @@ public final class Supervisor {
     GroupFile group = GroupFile.read(layout);
     Optional<String> binary =
         group.temporal().embedded() ? TemporalServerSetup.recordedBinary(layout) : Optional.empty();
-    ServerUser user = ServerUser.of(layout, group);
-    user.prepare();
+    ServerSystemUser user = ServerSystemUser.of(layout, group);
+    user.grantDirectoryAccess();
     List<ProcessSpec> members = ProcessSpec.all(layout, group, launch, binary);
     List<ProcessWatchdog> watchdogs =
         members.stream()
@@ -127,7 +127,7 @@ public final class Supervisor {
             .toList();
     Optional<ProcessIdentity> other = ownerPid.flatMap(table::find);
     CertificateRenewer renewal = new CertificateRenewer(layout, group, time);
-    SharedSpaceReserve reserve = SharedSpaceReserve.open(layout);
+    DiskSpaceReserve reserve = DiskSpaceReserve.open(layout);
     KitCopyStore kits = new KitCopyStore(layout, time);
     // Only this side process talks to hosts that have no certificate.
     PeriodicProcess invitations =
@@ -152,7 +152,7 @@ public final class Supervisor {
         periodicProcess(
             "join",
             ADMIT_EVERY,
-            () -> OfferedInvitation.file(layout, group).isPresent(),
+            () -> ReceivedInvitationFile.file(layout, group).isPresent(),
             joining.toArray(String[]::new));
     PeriodicProcess notifications =
         periodicProcess(
@@ -168,7 +168,7 @@ public final class Supervisor {
       PeriodicTask.Body poll =
           watchdog.name().equals(ProcessSpec.TEMPORAL)
               ? new TemporalController(layout, group, watchdog, processes, time)::reconcile
-              : watchdog::poll;
+              : watchdog::restartIfDue;
       add.accept(
           "keep %s running".formatted(watchdog.name()),
           () -> {
@@ -188,7 +188,7 @@ public final class Supervisor {
     addIfFirst.accept(
         "update the recovery kits",
         () -> {
-          if (kits.updateIfDue()) upkeep.scheduleNow();
+          if (kits.updateIfDue()) upkeep.markDue();
         });
     addIfFirst.accept("admit invited hosts", invitations::startIfDue);
     addIfFirst.accept("update the other hosts", upkeep::startIfDue);
@@ -245,16 +245,19 @@ public final class Supervisor {
   private boolean isRemoved(String process, GroupFile group) {
     // Temporal goes with the host's catalog node.
     String server =
-        process.equals(ProcessSpec.TEMPORAL) ? group.localNode().orElseThrow().name() : process;
+        process.equals(ProcessSpec.TEMPORAL)
+            ? group.localCatalogNode().orElseThrow().name()
+            : process;
     return !Files.exists(layout.configFile(server));
   }
 
   private ProcessWatchdog.PreStartHook preStartHook(
-      ProcessSpec processSpec, GroupFile group, Optional<String> binary, ServerUser user) {
+      ProcessSpec processSpec, GroupFile group, Optional<String> binary, ServerSystemUser user) {
     String name = processSpec.name();
     if (name.equals(ProcessSpec.TEMPORAL)) {
-      TemporalDatabase database =
-          new TemporalDatabase(layout, launch, user, group.temporal(), binary.orElseThrow(), time);
+      TemporalDatabaseRecovery database =
+          new TemporalDatabaseRecovery(
+              layout, launch, user, group.temporal(), binary.orElseThrow(), time);
       return isCrashLooping -> {
         if (isCrashLooping) database.replaceIfDamaged();
       };
@@ -262,8 +265,9 @@ public final class Supervisor {
     // The server also checks its directory, but this check avoids pointless restarts while 'up' may
     // be replacing the files.
     return _ -> {
-      boolean isNode = group.localNode().filter(node -> node.name().equals(name)).isPresent();
-      if (isNode) new CatalogLossHandler(layout, group).prepare();
+      boolean isNode =
+          group.localCatalogNode().filter(node -> node.name().equals(name)).isPresent();
+      if (isNode) new CatalogLossHandler(layout, group).prepareNodeStart();
       Optional<ErrorInfo> missing =
           isNode
               ? new CatalogLossHandler(layout, group)

@@ -39,8 +39,8 @@ final class TakeoverPathApprover {
   static List<Command> signPermissions(
       GroupLayout layout, GroupFile group, Reply.CatalogRecords records) throws IOException {
     // Without this check, a compromised catalog could get any host's paths signed for this host.
-    if (!Files.exists(layout.formerHostFile())) return List.of();
-    String lost = Files.readString(layout.formerHostFile());
+    if (!Files.exists(layout.formerHostNameFile())) return List.of();
+    String lost = Files.readString(layout.formerHostNameFile());
     Map<String, String> hosts = new TreeMap<>();
     for (ServerRecord server : group.servers())
       records
@@ -56,7 +56,7 @@ final class TakeoverPathApprover {
     List<Command> permissions = new ArrayList<>();
     for (SignedContent signed : records.paths()) {
       try {
-        PathPermission former = signatureVerifier.verifyPaths(signed);
+        PathPermission former = signatureVerifier.verifyPathPermission(signed);
         List<String> here = former.paths().stream().map(place -> moved(place, hosts)).toList();
         if (here.equals(former.paths())) continue;
         permissions.add(

@@ -51,7 +51,7 @@ final class TemporalController {
     if (generation != generation(layout)) {
       stop();
       // The database goes first, so that no crash leaves it under the new generation.
-      TemporalDatabase.quarantine(
+      TemporalDatabaseRecovery.quarantine(
           layout.temporalDatabaseFile(), layout.temporalDirectory().resolve("former.db"));
       FileDirectory.openOrCreate(layout.temporalDirectory()).sync();
       Files.createDirectories(layout.temporalGenerationFile().getParent());
@@ -62,7 +62,7 @@ final class TemporalController {
           "this host is active in generation {}; Temporal starts with an empty database",
           generation);
     }
-    keeper.poll();
+    keeper.restartIfDue();
   }
 
   /** The generation of the database on this host. */
@@ -78,7 +78,7 @@ final class TemporalController {
 
   /** A clean stop is not needed, because the database is never used again. */
   private void stop() throws InterruptedException {
-    if (!keeper.suspend()) return;
+    if (!keeper.suspendMonitoring()) return;
     for (ProcessIdentity process : processes.findAll(ProcessSpec.TEMPORAL)) {
       new ProcessStopper(processes, env).kill(process);
       LOG.info("stopped Temporal, because its generation is over");

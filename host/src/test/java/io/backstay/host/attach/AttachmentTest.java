@@ -22,9 +22,9 @@ class AttachmentTest {
 
   @Test
   void aBackendIdentifierSurvivesTheKernelAndOtherIdentifiersAreIgnored() {
-    BackendId id = new BackendId("0a1b2c3d", "my-db_1", "0123456789ab", "00ff");
-    assertThat(BackendId.parse(id.encode())).contains(id);
-    assertThat(BackendId.parse(id.encode() + " (deleted)")).isEmpty();
-    assertThat(BackendId.parse("rbd:pool:image:1:2")).isEmpty();
+    DeviceLabel id = new DeviceLabel("0a1b2c3d", "my-db_1", "0123456789ab", "00ff");
+    assertThat(DeviceLabel.parse(id.encode())).contains(id);
+    assertThat(DeviceLabel.parse(id.encode() + " (deleted)")).isEmpty();
+    assertThat(DeviceLabel.parse("rbd:pool:image:1:2")).isEmpty();
   }
 }

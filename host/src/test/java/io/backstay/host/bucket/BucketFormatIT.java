@@ -72,7 +72,7 @@ class BucketFormatIT {
       expected.put(1 << 20, "second".getBytes(UTF_8)).put(2 << 20, new byte[4]);
       bucket.restore(points.getLast(), directory.resolve("1"), TransferListener.NONE, 0);
       assertThat(directory.resolve("1")).hasBinaryContent(expected.array());
-      assertThat(bucket.kit().content().catalog().orElseThrow().records().volumeRecords())
+      assertThat(bucket.kit().content().catalogCopy().orElseThrow().records().volumeRecords())
           .hasSize(1);
     }
   }
@@ -120,7 +120,7 @@ class BucketFormatIT {
         ObjectStore.open(BucketAddress.of(older.toString()), Optional.empty(), Env.system())) {
       EncryptedBucket bucket =
           new EncryptedBucket(store, new BucketKey(BucketKey.generate()), Env.system());
-      assertThatThrownBy(() -> new BucketProbe(bucket).run(Duration.ZERO))
+      assertThatThrownBy(() -> new BucketProbe(bucket).probeAndWriteMarker(Duration.ZERO))
           .hasMessageContaining("in an older format");
       assertThatThrownBy(bucket::requireMarker)
           .hasMessageContaining("does not contain this group's copy");

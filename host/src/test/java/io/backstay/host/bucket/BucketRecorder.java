@@ -88,7 +88,7 @@ final class BucketRecorder {
     try (ObjectStore store =
         ObjectStore.open(BucketAddress.of(target.toString()), Optional.empty(), env)) {
       EncryptedBucket bucket = new EncryptedBucket(store, new BucketKey(settings.key()), env);
-      new BucketProbe(bucket).run(Duration.ZERO);
+      new BucketProbe(bucket).probeAndWriteMarker(Duration.ZERO);
       String writer = bucket.newId() + "/";
       store.put(
           EncryptedBucket.KITS + writer + bucket.newId(), ByteBuffer.wrap(kit), Optional.empty());

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.authority.PeerUri;
 import io.backstay.authority.Signer;
 import io.backstay.fake.RecordFixtures;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.GroupHistory;
-import io.backstay.model.NodeList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.pki.CertificateAuthority;
@@ -58,11 +58,11 @@ class CatalogCopyFinderTest {
         Instant.EPOCH, records.withProof(by.sign(Cbor.write(CatalogDigest.of(records)))));
   }
 
-  private static NodeList.Node node(String name, Signer signer) {
-    return new NodeList.Node(name, false, PeerUri.keyHash(signer.certificate()), "");
+  private static CatalogNodeList.Node node(String name, Signer signer) {
+    return new CatalogNodeList.Node(name, false, PeerUri.keyHash(signer.certificate()), "");
   }
 
-  private static Reply.CatalogRecords listing(NodeList nodes, Signer operator) {
+  private static Reply.CatalogRecords listing(CatalogNodeList nodes, Signer operator) {
     return RECORDS.withNodes(Optional.of(operator.sign(Cbor.write(nodes))), Optional.empty());
   }
 
@@ -95,8 +95,8 @@ class CatalogCopyFinderTest {
   void aRetiredNodeCannotVouchForACopyWithAnOlderList() throws IOException {
     Signer operator = signer("ann", Role.OPERATOR);
     Signer c1 = signer("c1", Role.CATALOG);
-    NodeList both = NodeList.of("g", node("c0", c0)).withNode(node("c1", c1));
-    NodeList afterRemoval = both.nextVersion(1, "c0", List.of(node("c0", c0)));
+    CatalogNodeList both = CatalogNodeList.of("g", node("c0", c0)).withNode(node("c1", c1));
+    CatalogNodeList afterRemoval = both.nextVersion(1, "c0", List.of(node("c0", c0)));
     CatalogCopy old = signed(listing(both, operator), c1);
     CatalogCopy current = signed(listing(afterRemoval, operator), c0);
 

@@ -142,7 +142,7 @@ class GroupFilesCheckerIT {
   @Test
   void filesRemovedSinceTheCopyDoNotCountAsMissing() throws Exception {
     GroupFile larger = setUp(GroupOptions.DEFAULT.with(Role.ARCHIVE, 2));
-    larger.withRemoved("a1").write(layout);
+    larger.withServerRemoved("a1").write(layout);
     for (String file :
         List.of("configs/a1.json", "certs/a1.crt", "certs/a1.key", "configs/a0.json"))
       Files.delete(directory.resolve(file));
@@ -165,7 +165,7 @@ class GroupFilesCheckerIT {
     assertThat(since.volumes()).containsExactly("old");
     since.applyTo(old).restore(directory);
     assertThat(GroupFile.read(layout).servers()).isEqualTo(group.servers());
-    assertThat(GroupFile.read(layout).reservedNames()).contains("a1");
+    assertThat(GroupFile.read(layout).reservedServerNames()).contains("a1");
     assertThat(layout.certificatesDirectory().resolve("a1.crt")).doesNotExist();
     assertThat(new GroupFilesChecker(layout).brokenFiles()).isEmpty();
   }

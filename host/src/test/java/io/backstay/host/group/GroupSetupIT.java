@@ -10,17 +10,17 @@ import io.backstay.authority.SignatureVerifier;
 import io.backstay.authority.Signer;
 import io.backstay.fake.ManualEnv;
 import io.backstay.model.BackstayException;
+import io.backstay.model.ConsoleEndpoint;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Grant;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.WebAddress;
 import io.backstay.pki.FixedClockEnv;
 import io.backstay.platform.Env;
 import io.backstay.server.ServerConfig;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Peer;
-import io.backstay.workflow.core.RunAttributes;
+import io.backstay.workflow.core.RunSearchAttributes;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -83,11 +83,11 @@ class GroupSetupIT {
   @Test
   void aNewGroupGetsAGatewayOnLoopbackThatDoesNotComeBackOnceRemoved() throws Exception {
     GroupFile group = make(console(null, null));
-    WebAddress web = ServerConfig.read(layout().configFile("g0")).web().orElseThrow();
+    ConsoleEndpoint web = ServerConfig.read(layout().configFile("g0")).web().orElseThrow();
     assertThat(web.origin()).startsWith("http://127.0.0.1:");
     assertThat(make(console(null, null)).consoles()).isEqualTo(Map.of("g0", web));
 
-    group.withRemoved("g0").with(group.servers().subList(0, 5)).write(layout());
+    group.withServerRemoved("g0").with(group.servers().subList(0, 5)).write(layout());
 
     assertThat(make(console(null, null)).servers(Role.GATEWAY)).isEmpty();
     assertThat(make(GroupOptions.DEFAULT.with(Role.GATEWAY, 1)).consoles()).containsOnlyKeys("g1");
@@ -101,10 +101,10 @@ class GroupSetupIT {
 
     assertThat(ServerConfig.read(layout().configFile("g1")).web())
         .contains(
-            new WebAddress(
+            new ConsoleEndpoint(
                 "127.0.0.1:9091", Optional.of("https://backup.example.org"), Optional.empty()));
     assertThat(make(console(null, "none")).consoles())
-        .containsEntry("g0", new WebAddress("127.0.0.1:9090"));
+        .containsEntry("g0", new ConsoleEndpoint("127.0.0.1:9090"));
   }
 
   @Test
@@ -318,7 +318,7 @@ class GroupSetupIT {
         Cbor.jsonMapper()
             .readValue(Files.readAllBytes(layout().configFile("w0")), ServerConfig.class);
     assertThat(config.role()).isEqualTo(Role.WORKER);
-    assertThat(config.catalog()).isEqualTo(group.firstCatalogNode().address());
+    assertThat(config.catalog()).isEqualTo(group.firstHostNode().address());
     assertThat(Path.of(config.certificateFile())).exists();
     assertThat(Path.of(config.keyFile())).exists();
     assertThat(Path.of(config.caFile())).exists();
@@ -387,6 +387,7 @@ class GroupSetupIT {
   void theTemporalServerRegistersTheSearchAttributesOfTheWorkflows() {
     assertThat(TemporalServerSetup.SEARCH_ATTRIBUTES)
         .as("rule F3")
-        .containsExactlyElementsOf(RunAttributes.ALL.stream().map(key -> key.getName()).toList());
+        .containsExactlyElementsOf(
+            RunSearchAttributes.ALL.stream().map(key -> key.getName()).toList());
   }
 }

@@ -35,9 +35,9 @@ class PoolCreatorIT {
     return GroupOptions.DEFAULT
         .with(Role.ARCHIVE, archives)
         .with(
-            new DiskOptions(
+            new PoolDiskOptions(
                 given.stream()
-                    .map(path -> new DiskOptions.DiskArgument(Optional.empty(), path))
+                    .map(path -> new PoolDiskOptions.DiskArgument(Optional.empty(), path))
                     .toList(),
                 Optional.of(MIRROR)));
   }

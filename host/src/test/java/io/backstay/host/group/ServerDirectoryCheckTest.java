@@ -44,14 +44,14 @@ class ServerDirectoryCheckTest {
   @Test
   void aServerWithMissingFilesDoesNotStartUntilTheLossIsAccepted() throws Exception {
     of("a0").claim();
-    assertThatThrownBy(() -> of("a0").replaceLost()).isInstanceOf(BackstayException.class);
+    assertThatThrownBy(() -> of("a0").replaceLostWithEmpty()).isInstanceOf(BackstayException.class);
     Files.delete(at("a0", "identity"));
     assertThat(of("a0").check().map(ErrorInfo::next))
         .contains("if the server's files are lost: backstay up --replace a0");
     Files.delete(layout.serverDirectory("a0"));
     assertThatThrownBy(() -> of("a0").claim()).isInstanceOf(BackstayException.class);
     assertThat(layout.serverDirectory("a0")).doesNotExist();
-    of("a0").replaceLost();
+    of("a0").replaceLostWithEmpty();
     of("a0").claim();
   }
 
@@ -72,7 +72,7 @@ class ServerDirectoryCheckTest {
     Files.delete(at("a0", "identity"));
     Files.delete(layout.serverDirectory("a0"));
     Files.move(layout.serverDirectory("a1"), layout.serverDirectory("a0"));
-    Path quarantined = of("a0").replaceLost().orElseThrow();
+    Path quarantined = of("a0").replaceLostWithEmpty().orElseThrow();
     assertThat(quarantined.resolve("precious")).hasContent("data");
     of("a0").claim();
     assertThat(at("a0", "precious")).doesNotExist();
@@ -88,7 +88,7 @@ class ServerDirectoryCheckTest {
     Path former = layout.serverDirectory("a0").resolveSibling("former");
     Path later = layout.serverDirectory("a0").resolveSibling("later");
     Files.move(layout.serverDirectory("a0"), former);
-    of("a0").replaceLost();
+    of("a0").replaceLostWithEmpty();
     of("a0").claim();
     Files.createDirectories(at("a0", role));
     Files.move(layout.serverDirectory("a0"), later);

@@ -64,12 +64,12 @@ class JoinServiceTest {
   /** A catalog that records its commands, and connections that may fail. */
   private final class FakeCatalog implements GroupController.Connector, ServerRpc {
     @Override
-    public ServerRpc servers(GroupFile file) {
+    public ServerRpc serverRpc(GroupFile file) {
       return this;
     }
 
     @Override
-    public TemporalRunClient runs(GroupFile file) {
+    public TemporalRunClient runClient(GroupFile file) {
       throw new AssertionError("no run is needed");
     }
 
@@ -160,7 +160,9 @@ class JoinServiceTest {
             "h2",
             secret,
             new TreeMap<>(
-                Map.of("a1", new JoinRequest.Server(request, 17_700, 17_701, Optional.empty()))),
+                Map.of(
+                    "a1",
+                    new JoinRequest.JoiningServer(request, 17_700, 17_701, Optional.empty()))),
             serving);
     return JoinChannel.call(line(fingerprint), asked);
   }

@@ -97,7 +97,7 @@ class CatalogLossHandlerIT {
             Env.system(),
             new SimpleMeterRegistry());
     catalog.start();
-    CatalogVersion mark = catalog.catalogMark().orElseThrow();
+    CatalogVersion mark = catalog.catalogVersion().orElseThrow();
     catalog.stop();
     return mark;
   }

@@ -99,7 +99,8 @@ class CertificateRenewerIT {
   void renewalIsPostponedWhileTheGroupIsBeingChanged() throws Exception {
     clock.advance(Duration.ofDays(200));
     Instant before = endOfStorage();
-    try (DirectoryLock change = DirectoryLock.tryAcquire(layout.changeLock()).orElseThrow()) {
+    try (DirectoryLock change =
+        DirectoryLock.tryAcquire(layout.startStopLockFile()).orElseThrow()) {
       renewal.renewIfDue();
       assertThat(endOfStorage()).isEqualTo(before);
     }

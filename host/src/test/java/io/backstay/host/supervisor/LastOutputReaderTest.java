@@ -49,7 +49,7 @@ class LastOutputReaderTest {
   void outputIsIgnoredIfTheProcessLoggedSomethingLater() throws IOException {
     GroupLayout layout = new GroupLayout(directory);
     assertThat(new LastOutputReader(layout).read("a0")).isEmpty();
-    write(layout.outputFile("a0"), ERROR, NOW);
+    write(layout.processOutputFile("a0"), ERROR, NOW);
     assertThat(new LastOutputReader(layout).read("a0")).isPresent();
     write(layout.logFile("a0"), "it stops", NOW);
     assertThat(new LastOutputReader(layout).read("a0")).isPresent();

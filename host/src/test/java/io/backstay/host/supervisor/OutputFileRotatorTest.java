@@ -15,16 +15,16 @@ class OutputFileRotatorTest {
   @Test
   void theOutputOfEveryProcessIsRotated(@TempDir Path directory) throws IOException {
     GroupLayout layout = new GroupLayout(directory);
-    Path logs = Files.createDirectories(layout.outputFile("a0").getParent());
-    Files.writeString(layout.outputFile("s0"), "short");
+    Path logs = Files.createDirectories(layout.processOutputFile("a0").getParent());
+    Files.writeString(layout.processOutputFile("s0"), "short");
     for (int round = 0; round < 2; round++) {
       for (String process : List.of("a0", "notify"))
-        Files.write(layout.outputFile(process), new byte[(int) OutputFileRotator.BYTES_MAX]);
+        Files.write(layout.processOutputFile(process), new byte[(int) OutputFileRotator.BYTES_MAX]);
       OutputFileRotator.rotate(layout);
     }
     assertThat(logs.toFile().list())
         .containsExactlyInAnyOrder("a0.out", "a0.out.1", "notify.out", "notify.out.1", "s0.out");
-    assertThat(layout.outputFile("notify")).isEmptyFile();
-    assertThat(layout.outputFile("s0")).hasContent("short");
+    assertThat(layout.processOutputFile("notify")).isEmptyFile();
+    assertThat(layout.processOutputFile("s0")).hasContent("short");
   }
 }

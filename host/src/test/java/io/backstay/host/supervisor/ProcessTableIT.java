@@ -68,7 +68,7 @@ class ProcessTableIT {
     process(42, "java", 'Z', 3, 777);
     process(43, "java", 'Z', 1, 777);
     process(44, "java", 'D', 3, 777);
-    assertThat(List.of(42L, 43L, 44L)).filteredOn(table::isStuck).containsExactly(42L);
+    assertThat(List.of(42L, 43L, 44L)).filteredOn(table::isStuckExiting).containsExactly(42L);
   }
 
   @Test

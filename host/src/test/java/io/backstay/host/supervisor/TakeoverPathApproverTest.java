@@ -71,13 +71,13 @@ class TakeoverPathApproverTest {
   @Test
   void aLyingCatalogGetsNoPathsOnThisHost() throws Exception {
     assertThat(signed()).isEmpty();
-    Files.writeString(layout.formerHostFile(), "h1");
+    Files.writeString(layout.formerHostNameFile(), "h1");
     assertThat(signed()).isEmpty();
   }
 
   @Test
   void theLostHostsPathsAreSignedForThisHost() throws Exception {
-    Files.writeString(layout.formerHostFile(), "h2");
+    Files.writeString(layout.formerHostNameFile(), "h2");
     Command.PermitPaths permit = (Command.PermitPaths) signed().getFirst();
     assertThat(SignatureVerifier.decodePathsUnverified(permit.permission()).paths())
         .containsExactly(group.host() + ":/dev/sda");
@@ -85,7 +85,7 @@ class TakeoverPathApproverTest {
 
   @Test
   void aRemovedOperatorsPathsAreNotSigned(@TempDir Path hers) throws Exception {
-    Files.writeString(layout.formerHostFile(), "h2");
+    Files.writeString(layout.formerHostNameFile(), "h2");
     CertificateFiles files =
         CertificateAuthority.open(layout.caDirectory(), group.group(), Env.system())
             .issueSigning("alice", Role.OPERATOR, hers);

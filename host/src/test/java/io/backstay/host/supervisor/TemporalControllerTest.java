@@ -7,7 +7,7 @@ import io.backstay.host.group.GroupFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.host.group.ProcessSpec;
-import io.backstay.host.group.ServerUser;
+import io.backstay.host.group.ServerSystemUser;
 import io.backstay.model.ActiveHost;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
@@ -70,7 +70,7 @@ class TemporalControllerTest {
               isStarting.set(true);
               throw new IOException("this test starts no process");
             },
-            new ServerUser(layout, GROUP, Set.of()),
+            new ServerSystemUser(layout, GROUP, Set.of()),
             layout,
             ProcessLauncher.fromCurrentProcess(),
             processes,

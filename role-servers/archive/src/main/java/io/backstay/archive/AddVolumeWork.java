@@ -44,7 +44,7 @@ final class AddVolumeWork implements OperationTask<ArchiveVolume, Work.AddVolume
     this.buckets = buckets;
   }
 
-  static boolean isSame(ArchiveVolume before, Work.AddVolume add) {
+  static boolean hasSameRecord(ArchiveVolume before, Work.AddVolume add) {
     return before.signed().isPresent()
         && before.signed().get().content().equals(add.record().content());
   }
@@ -76,7 +76,7 @@ final class AddVolumeWork implements OperationTask<ArchiveVolume, Work.AddVolume
     return new Completion<>(
         new WorkResult.VolumeAdded(record.sizeBytes()),
         before ->
-            isSame(before, add)
+            hasSameRecord(before, add)
                 ? before
                 : found
                     .map(rebuilt -> rebuilt.withLedger(before.ledger()))

@@ -28,7 +28,7 @@ import io.backstay.model.HealRequest;
 import io.backstay.model.Hold;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
-import io.backstay.model.RemovalDecision;
+import io.backstay.model.PointRemovalDecision;
 import io.backstay.model.RestoreDrillRequest;
 import io.backstay.model.ScrubRequest;
 import io.backstay.model.VerifySourceRequest;
@@ -171,7 +171,7 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
   Reply.RemovalDecisionList planRemoval(Command.PlanRemoval plan)
       throws BackstayException, IOException {
     ArchiveVolume volume = locks.applyLocks(store.get(plan.volume()));
-    Iterable<RemovalDecision> decisions =
+    Iterable<PointRemovalDecision> decisions =
         switch (plan.work()) {
           case Work.Merge merge -> mergeWork.decisions(volume, merge);
           case Work.Apply apply ->
@@ -183,7 +183,7 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
   }
 
   @Override
-  public void prepare(Command.StartOperation start)
+  public void stopBlockingTransfers(Command.StartOperation start)
       throws BackstayException, IOException, InterruptedException {
     staleVolumes.quarantine(start.work());
     if (start.work() instanceof Work.DeleteVolume) ingestService.preempt(start.volume());
@@ -194,7 +194,7 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
       ArchiveVolume before, Command.StartOperation start, Collection<OperationKind> running)
       throws BackstayException, IOException {
     BoundTask<ArchiveVolume, ?> boundTask = taskFor(start.work());
-    if (start.work() instanceof Work.AddVolume add && AddVolumeWork.isSame(before, add))
+    if (start.work() instanceof Work.AddVolume add && AddVolumeWork.hasSameRecord(before, add))
       return before;
     if (before.isDeleted()) requireAllowedWhenDeleted(start);
     ArchiveVolume.TABLE.admit(
@@ -218,7 +218,7 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
               .attempted("%s of %s".formatted(start.work().kind().externalName(), start.volume()))
               .next(
                   "undelete the volume first: backstay volume undelete "
-                      + Names.originalVolume(start.volume()));
+                      + Names.nameBeforeQuarantine(start.volume()));
     }
   }
 

@@ -26,7 +26,7 @@ import io.backstay.model.VmDisk;
 import io.backstay.model.VmReadPermission;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
-import io.backstay.nbd.ExportEndpoint;
+import io.backstay.nbd.ExportPublisher;
 import io.backstay.operation.OperationExecutor;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.PeriodicTask;
@@ -43,6 +43,7 @@ import io.backstay.wire.BucketCommand;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
+import io.backstay.wire.CrashStatus;
 import io.backstay.wire.FindLastWrites;
 import io.backstay.wire.FindNewestCut;
 import io.backstay.wire.Message;
@@ -53,7 +54,6 @@ import io.backstay.wire.ReadBlocks;
 import io.backstay.wire.RemoteReadCommand;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
-import io.backstay.wire.StabilityInfo;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MultiGauge;
 import io.micrometer.core.instrument.Tags;
@@ -102,7 +102,7 @@ public final class ArchiveService implements RoleService {
    * @param memories this host's shared memory, used for its boot id
    * @param endpoint serves the exports to clients
    */
-  public ArchiveService(ServerContext context, SharedMemoryStore memories, ExportEndpoint endpoint)
+  public ArchiveService(ServerContext context, SharedMemoryStore memories, ExportPublisher endpoint)
       throws IOException {
     this(context, Optional.of(new ExportContext(memories, endpoint, Optional.empty())));
   }
@@ -111,7 +111,7 @@ public final class ArchiveService implements RoleService {
   public ArchiveService(
       ServerContext context,
       SharedMemoryStore memories,
-      ExportEndpoint endpoint,
+      ExportPublisher endpoint,
       FileService.HostServices host)
       throws IOException {
     this(context, Optional.of(new ExportContext(memories, endpoint, Optional.of(host))));
@@ -119,7 +119,7 @@ public final class ArchiveService implements RoleService {
 
   private record ExportContext(
       SharedMemoryStore memories,
-      ExportEndpoint endpoint,
+      ExportPublisher endpoint,
       Optional<FileService.HostServices> host) {}
 
   private ArchiveService(ServerContext context, Optional<ExportContext> exportContext)
@@ -128,7 +128,7 @@ public final class ArchiveService implements RoleService {
     this.store =
         new VolumeMetadataStore<>(
             context.dataDirectory(),
-            PooledArchive.cacheDirectory(context),
+            PooledArchive.indexCacheDirectory(context),
             ArchiveVolume.class,
             ArchiveVolume::empty);
     this.rights = new CommandAuthoriser(context.servers(), volume -> store.get(volume).record());
@@ -161,7 +161,7 @@ public final class ArchiveService implements RoleService {
         new OperationExecutor<>(context, store, role, new DestroyAuthoriser(context.servers()));
     this.trashPurger = new TrashPurger(context, store, deleted, operations);
     this.remoteReads =
-        new RemoteReadService(new ExportablePoints(context, store, points), context.env());
+        new RemoteReadService(new ArchivePointProvider(context, store, points), context.env());
     this.memories = exportContext.map(ExportContext::memories);
     this.exports =
         exportContext.isEmpty() ? Optional.empty() : Optional.of(exports(exportContext.get()));
@@ -173,7 +173,7 @@ public final class ArchiveService implements RoleService {
                     context,
                     host,
                     exports.orElseThrow(),
-                    new ExportablePoints(context, store, points),
+                    new ArchivePointProvider(context, store, points),
                     points::open));
   }
 
@@ -185,7 +185,7 @@ public final class ArchiveService implements RoleService {
         context.env(),
         exportContext.endpoint(),
         context.crashLoopBreaker(),
-        new ExportablePoints(context, store, points));
+        new ArchivePointProvider(context, store, points));
   }
 
   @Override
@@ -303,7 +303,7 @@ public final class ArchiveService implements RoleService {
   }
 
   @Override
-  public List<StabilityInfo.DelayedWork> delayedWork() {
+  public List<CrashStatus.DelayedWork> delayedWork() {
     return context.crashLoopBreaker().delayedWork();
   }
 
@@ -485,7 +485,8 @@ public final class ArchiveService implements RoleService {
         diffStores.cleanUp(open.volume());
       }
       case Message.OpenWdiffs open -> diffs.serve(channel, open);
-      case Message.OpenPoint open -> new PointSender(context, store, points).send(channel, open);
+      case Message.OpenPoint open ->
+          new InPlaceRestoreSender(context, store, points).send(channel, open);
       case Message.OpenFiles open when files.isPresent() -> files.get().serve(channel, open);
       default ->
           throw ErrorCode.UNSUPPORTED.exception(

@@ -87,7 +87,7 @@ final class HealReadService {
     long end = wanted.offsets().getLast() + Payload.CHECKSUM_BLOCK;
     if (end % ImageChunk.RANGE_BYTES != 0 || end >= image.sizeBytes()) return 0;
     try {
-      return image.nextData(end);
+      return image.nextDataOffset(end);
     } catch (IOException e) {
       return 0;
     }

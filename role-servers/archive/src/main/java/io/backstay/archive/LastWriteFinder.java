@@ -57,14 +57,14 @@ final class LastWriteFinder {
         PointImage old = points.open(volume, before);
         PointImage image = points.open(volume, now)) {
       long end = Math.min(old.sizeBytes(), image.sizeBytes()) / BLOCK_BYTES * BLOCK_BYTES;
-      Optional<Long> next = written.nextCovered(0);
+      Optional<Long> next = written.nextCoveredOffset(0);
       while (next.filter(at -> at < end).isPresent()
           && blocks.size() < LastWritesReply.BLOCKS_MAX) {
         long offset = next.get() / BLOCK_BYTES * BLOCK_BYTES;
         int value = checksum(image, offset);
         int former = checksum(old, offset);
         if (value != former) blocks.add(new LastWritesReply.Block(offset, value, former));
-        next = written.nextCovered(offset + BLOCK_BYTES);
+        next = written.nextCoveredOffset(offset + BLOCK_BYTES);
       }
     }
     return blocks;

@@ -144,7 +144,7 @@ final class PointCommandHandler {
   static void requireHoldQuota(ArchiveVolume volume, long gid) throws BackstayException {
     Set<Long> held =
         volume.holds().stream()
-            .filter(hold -> !hold.isLock() && !hold.isReplicaHoldId())
+            .filter(hold -> !hold.isRetentionLock() && !hold.isReplicaHoldId())
             .map(Hold::gid)
             .collect(Collectors.toSet());
     if (held.size() < HELD_POINTS_MAX || held.contains(gid)) return;
@@ -167,7 +167,7 @@ final class PointCommandHandler {
     boolean isValid =
         Hold.isReplicaHoldId(holder)
             ? copies.stream().map(Hold::replicaHoldId).anyMatch(holder::equals)
-            : !Hold.isLockId(holder);
+            : !Hold.isRetentionLockId(holder);
     if (isValid) return;
     throw ErrorCode.NOT_AUTHORISED
         .exception("a point may not be held for this purpose")
@@ -263,13 +263,13 @@ final class PointCommandHandler {
       OptionalLong latest = restorables.latestGid();
       return Optional.of(
           new Reply.ChainInfo(
-              restorables.session().map(LogSession::number),
+              restorables.newestSession().map(LogSession::number),
               volume.sessions().pending().stream().map(LogSession::number).toList(),
               diffs.size(),
               diffs.bytes(),
               latest.isPresent() ? Optional.of(latest.getAsLong()) : Optional.empty(),
               restorables.newest().map(Point::unchangedUntil),
-              describeMissing(volume, restorables.session(), diffs, latest),
+              describeMissing(volume, restorables.newestSession(), diffs, latest),
               volume.partial().isPresent()));
     } catch (IOException | UncheckedIOException e) {
       logListFailure(volume, e);

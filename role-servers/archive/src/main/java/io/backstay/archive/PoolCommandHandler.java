@@ -23,16 +23,16 @@ import java.util.Optional;
  */
 final class PoolCommandHandler {
   private final Pool pool;
-  private final DiskOperations changes;
-  private final ObjectCheckRunner checks;
+  private final PoolDiskOperations changes;
+  private final PoolFileCheckRunner checks;
 
   /**
    * @param own the server's own directory
    */
   PoolCommandHandler(String archive, Pool pool, Directory own, GrantVerifier grants, Env env) {
     this.pool = pool;
-    this.changes = new DiskOperations(archive, pool, own, grants, env);
-    this.checks = new ObjectCheckRunner(archive, pool, own, env);
+    this.changes = new PoolDiskOperations(archive, pool, own, grants, env);
+    this.checks = new PoolFileCheckRunner(archive, pool, own, env);
   }
 
   static boolean canHandle(Command command) {
@@ -59,11 +59,11 @@ final class PoolCommandHandler {
         yield new Reply.Done();
       }
       case PoolCommand.RepairPool _ -> {
-        pool.repairNow();
+        pool.expediteRepair();
         yield new Reply.Done();
       }
       case PoolCommand.ListObjects list ->
-          new Reply.PoolObjects(PoolObjectCheck.listPage(pool, list.object(), list.after()));
+          new Reply.PoolObjects(PoolFileCheck.listNextFiles(pool, list.object(), list.after()));
       case Command.StartOperation start ->
           new Reply.Operation(
               switch ((PoolWork) start.work()) {

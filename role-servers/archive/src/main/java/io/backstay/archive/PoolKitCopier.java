@@ -36,7 +36,7 @@ public final class PoolKitCopier {
   /** The kit is not renewed when only the catalog changes, so it lacks the newest volumes. */
   private static final List<String> FILES = List.of(ServerProcess.KIT_FILE, CatalogCopy.FILE);
 
-  private record Copy(String disk, String file) {}
+  private record DiskFileKey(String disk, String file) {}
 
   private final Directory server;
   private final Supplier<Optional<PoolInfo>> pool;
@@ -44,7 +44,7 @@ public final class PoolKitCopier {
   private final Env env;
 
   /** What each disk in use is known to have, so that idle disks are left alone. */
-  private final Map<Copy, byte[]> copied = new ConcurrentHashMap<>();
+  private final Map<DiskFileKey, byte[]> copied = new ConcurrentHashMap<>();
 
   /** Each disk is written by a thread of its own, so one that hangs does not hold up the others. */
   private final Set<String> busy = ConcurrentHashMap.newKeySet();
@@ -77,7 +77,7 @@ public final class PoolKitCopier {
             .filter(disk -> IN_USE.contains(disk.state()))
             .map(PoolInfo.Disk::path)
             .toList();
-    copied.keySet().removeIf(copy -> !disks.contains(copy.disk()));
+    copied.keySet().removeIf(fileKey -> !disks.contains(fileKey.disk()));
     Map<String, byte[]> files = new HashMap<>();
     for (String file : FILES) {
       try {
@@ -90,7 +90,8 @@ public final class PoolKitCopier {
       Map<String, byte[]> changed = new HashMap<>(files);
       changed
           .keySet()
-          .removeIf(file -> Arrays.equals(files.get(file), copied.get(new Copy(disk, file))));
+          .removeIf(
+              file -> Arrays.equals(files.get(file), copied.get(new DiskFileKey(disk, file))));
       if (!changed.isEmpty() && busy.add(disk))
         env.forkPlatform("kit to " + disk, () -> update(disk, changed));
     }
@@ -98,21 +99,21 @@ public final class PoolKitCopier {
 
   private void update(String disk, Map<String, byte[]> files) {
     try {
-      files.forEach((file, content) -> write(new Copy(disk, file), content));
+      files.forEach((file, content) -> write(new DiskFileKey(disk, file), content));
     } finally {
       busy.remove(disk);
     }
   }
 
-  private void write(Copy copy, byte[] content) {
+  private void write(DiskFileKey fileKey, byte[] content) {
     try {
       mounts
-          .open(copy.disk())
+          .open(fileKey.disk())
           .orElseThrow(() -> new IOException("the pool's directory is gone"))
-          .writeAtomically(copy.file(), content);
-      copied.put(copy, content);
+          .writeAtomically(fileKey.file(), content);
+      copied.put(fileKey, content);
     } catch (IOException e) {
-      LOG.debug("{} was not copied to {}: {}", copy.file(), copy.disk(), e.toString());
+      LOG.debug("{} was not copied to {}: {}", fileKey.file(), fileKey.disk(), e.toString());
     }
   }
 }

@@ -17,11 +17,11 @@ import io.backstay.server.ServerContext;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
+import io.backstay.wire.CrashStatus;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
 import io.backstay.wire.PoolInfo;
 import io.backstay.wire.Reply;
-import io.backstay.wire.StabilityInfo;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.time.Duration;
@@ -87,17 +87,17 @@ public final class PooledArchive implements RoleService {
     this.stopProcess = stopProcess;
     context.directory().child(CACHES);
     context.directory().sync();
-    Pool.Settings settings =
-        Pool.Settings.of(config.pool().orElseThrow(), config.group(), config.name());
+    Pool.Definition definition =
+        Pool.Definition.of(config.pool().orElseThrow(), config.group(), config.name());
     this.poolInfo =
-        Pool.start(settings, context.directory(), mounts, code, context.env(), this::onHalted);
+        Pool.start(definition, context.directory(), mounts, code, context.env(), this::onHalted);
     this.commands =
         new PoolCommandHandler(
             config.name(), poolInfo, context.directory(), context.grantVerifier(), context.env());
   }
 
   /** The place for the volumes' indexes, if the volumes are in a pool. */
-  static Optional<Directory> cacheDirectory(ServerContext context) throws IOException {
+  static Optional<Directory> indexCacheDirectory(ServerContext context) throws IOException {
     return context.isInPool() ? Optional.of(context.directory().child(CACHES)) : Optional.empty();
   }
 
@@ -105,7 +105,7 @@ public final class PooledArchive implements RoleService {
    * Refuses to start an archive whose configuration has gained or lost its pool: it would claim to
    * have no volumes.
    */
-  public static void requireSameLayout(ServerContext context)
+  public static void requireUnchangedPoolMode(ServerContext context)
       throws BackstayException, IOException {
     boolean hasPool = context.config().pool().isPresent();
     String evidence = hasPool ? "volumes" : CACHES;
@@ -245,7 +245,7 @@ public final class PooledArchive implements RoleService {
   }
 
   @Override
-  public List<StabilityInfo.DelayedWork> delayedWork() {
+  public List<CrashStatus.DelayedWork> delayedWork() {
     return context.crashLoopBreaker().delayedWork();
   }
 

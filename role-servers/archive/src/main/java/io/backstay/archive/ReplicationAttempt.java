@@ -32,7 +32,7 @@ import io.backstay.wire.Channel;
 import io.backstay.wire.Command.ListPoints;
 import io.backstay.wire.Frame;
 import io.backstay.wire.FrameCodec;
-import io.backstay.wire.HashBackupInfo;
+import io.backstay.wire.HashBackupLogStatus;
 import io.backstay.wire.ImageSource;
 import io.backstay.wire.Message;
 import io.backstay.wire.Message.WdiffVerdict;
@@ -353,7 +353,7 @@ final class ReplicationAttempt {
                   new ImageSource.Replica(
                       origin, point, by == ReplicationMethod.FULL ? work.seed() : Optional.empty()),
                   by == ReplicationMethod.BRIDGE
-                      ? Optional.of(new HashBackupInfo(Optional.of(Long.MAX_VALUE)))
+                      ? Optional.of(new HashBackupLogStatus(Optional.of(Long.MAX_VALUE)))
                       : Optional.empty())));
       Message.ImageResume resume =
           switch (channel.receive().message()) {

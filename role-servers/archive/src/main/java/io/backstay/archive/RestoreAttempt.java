@@ -10,10 +10,10 @@ import io.backstay.model.WorkResult;
 import io.backstay.operation.RunningOperation;
 import io.backstay.platform.NoSpaceException;
 import io.backstay.server.ServerContext;
+import io.backstay.target.RestoreTargetErrors;
+import io.backstay.target.RestoreTargetRequest;
 import io.backstay.target.RestoreTargetService;
-import io.backstay.target.TargetErrors;
-import io.backstay.target.TargetRequest;
-import io.backstay.target.TargetWriter;
+import io.backstay.target.RestoreTargetWriter;
 import io.backstay.transfer.ImageSender;
 import io.backstay.transfer.LocalImageCopier;
 import io.backstay.wire.Channel;
@@ -60,8 +60,8 @@ final class RestoreAttempt {
 
   private void write(RunningOperation operation, PointImage image)
       throws BackstayException, IOException, InterruptedException {
-    TargetRequest targetRequest =
-        new TargetRequest(
+    RestoreTargetRequest targetRequest =
+        new RestoreTargetRequest(
             operation.operationId(),
             operation.volume(),
             work.gid(),
@@ -69,7 +69,7 @@ final class RestoreAttempt {
             work.path(),
             work.overwrite(),
             work.grant());
-    try (TargetWriter target = targets.open(targetRequest)) {
+    try (RestoreTargetWriter target = targets.open(targetRequest)) {
       if (target.isComplete()) return;
       operation.step("writing", image.sizeBytes());
       operation.beginAttemptAt(target.resumeOffset());
@@ -77,7 +77,7 @@ final class RestoreAttempt {
           .copy(image, target, target.resumeOffset(), operation, work.bytesPerSecondMax());
       target.finish();
     } catch (NoSpaceException e) {
-      throw TargetErrors.noSpace(context.devices(), targetRequest, e);
+      throw RestoreTargetErrors.noSpace(context.devices(), targetRequest, e);
     }
   }
 

@@ -43,7 +43,7 @@ final class TrashPurger {
     this.operations = operations;
     this.task =
         new PeriodicTask(context.env(), "purge deleted data", POLL_INTERVAL, this::purge)
-            .longRunning();
+            .withoutHangDetection();
   }
 
   void start() {

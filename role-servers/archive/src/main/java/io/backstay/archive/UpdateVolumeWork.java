@@ -2,8 +2,8 @@ package io.backstay.archive;
 
 import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.model.BackstayException;
-import io.backstay.model.SizeChange;
 import io.backstay.model.VolumeRecord;
+import io.backstay.model.VolumeResizeCheck;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.operation.OperationHandler.Completion;
@@ -34,8 +34,9 @@ final class UpdateVolumeWork<W extends Work.RecordUpdate>
   public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, W work)
       throws BackstayException {
     VolumeRecord record = context.recordVerifier().verify(work.record());
-    SizeChange.between(before.record().orElseThrow(), record);
-    new SizeChange(start.volume(), before.newestBytes(), record.sizeBytes()).requireNoShrink();
+    VolumeResizeCheck.between(before.record().orElseThrow(), record);
+    new VolumeResizeCheck(start.volume(), before.newestPointSizeBytes(), record.sizeBytes())
+        .requireNoShrink();
     return before;
   }
 

@@ -61,7 +61,7 @@ class DiffChecksumsTest {
               writer.checksums(),
               Optional.empty(),
               Point.ConsistencyProof.FROZEN,
-              writer.table());
+              writer.checksumTable());
     }
   }
 

@@ -12,16 +12,16 @@ public final class BucketException extends IOException implements ErrorInfoProvi
 
   private final transient ErrorInfo error;
 
-  private final transient Optional<ObjectRef> object;
+  private final transient Optional<ObjectRef> damagedObject;
 
   public BucketException(ErrorInfo error) {
     this(error, Optional.empty());
   }
 
-  private BucketException(ErrorInfo error, Optional<ObjectRef> object) {
+  private BucketException(ErrorInfo error, Optional<ObjectRef> damagedObject) {
     super(error.message() + (error.found().isEmpty() ? "" : ": " + error.found()));
     this.error = error;
-    this.object = object;
+    this.damagedObject = damagedObject;
   }
 
   /**
@@ -58,14 +58,14 @@ public final class BucketException extends IOException implements ErrorInfoProvi
   }
 
   /** A read of one object, which may turn out to be missing or damaged. */
-  public interface Request<T> {
+  public interface ObjectReadAction<T> {
     T send() throws IOException;
   }
 
   /** The request's result; empty if its object is damaged. Every other failure is thrown. */
-  public static <T> Optional<T> unlessDamaged(Request<T> request) throws IOException {
+  public static <T> Optional<T> unlessDamaged(ObjectReadAction<T> readAction) throws IOException {
     try {
-      return Optional.of(request.send());
+      return Optional.of(readAction.send());
     } catch (BucketException e) {
       if (!e.isDamage()) throw e;
       return Optional.empty();
@@ -79,12 +79,12 @@ public final class BucketException extends IOException implements ErrorInfoProvi
 
   /** Whether the store works, but one object is missing, cold or changed. */
   public boolean isDamage() {
-    return object.isPresent();
+    return damagedObject.isPresent();
   }
 
   /** The damaged object; empty for every other failure. */
-  public Optional<ObjectRef> object() {
-    return object;
+  public Optional<ObjectRef> damagedObject() {
+    return damagedObject;
   }
 
   /** Whether the same request may succeed later, without anybody's help. */

@@ -33,9 +33,9 @@ public final class BucketProbe {
    *
    * @param lock zero if no locks are wanted
    */
-  public void run(Duration lock) throws IOException {
+  public void probeAndWriteMarker(Duration lock) throws IOException {
     boolean isNew = BucketMarker.list(bucket.store()).isEmpty();
-    if (!isNew && bucket.findMedium().isEmpty())
+    if (!isNew && bucket.findMediumId().isEmpty())
       throw probeError(
           ErrorCode.NOT_EMPTY,
           "this address already holds a copy with another key, or in an older format",

@@ -73,8 +73,8 @@ final class DirectoryObjectStore implements ObjectStore {
         });
   }
 
-  private static void write(ByteBuffer content, FileChannel out, StallGuard.CallerHandle caller)
-      throws IOException {
+  private static void write(
+      ByteBuffer content, FileChannel out, StallGuard.CallerBufferGuard caller) throws IOException {
     byte[] chunk = new byte[Math.min(CHUNK_BYTES, content.remaining())];
     while (content.hasRemaining()) {
       int length = Math.min(chunk.length, content.remaining());
@@ -103,7 +103,7 @@ final class DirectoryObjectStore implements ObjectStore {
   }
 
   @Override
-  public ObjectRef locate(ObjectRef object) throws IOException {
+  public ObjectRef requireExists(ObjectRef object) throws IOException {
     return request(
         "read " + object.name(),
         _ -> {
@@ -147,9 +147,9 @@ final class DirectoryObjectStore implements ObjectStore {
   private static final class TreeWalker {
     private final String prefix;
     private final Visitor visitor;
-    private final StallGuard.CallerHandle caller;
+    private final StallGuard.CallerBufferGuard caller;
 
-    TreeWalker(String prefix, Visitor visitor, StallGuard.CallerHandle caller) {
+    TreeWalker(String prefix, Visitor visitor, StallGuard.CallerBufferGuard caller) {
       this.prefix = prefix;
       this.visitor = visitor;
       this.caller = caller;
@@ -269,12 +269,13 @@ final class DirectoryObjectStore implements ObjectStore {
               .next("mount its disk; for a new or emptied disk, repeat 'backstay bucket add'"));
   }
 
-  private <T> T request(String attempted, StallGuard.Request<T> request) throws IOException {
+  private <T> T request(String attempted, StallGuard.GuardedAction<T> guardedAction)
+      throws IOException {
     return guard.run(
         attempted,
         caller -> {
           try {
-            return request.run(caller);
+            return guardedAction.run(caller);
           } catch (BucketException e) {
             throw e;
           } catch (IOException e) {

@@ -84,7 +84,7 @@ public final class EncryptedBucket {
   }
 
   /** Receives the pieces of a record, one manifest at a time. */
-  public interface BatchConsumer<E extends Exception> {
+  public interface PieceBatchConsumer<E extends Exception> {
     void accept(List<ObjectRef> pieces) throws IOException, InterruptedException, E;
   }
 
@@ -100,7 +100,7 @@ public final class EncryptedBucket {
    * @return the id of the {@link BucketMarker#medium medium}
    */
   public String requireMarker() throws IOException {
-    return findMedium()
+    return findMediumId()
         .orElseThrow(() ->
             new BucketException(
                 ErrorInfo.of(ErrorCode.NOT_FOUND, "the bucket does not contain this group's copy")
@@ -110,7 +110,7 @@ public final class EncryptedBucket {
   }
 
   /** Like {@link #requireMarker}, but empty if the marker is missing. */
-  public Optional<String> findMedium() throws IOException {
+  public Optional<String> findMediumId() throws IOException {
     return BucketMarker.list(store).stream()
         .filter(marker -> marker.isSignedBy(key))
         .map(BucketMarker::medium)
@@ -118,7 +118,7 @@ public final class EncryptedBucket {
   }
 
   /** Fails if another disk has been mounted since an operation began. Retrying uses that disk. */
-  public void requireMedium(String expected) throws IOException {
+  public void requireSameMedium(String expected) throws IOException {
     if (requireMarker().equals(expected)) return;
     throw new BucketException(
         ErrorInfo.of(
@@ -138,7 +138,7 @@ public final class EncryptedBucket {
 
   /** Downloads and decrypts an object that {@link #write} has stored. */
   public byte[] read(ObjectRef object) throws IOException {
-    byte[] encrypted = download(store, object);
+    byte[] encrypted = downloadRaw(store, object);
     ByteBuffer plain = ByteBuffer.allocate(encrypted.length + 1);
     key.decryptingReader(object, ByteBuffer.wrap(encrypted)).read(plain);
     return Arrays.copyOf(plain.array(), plain.position());
@@ -154,7 +154,7 @@ public final class EncryptedBucket {
   }
 
   /** Downloads a small object as it is stored. */
-  public static byte[] download(ObjectStore store, ObjectRef object) throws IOException {
+  public static byte[] downloadRaw(ObjectStore store, ObjectRef object) throws IOException {
     boolean isGroupFile = object.name().startsWith(KITS) || object.name().startsWith(CATALOGS);
     if (object.bytes() < 0 || object.bytes() > (isGroupFile ? SMALL_BYTES_MAX : RECORD_BYTES_MAX))
       throw BucketException.damaged(object, "is too large");
@@ -164,8 +164,8 @@ public final class EncryptedBucket {
   }
 
   /** Passes all pieces of an upload to the consumer, in the order in which they were stored. */
-  public <E extends Exception> void forEachBatch(
-      PointRecord.Pieces pieces, BatchConsumer<E> consumer)
+  public <E extends Exception> void forEachPieceBatch(
+      PointRecord.Pieces pieces, PieceBatchConsumer<E> consumer)
       throws IOException, InterruptedException, E {
     for (ObjectRef manifest : pieces.manifests())
       consumer.accept(read(manifest, PointRecord.Manifest.class).pieces());

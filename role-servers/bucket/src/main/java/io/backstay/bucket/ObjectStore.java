@@ -66,7 +66,7 @@ public interface ObjectStore extends Closeable {
    *
    * @return the object with the version that it has in this store
    */
-  ObjectRef locate(ObjectRef object) throws IOException;
+  ObjectRef requireExists(ObjectRef object) throws IOException;
 
   /**
    * Visits all versions of all objects whose names start with the prefix. The data versions of one

@@ -47,7 +47,7 @@ public final class PieceUploader {
   }
 
   /** Makes the progress durable. Never called by two threads at once. */
-  public interface Journal {
+  public interface ProgressRecorder {
     void store(Progress progress) throws IOException;
   }
 
@@ -74,16 +74,16 @@ public final class PieceUploader {
   }
 
   /** Uploads everything after the given progress. Returns the record, which is not stored yet. */
-  public PointRecord upload(Progress from, ChangeSource changes, Journal journal)
+  public PointRecord upload(Progress from, ChangeSource changes, ProgressRecorder progressRecorder)
       throws BackstayException, IOException, InterruptedException {
-    Attempt attempt = new Attempt(from, changes, journal);
+    Attempt attempt = new Attempt(from, changes, progressRecorder);
     ParallelRunner.run(bucket.env(), attempt::uploadPiece);
     return attempt.record;
   }
 
   private final class Attempt {
     private final ChangeSource changes;
-    private final Journal journal;
+    private final ProgressRecorder progressRecorder;
     private final long sizeBytes;
     private final String prefix;
     private final CloseableLock claimLock = new CloseableLock();
@@ -95,9 +95,9 @@ public final class PieceUploader {
     private long unclaimed;
     private PointRecord record;
 
-    Attempt(Progress from, ChangeSource changes, Journal journal) {
+    Attempt(Progress from, ChangeSource changes, ProgressRecorder progressRecorder) {
       this.changes = changes;
-      this.journal = journal;
+      this.progressRecorder = progressRecorder;
       this.record = from.record();
       this.unclaimed = from.offset();
       this.sizeBytes = record.point().sizeBytes();
@@ -154,7 +154,7 @@ public final class PieceUploader {
           unfinished.remove(name);
           offset = unfinished.values().stream().reduce(unclaimed, Math::min);
         }
-        journal.store(new Progress(record, offset));
+        progressRecorder.store(new Progress(record, offset));
         transfer.onTransferred(offset, stored.map(ObjectRef::bytes).orElse(0L));
         transfer.onDurable(offset);
       }

@@ -74,9 +74,9 @@ public final class PointDownloader {
       throws BackstayException, IOException, InterruptedException {
     long sizeBytes = point.record().point().sizeBytes();
     AtomicLong done = new AtomicLong();
-    for (ObjectRef record : point.records()) {
+    for (ObjectRef record : point.recordChain()) {
       transfer.throwIfStopped();
-      bucket.<BackstayException>forEachBatch(
+      bucket.<BackstayException>forEachPieceBatch(
           bucket.read(record, PointRecord.class).pieces(),
           batch -> {
             long end = done.get() + batch.stream().mapToLong(ObjectRef::bytes).sum();

@@ -48,14 +48,14 @@ public final class PointIndex {
   }
 
   /** The pseudonyms of all volumes that have records. */
-  public Set<String> volumes() throws IOException {
+  public Set<String> volumePseudonyms() throws IOException {
     Set<String> volumes = new TreeSet<>();
     EncryptedBucket.listOwn(
         bucket.store(),
         EncryptedBucket.RECORDS,
         Integer.MAX_VALUE,
         entry -> {
-          volumeOf(entry).ifPresent(volumes::add);
+          volumePseudonymOf(entry).ifPresent(volumes::add);
           if (volumes.size() > EncryptedBucket.RECORDS_MAX)
             throw BucketException.invalidListing("it has too many volumes");
         });
@@ -63,7 +63,7 @@ public final class PointIndex {
   }
 
   /** The pseudonym of the volume, if the entry is a record. */
-  public static Optional<String> volumeOf(ObjectStore.Entry entry) {
+  public static Optional<String> volumePseudonymOf(ObjectStore.Entry entry) {
     String[] parts = entry.object().name().split("/");
     boolean isRecord =
         entry.object().name().startsWith(EncryptedBucket.RECORDS) && parts.length > 2;

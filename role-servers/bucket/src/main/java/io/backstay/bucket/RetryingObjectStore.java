@@ -22,7 +22,7 @@ public final class RetryingObjectStore implements ObjectStore {
   private static final Duration RETRY_MIN = Duration.ofSeconds(1);
   private static final Duration RETRY_MAX = Duration.ofSeconds(30);
 
-  private interface Read {
+  private interface ReadAction {
     void send() throws IOException;
   }
 
@@ -46,7 +46,7 @@ public final class RetryingObjectStore implements ObjectStore {
     retry(() -> store.list(prefix, visitor));
   }
 
-  private void retry(Read read) throws IOException {
+  private void retry(ReadAction read) throws IOException {
     Duration delay = RETRY_MIN;
     for (int tries = 1; ; tries++) {
       try {
@@ -74,8 +74,8 @@ public final class RetryingObjectStore implements ObjectStore {
   }
 
   @Override
-  public ObjectRef locate(ObjectRef object) throws IOException {
-    return store.locate(object);
+  public ObjectRef requireExists(ObjectRef object) throws IOException {
+    return store.requireExists(object);
   }
 
   @Override

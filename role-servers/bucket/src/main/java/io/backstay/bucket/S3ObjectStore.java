@@ -163,14 +163,14 @@ final class S3ObjectStore implements ObjectStore {
     return S3ConnectionFactory.READ_TIMEOUT.plusSeconds(bytes / BYTES_PER_SECOND_MIN);
   }
 
-  private interface VersionRequest {
+  private interface ObjectVersionAction {
     void send(ObjectRef version) throws IOException;
   }
 
   /**
    * Sends a request for the given version, or else for the oldest. Returns the one that was used.
    */
-  private ObjectRef onVersion(String verb, ObjectRef object, VersionRequest request)
+  private ObjectRef onVersion(String verb, ObjectRef object, ObjectVersionAction request)
       throws IOException {
     try {
       ObjectRef wanted = hasVersions() ? object : new ObjectRef(object.name(), "", object.bytes());
@@ -228,7 +228,7 @@ final class S3ObjectStore implements ObjectStore {
   }
 
   @Override
-  public ObjectRef locate(ObjectRef object) throws IOException {
+  public ObjectRef requireExists(ObjectRef object) throws IOException {
     return onVersion(
         "look up",
         object,

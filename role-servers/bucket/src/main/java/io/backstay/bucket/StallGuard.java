@@ -26,29 +26,29 @@ final class StallGuard {
 
   private final Path directory;
   private final Env env;
-  private final Set<CallerHandle> abandoned = ConcurrentHashMap.newKeySet();
+  private final Set<CallerBufferGuard> abandoned = ConcurrentHashMap.newKeySet();
 
   StallGuard(Path directory, Env env) {
     this.directory = directory;
     this.env = env;
   }
 
-  interface Request<T> {
-    T run(CallerHandle caller) throws IOException;
+  interface GuardedAction<T> {
+    T run(CallerBufferGuard caller) throws IOException;
   }
 
-  interface Access {
+  interface BufferAction {
     void run() throws IOException;
   }
 
   /** A request's only way to its caller's buffers, which are reused once the caller has left. */
-  static final class CallerHandle {
+  static final class CallerBufferGuard {
     private final CloseableLock lock = new CloseableLock();
     private boolean hasProgress;
     private boolean isAbandoned;
 
     /** Counts as progress. An exception from the action reaches the caller unchanged. */
-    void access(Access action) {
+    void access(BufferAction action) {
       try (var _ = lock.acquire()) {
         if (isAbandoned) throw new InterruptedIOException("the request was abandoned");
         hasProgress = true;
@@ -77,10 +77,10 @@ final class StallGuard {
    * @throws BucketException {@code unreachable} after {@link #TIMEOUT} without progress, or at most
    *     twice that
    */
-  <T> T run(String attempted, Request<T> request) throws IOException {
+  <T> T run(String attempted, GuardedAction<T> guardedAction) throws IOException {
     if (!abandoned.isEmpty()) throw unresponsiveError(attempted);
-    CallerHandle caller = new CallerHandle();
-    FutureTask<T> task = new FutureTask<>(() -> request.run(caller));
+    CallerBufferGuard caller = new CallerBufferGuard();
+    FutureTask<T> task = new FutureTask<>(() -> guardedAction.run(caller));
     WakeSignal ended = env.newSignal();
     env.forkPlatform(
         attempted,

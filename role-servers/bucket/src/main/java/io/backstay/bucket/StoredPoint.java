@@ -28,7 +28,7 @@ public record StoredPoint(
   }
 
   /** The records that a restore applies, starting with the full image. */
-  List<ObjectRef> records() {
+  List<ObjectRef> recordChain() {
     List<ObjectRef> records = new ArrayList<>();
     for (Optional<StoredPoint> at = Optional.of(this); at.isPresent(); at = at.get().base)
       records.add(at.get().object);

@@ -27,7 +27,7 @@ class DirectoryObjectStoreIT extends ObjectStoreContract {
     for (ThrowingCallable request :
         List.<ThrowingCallable>of(
             () -> put(store, "kits/a/1", "text"),
-            () -> store.locate(new ObjectRef("kits/a/1", "", 4))))
+            () -> store.requireExists(new ObjectRef("kits/a/1", "", 4))))
       assertThatThrownBy(request)
           .isInstanceOfSatisfying(
               BucketException.class,
@@ -45,7 +45,7 @@ class DirectoryObjectStoreIT extends ObjectStoreContract {
     Files.createDirectory(mountPoint);
 
     assertThatThrownBy(() -> put(store, "pieces/a/2", "text")).hasMessageContaining("disappeared");
-    assertThatThrownBy(() -> store.locate(piece)).hasMessageContaining("disappeared");
+    assertThatThrownBy(() -> store.requireExists(piece)).hasMessageContaining("disappeared");
     assertThat(mountPoint).isEmptyDirectory();
   }
 

@@ -44,7 +44,7 @@ class GarageStoreIT extends ObjectStoreContract {
   void itIsRefusedForLocks() throws IOException {
     EncryptedBucket bucket =
         new EncryptedBucket(open(), new BucketKey(BucketKey.generate()), Env.system());
-    assertThatThrownBy(() -> new BucketProbe(bucket).run(Duration.ofDays(30)))
+    assertThatThrownBy(() -> new BucketProbe(bucket).probeAndWriteMarker(Duration.ofDays(30)))
         .hasMessageContaining("does not enforce locks");
     assertThat(listed(bucket.store(), "")).isEmpty();
   }

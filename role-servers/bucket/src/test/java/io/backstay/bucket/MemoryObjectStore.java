@@ -70,14 +70,14 @@ public final class MemoryObjectStore implements ObjectStore {
 
   @Override
   public synchronized void get(ObjectRef object, ByteBuffer into) throws IOException {
-    locate(object);
+    requireExists(object);
     if (version(object).kind == Kind.COLD)
       throw BucketException.damaged(object, "is in cold storage");
     into.put(version(object).content.duplicate());
   }
 
   @Override
-  public synchronized ObjectRef locate(ObjectRef object) throws IOException {
+  public synchronized ObjectRef requireExists(ObjectRef object) throws IOException {
     faults.onRequest("get", object.name());
     int bytes = version(object).content.remaining();
     if (bytes != object.bytes()) throw BucketException.sizeMismatch(object, bytes);

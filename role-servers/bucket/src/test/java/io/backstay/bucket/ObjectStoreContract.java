@@ -28,7 +28,7 @@ abstract class ObjectStoreContract {
   }
 
   static String text(ObjectStore store, ObjectRef object) throws IOException {
-    return new String(EncryptedBucket.download(store, object), UTF_8);
+    return new String(EncryptedBucket.downloadRaw(store, object), UTF_8);
   }
 
   static List<ObjectRef> listed(ObjectStore store, String prefix) throws IOException {
@@ -51,7 +51,7 @@ abstract class ObjectStoreContract {
     new Random(1).nextBytes(content);
     ObjectRef large = store.put("pieces/a/b/c/1", ByteBuffer.wrap(content), Optional.empty());
     ObjectRef other = put(store, "pieces/a/bb/c/2", "other");
-    assertThat(EncryptedBucket.download(store, large)).isEqualTo(content);
+    assertThat(EncryptedBucket.downloadRaw(store, large)).isEqualTo(content);
     assertThat(listed(store, "pieces/a/b/")).containsExactly(large);
     assertThat(listed(store, "pieces/a/b")).containsExactlyInAnyOrder(large, other);
     assertThat(listed(store, "records/")).isEmpty();
@@ -61,11 +61,11 @@ abstract class ObjectStoreContract {
   void aDeletedObjectIsMissingAndLeavesNoMarker() throws Exception {
     ObjectStore store = open();
     ObjectRef object = put(store, "pieces/a/b/c/1", "text");
-    store.locate(object);
+    store.requireExists(object);
     assertThat(store.delete(object)).isTrue();
     assertThat(store.delete(object)).as("a repeated deletion").isTrue();
     assertThat(listed(store, "")).isEmpty();
-    assertDamage(() -> store.locate(object), "is missing");
+    assertDamage(() -> store.requireExists(object), "is missing");
     assertDamage(() -> text(store, object), "is missing");
   }
 
@@ -75,7 +75,7 @@ abstract class ObjectStoreContract {
     ObjectRef stored = put(store, UPLOAD + "1", "text");
     ObjectRef original = new ObjectRef(stored.name(), "3HL4kqtJlcpXroDTDmJ.rmSpXd3dIbrHY", 4);
     assertThat(text(store, original)).isEqualTo("text");
-    assertThat(store.locate(original)).isEqualTo(stored);
+    assertThat(store.requireExists(original)).isEqualTo(stored);
   }
 
   @Test
@@ -84,7 +84,7 @@ abstract class ObjectStoreContract {
     ObjectRef stored = put(store, "kits/a/1", "text");
     ObjectRef longer = new ObjectRef(stored.name(), stored.version(), 5);
     assertDamage(() -> text(store, longer), "has 4 bytes instead of 5");
-    assertDamage(() -> store.locate(longer), "has 4 bytes instead of 5");
+    assertDamage(() -> store.requireExists(longer), "has 4 bytes instead of 5");
   }
 
   @Test
@@ -96,10 +96,10 @@ abstract class ObjectStoreContract {
         new EncryptedBucket(store, new BucketKey(BucketKey.generate()), Env.system());
     assertThatThrownBy(first::requireMarker)
         .hasMessageContaining("does not contain this group's copy");
-    new BucketProbe(first).run(Duration.ZERO);
-    new BucketProbe(first).run(Duration.ZERO);
+    new BucketProbe(first).probeAndWriteMarker(Duration.ZERO);
+    new BucketProbe(first).probeAndWriteMarker(Duration.ZERO);
     first.requireMarker();
-    assertThatThrownBy(() -> new BucketProbe(second).run(Duration.ZERO))
+    assertThatThrownBy(() -> new BucketProbe(second).probeAndWriteMarker(Duration.ZERO))
         .hasMessageContaining("another key");
     assertThat(listed(store, "")).hasSize(1);
   }

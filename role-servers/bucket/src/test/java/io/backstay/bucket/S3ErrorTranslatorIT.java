@@ -47,7 +47,7 @@ class S3ErrorTranslatorIT {
     try (ObjectStore store =
         ObjectStore.open(address, Optional.of(LocalS3Server.KEYS), Env.system())) {
       return catchThrowableOfType(
-              BucketException.class, () -> EncryptedBucket.download(store, PIECE))
+              BucketException.class, () -> EncryptedBucket.downloadRaw(store, PIECE))
           .error();
     }
   }

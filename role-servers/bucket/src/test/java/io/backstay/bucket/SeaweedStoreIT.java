@@ -56,7 +56,7 @@ class SeaweedStoreIT extends ObjectStoreContract {
   @Test
   void locksAreProvenAndCanBeExtendedButNotShortened() throws Exception {
     ObjectStore store = open();
-    new BucketProbe(bucket(store)).run(Duration.ofDays(30));
+    new BucketProbe(bucket(store)).probeAndWriteMarker(Duration.ofDays(30));
     Instant hour = Instant.now().plusSeconds(3600).truncatedTo(ChronoUnit.SECONDS);
     ObjectRef object = store.put("pieces/1", UTF_8.encode("text"), Optional.of(hour));
     store.lock(object, hour.plusSeconds(60));
@@ -69,9 +69,9 @@ class SeaweedStoreIT extends ObjectStoreContract {
   void aBucketWithoutObjectLockWorksButIsRefusedForLocks() throws Exception {
     ObjectStore store = at(live.createPlainBucket("plain"));
     EncryptedBucket bucket = bucket(store);
-    assertThatThrownBy(() -> new BucketProbe(bucket).run(Duration.ofDays(30)))
+    assertThatThrownBy(() -> new BucketProbe(bucket).probeAndWriteMarker(Duration.ofDays(30)))
         .hasMessageContaining("lock");
-    new BucketProbe(bucket).run(Duration.ZERO);
+    new BucketProbe(bucket).probeAndWriteMarker(Duration.ZERO);
     ObjectRef object = put(store, "pieces/1", "text");
     assertThat(listed(store, "pieces/")).containsExactly(object);
     assertThat(text(store, object)).isEqualTo("text");

@@ -2,8 +2,8 @@ package io.backstay.catalog;
 
 import io.backstay.model.ActiveHost;
 import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.GroupHistory;
-import io.backstay.model.NodeList;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
 import io.backstay.platform.Directory;
@@ -60,7 +60,7 @@ final class CatalogCopyImporter {
     for (SignedContent signed : records.volumeRecords()) {
       VolumeRecord record = Cbor.decodeVolumeRecord(signed);
       VolumeRecord next = record.withVersion(record.version() + GroupHistory.ABOVE_PARENT);
-      protections.add(signer.sign(Cbor.write(next.withHistory(history))));
+      protections.add(signer.sign(Cbor.write(next.withGroupHistory(history))));
     }
     long above = records.version().revision() + GroupHistory.ABOVE_PARENT;
     LOG.warn(
@@ -98,14 +98,14 @@ final class CatalogCopyImporter {
     Optional<SignedContent> signed = Optional.empty();
     if (records.nodes().isPresent())
       signed = Optional.of(Cbor.read(directory.read(NODES), SignedContent.class));
-    Optional<NodeList> list =
+    Optional<CatalogNodeList> list =
         signed.isPresent() ? Optional.of(signer.verifyNodes(signed.get())) : Optional.empty();
     Optional<ActiveHost> active =
         records
             .active()
             .map(former ->
                 new ActiveHost(
-                    list.map(NodeList::authority).orElse(former.node()),
+                    list.map(CatalogNodeList::authority).orElse(former.node()),
                     former.generation() + GroupHistory.ABOVE_PARENT,
                     former.external()));
     return new NodeRegistry(signed, list, active);

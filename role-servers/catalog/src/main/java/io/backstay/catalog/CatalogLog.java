@@ -230,7 +230,7 @@ final class CatalogLog {
   private void deleteReplaced(long current, long revision) {
     try {
       for (String name : directory.list()) {
-        if (!isOlder(name, current)) continue;
+        if (!isOlderGenerationFile(name, current)) continue;
         LOG.info(
             "deleting {}: superseded by {}, which contains everything up to revision {}",
             name,
@@ -244,7 +244,7 @@ final class CatalogLog {
     }
   }
 
-  static boolean isOlder(String name, long current) {
+  static boolean isOlderGenerationFile(String name, long current) {
     return Stream.of(Kind.values())
         .flatMap(kind -> kind.generation(name.replaceFirst("\\.tmp$", "")).stream())
         .anyMatch(number -> number < current);

@@ -2,9 +2,9 @@ package io.backstay.catalog;
 
 import io.backstay.model.ActiveHost;
 import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.NodeList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.SignedContent;
@@ -145,7 +145,8 @@ public final class CatalogNode implements RoleService {
   private void poll() throws IOException {
     try (var _ = modeLock.acquire()) {
       if (stopped) return;
-      if (isReplica()) peers.poll(raft().map(RaftCatalogStore::commitIndex).orElse(0L));
+      if (isCatalogReplica())
+        peers.startPollRound(raft().map(RaftCatalogStore::commitIndex).orElse(0L));
       else ledNanos = env.nanoTime();
       switch (mode) {
         case Mode.Single _ -> {
@@ -190,7 +191,7 @@ public final class CatalogNode implements RoleService {
     } else {
       long committed = Math.min(store.commitIndex(), store.lastIndex());
       if (committed <= noted) return;
-      files.write(
+      files.writeIdentity(
           new RaftFiles.Identity(store.identity().id(), store.identity().cluster(), committed));
       noted = committed;
     }
@@ -212,7 +213,7 @@ public final class CatalogNode implements RoleService {
         store
             .newestState()
             .flatMap(state -> state.nodes().list())
-            .map(NodeList::version)
+            .map(CatalogNodeList::version)
             .orElse(0L);
     return peers.reachablePeers().values().stream()
         .filter(info ->
@@ -225,7 +226,7 @@ public final class CatalogNode implements RoleService {
                 .isPresent());
   }
 
-  private Optional<NodeList> verifiedNodes(SignedContent signed) {
+  private Optional<CatalogNodeList> verifiedNodes(SignedContent signed) {
     try {
       return Optional.of(signer.verifyNodes(signed));
     } catch (BackstayException e) {
@@ -257,7 +258,7 @@ public final class CatalogNode implements RoleService {
     } finally {
       reopen();
     }
-    LOG.info("the catalog now uses Raft, starting at {}", state.mark());
+    LOG.info("the catalog now uses Raft, starting at {}", state.catalogVersion());
   }
 
   /** The Raft log is deleted only after the same state is durable in the files. */
@@ -265,7 +266,7 @@ public final class CatalogNode implements RoleService {
     close(new Mode.Empty());
     try {
       FileCatalogStore.deleteFiles(directory);
-      service.openFiles(() -> store.newestState().orElseThrow()).close();
+      service.openFileStore(() -> store.newestState().orElseThrow()).close();
       files.delete();
     } finally {
       reopen();
@@ -313,7 +314,7 @@ public final class CatalogNode implements RoleService {
     RaftCatalogStore store =
         new RaftCatalogStore(files, identity, peers, this::notLeaderReply, env);
     try {
-      files.write(identity);
+      files.writeIdentity(identity);
     } catch (IOException e) {
       store.close();
       throw e;
@@ -446,7 +447,7 @@ public final class CatalogNode implements RoleService {
     boolean isElecting = env.nanoTime() - ledNanos < ELECTION_MAX.toNanos();
     return new Reply.NotLeader(
         leader.flatMap(group::server).map(ServerRecord::address),
-        group.nodes().stream().map(ServerRecord::address).toList(),
+        group.catalogNodes().stream().map(ServerRecord::address).toList(),
         isElecting);
   }
 
@@ -492,7 +493,7 @@ public final class CatalogNode implements RoleService {
   private NodeInfo.Details details(Optional<CatalogState> state) {
     return new NodeInfo.Details(
         raft().map(RaftCatalogStore::lastTerm).orElse(0L),
-        state.map(CatalogState::mark),
+        state.map(CatalogState::catalogVersion),
         state.map(catalogState -> Cbor.sortedHash(catalogState.snapshot())).orElse(""),
         state.filter(service::isRolledBack).isPresent(),
         context.hasNotifications(),
@@ -505,18 +506,18 @@ public final class CatalogNode implements RoleService {
    */
   @Override
   public Optional<CatalogCopy> ownCatalogCopy() {
-    boolean isLed = !isReplica() || raft().flatMap(RaftCatalogStore::leader).isPresent();
+    boolean isLed = !isCatalogReplica() || raft().flatMap(RaftCatalogStore::leader).isPresent();
     return (isLed ? service.newestState() : files.read().state()).map(service::signedCopy);
   }
 
   @Override
-  public boolean isReplica() {
+  public boolean isCatalogReplica() {
     return !(mode instanceof Mode.Single);
   }
 
   @Override
-  public Optional<CatalogVersion> catalogMark() {
-    return service.catalogMark();
+  public Optional<CatalogVersion> catalogVersion() {
+    return service.catalogVersion();
   }
 
   @Override
@@ -553,7 +554,10 @@ public final class CatalogNode implements RoleService {
         "the newest entry that this node knows to be committed",
         () -> info(false).commitIndex());
     registerGauge(
-        registry, "nodes", "nodes of the catalog", () -> context.membership().nodes().size());
+        registry,
+        "nodes",
+        "nodes of the catalog",
+        () -> context.membership().catalogNodes().size());
     registerGauge(
         registry,
         "nodes.reachable",
@@ -563,7 +567,7 @@ public final class CatalogNode implements RoleService {
         registry,
         "generation",
         "increases each time Temporal moves",
-        () -> context.membership().generation());
+        () -> context.membership().activeHostGeneration());
   }
 
   private static void registerGauge(

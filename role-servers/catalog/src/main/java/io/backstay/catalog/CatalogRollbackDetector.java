@@ -19,7 +19,7 @@ final class CatalogRollbackDetector {
   /** The state of each server's copy. Servers report it every few seconds. */
   private final Map<String, CatalogVersion> peerMarks = new ConcurrentHashMap<>();
 
-  void recordPeerMark(Peer peer, CatalogVersion mark) {
+  void recordPeerVersion(Peer peer, CatalogVersion mark) {
     switch (peer.role()) {
       case STORAGE, PROXY, ARCHIVE -> peerMarks.put(peer.name(), mark);
       // Ignored: an operator may never reconnect, so a stale report could remain forever.
@@ -29,7 +29,7 @@ final class CatalogRollbackDetector {
 
   /** The reason to refuse all changes; empty if no server knows a later state. */
   Optional<ErrorInfo> rollbackError(CatalogState state) {
-    CatalogVersion own = state.mark();
+    CatalogVersion own = state.catalogVersion();
     for (Map.Entry<String, CatalogVersion> server : peerMarks.entrySet()) {
       CatalogVersion mark = server.getValue();
       boolean isLater =

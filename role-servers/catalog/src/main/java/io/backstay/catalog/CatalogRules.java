@@ -138,8 +138,8 @@ final class CatalogRules {
     if (badName.isPresent()) return refused(state, badName.get());
     Optional<VolumeEntry> stored =
         Optional.ofNullable(state.volumes().get(write.record().volume()));
-    VolumeRecord record = withAssignedVersion(write, stored).withHistory(state.history());
-    if (!state.holds(record.volume(), write.epoch())) {
+    VolumeRecord record = withAssignedVersion(write, stored).withGroupHistory(state.history());
+    if (!state.hasReservation(record.volume(), write.epoch())) {
       return fenced(
           state, "write the record of " + record.volume(), record.volume(), write.epoch());
     }
@@ -188,7 +188,7 @@ final class CatalogRules {
     if (adopt.record() == null) return badInput(state, INCOMPLETE, "adopt a volume", "no record");
     String volume = adopt.record().volume();
     VolumeEntry stored = state.volumes().get(volume);
-    if (stored != null || !state.holders(volume).isEmpty())
+    if (stored != null || !state.reservationsOf(volume).isEmpty())
       return refused(
           state,
           ErrorInfo.of(
@@ -202,7 +202,8 @@ final class CatalogRules {
     long number = Math.max(state.lastEpoch(volume), seen) + 1;
     String run = "adopt/%s/%d".formatted(volume, number);
     var signed =
-        signer.sign(Cbor.write(adopt.record().withVersion(number).withHistory(state.history())));
+        signer.sign(
+            Cbor.write(adopt.record().withVersion(number).withGroupHistory(state.history())));
     return recordsChanged(
         state,
         List.of(
@@ -217,7 +218,7 @@ final class CatalogRules {
     String volume = remove.volume();
     Optional<ErrorInfo> badName = validateName("remove a protection record", volume);
     if (badName.isPresent()) return refused(state, badName.get());
-    if (!state.holds(volume, remove.epoch())) {
+    if (!state.hasReservation(volume, remove.epoch())) {
       return fenced(state, "remove the record of " + volume, volume, remove.epoch());
     }
     if (!state.volumes().containsKey(volume)) return unchanged(state, new Reply.Done());
@@ -236,7 +237,7 @@ final class CatalogRules {
     if (wanted.operation().isDestructive() && DestroyRules.isFull(state, now))
       return refused(state, fullError("ended runs", "wait until some of these entries expire"));
 
-    List<Reservation> holders = state.holders(wanted.volume());
+    List<Reservation> holders = state.reservationsOf(wanted.volume());
     Optional<Reservation> own =
         holders.stream().filter(held -> isSameRun(held, wanted)).findFirst();
     if (own.isPresent()) return unchanged(state, new Reply.Reserved(own.get()));
@@ -347,7 +348,7 @@ final class CatalogRules {
     Optional<ErrorInfo> badName = validateName("release a volume", release.volume());
     if (badName.isPresent()) return refused(state, badName.get());
     List<CatalogChange> changes =
-        state.holders(release.volume()).stream()
+        state.reservationsOf(release.volume()).stream()
             .filter(held -> held.epoch() == release.epoch())
             .flatMap(held -> DestroyRules.endReservation(held, now).stream())
             .toList();
@@ -425,7 +426,7 @@ final class CatalogRules {
 
   static ErrorInfo fencedError(CatalogState state, String attempted, String volume, long epoch) {
     String holders =
-        state.holders(volume).stream()
+        state.reservationsOf(volume).stream()
             .map(held -> "epoch %d of %s".formatted(held.epoch(), held.workflowId()))
             .reduce((joined, other) -> joined + ", " + other)
             .orElse("no reservation, last epoch " + state.lastEpoch(volume));

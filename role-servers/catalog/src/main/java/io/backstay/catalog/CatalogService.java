@@ -49,7 +49,7 @@ public final class CatalogService implements RoleService {
   private final long logBytesMax;
   private final CatalogRollbackDetector rollbacks = new CatalogRollbackDetector();
   private volatile Optional<CatalogStore> store = Optional.empty();
-  private volatile Optional<SignedProof> newestProof = Optional.empty();
+  private volatile Optional<CachedSignature> newestProof = Optional.empty();
 
   /**
    * @param directory used only by the catalog
@@ -107,7 +107,7 @@ public final class CatalogService implements RoleService {
   @Override
   public void start() throws IOException {
     switchStore(
-        openFiles(() ->
+        openFileStore(() ->
             CatalogCopyImporter.initialState(directory, signer, env)
                 .orElseGet(() -> CatalogState.empty(group, GroupHistory.initial(env.random())))));
     // The new snapshot contains everything in the copy. Delete the copy, so that stale data is not
@@ -119,7 +119,8 @@ public final class CatalogService implements RoleService {
     }
   }
 
-  FileCatalogStore openFiles(FileCatalogStore.InitialStateFactory initialState) throws IOException {
+  FileCatalogStore openFileStore(FileCatalogStore.InitialStateFactory initialState)
+      throws IOException {
     return FileCatalogStore.open(directory, group, logBytesMax, initialState);
   }
 
@@ -179,14 +180,14 @@ public final class CatalogService implements RoleService {
    *
    * @throws IOException naming the missing or damaged file
    */
-  public static Optional<CatalogVersion> readMark(Directory directory, String group)
+  public static Optional<CatalogVersion> readCatalogVersion(Directory directory, String group)
       throws IOException {
-    return FileCatalogStore.read(directory, group).map(CatalogState::mark);
+    return FileCatalogStore.read(directory, group).map(CatalogState::catalogVersion);
   }
 
   @Override
-  public Optional<CatalogVersion> catalogMark() {
-    return newestState().map(CatalogState::mark);
+  public Optional<CatalogVersion> catalogVersion() {
+    return newestState().map(CatalogState::catalogVersion);
   }
 
   @Override
@@ -242,15 +243,15 @@ public final class CatalogService implements RoleService {
     if (read.known().isEmpty()) return;
     CatalogVersion known = read.known().get();
     boolean isAuthentic =
-        catalogMark().filter(own -> own.includes(known)).isPresent()
+        catalogVersion().filter(own -> own.includes(known)).isPresent()
             || read.proof().filter(proof -> signer.hasIssued(known, proof)).isPresent();
-    if (isAuthentic) rollbacks.recordPeerMark(peer, known);
+    if (isAuthentic) rollbacks.recordPeerVersion(peer, known);
     else LOG.warn("{} claims to have seen {}, but has no proof", peer.name(), known);
   }
 
   /** Omits the volumes if the requesting server's copy of them is up to date. */
   private Reply deltaReply(Command.ReadCatalog read, Reply.CatalogRecords records) {
-    SignedProof proof = proof(records);
+    CachedSignature proof = proof(records);
     Reply.CatalogRecords proven = records.withProof(proof.signed());
     return read.volumes().equals(Optional.of(proof.hashOfVolumes()))
         ? new Reply.VolumesUnchanged(proven.withVolumes(List.of(), List.of()))
@@ -258,17 +259,18 @@ public final class CatalogService implements RoleService {
   }
 
   /** Cached, because many servers request the same state. */
-  private SignedProof proof(Reply.CatalogRecords records) {
+  private CachedSignature proof(Reply.CatalogRecords records) {
     CatalogVersion mark = records.version();
-    Optional<SignedProof> known = newestProof;
+    Optional<CachedSignature> known = newestProof;
     if (known.isPresent() && known.get().mark().equals(mark)) return known.get();
     CatalogDigest content = CatalogDigest.of(records);
-    SignedProof proof = new SignedProof(mark, signer.sign(Cbor.write(content)), content.volumes());
+    CachedSignature proof =
+        new CachedSignature(mark, signer.sign(Cbor.write(content)), content.volumes());
     newestProof = Optional.of(proof);
     return proof;
   }
 
-  private record SignedProof(CatalogVersion mark, SignedContent signed, String hashOfVolumes) {}
+  private record CachedSignature(CatalogVersion mark, SignedContent signed, String hashOfVolumes) {}
 
   private CatalogStore store() throws BackstayException {
     return store.orElseThrow(() -> ErrorCode.STARTING.exception("the catalog has not started yet"));

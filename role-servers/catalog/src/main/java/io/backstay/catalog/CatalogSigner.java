@@ -4,7 +4,7 @@ import io.backstay.authority.SignatureVerifier;
 import io.backstay.authority.Signer;
 import io.backstay.model.AccessToken;
 import io.backstay.model.BackstayException;
-import io.backstay.model.NodeList;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.Role;
 import io.backstay.model.SignedContent;
 import io.backstay.wire.CatalogDigest;
@@ -47,7 +47,7 @@ public final class CatalogSigner implements RecordSigner {
   }
 
   @Override
-  public NodeList verifyNodes(SignedContent signed) throws BackstayException {
-    return signatureVerifier.verifyNodes(signed);
+  public CatalogNodeList verifyNodes(SignedContent signed) throws BackstayException {
+    return signatureVerifier.verifyNodeList(signed);
   }
 }

@@ -211,7 +211,7 @@ record CatalogState(
   }
 
   /** Identifies this state among all others. */
-  CatalogVersion mark() {
+  CatalogVersion catalogVersion() {
     return new CatalogVersion(history, revision);
   }
 
@@ -220,12 +220,12 @@ record CatalogState(
         servers.values().stream().map(ServerEntry::record).toList(), nodes.list(), nodes.active());
   }
 
-  List<Reservation> holders(String volume) {
+  List<Reservation> reservationsOf(String volume) {
     return reservations.stream().filter(held -> held.volume().equals(volume)).toList();
   }
 
-  boolean holds(String volume, long epoch) {
-    return holders(volume).stream().anyMatch(held -> held.epoch() == epoch);
+  boolean hasReservation(String volume, long epoch) {
+    return reservationsOf(volume).stream().anyMatch(held -> held.epoch() == epoch);
   }
 
   /**
@@ -265,7 +265,7 @@ record CatalogState(
           }
           case CatalogChange.ReservationReleased(String volume, long epoch) -> {
             List<Reservation> released =
-                holders(volume).stream().filter(held -> held.epoch() == epoch).toList();
+                reservationsOf(volume).stream().filter(held -> held.epoch() == epoch).toList();
             newReservations.removeAll(released);
             yield sizes.adjustReservations(SizeEstimate.of(released), 0);
           }
@@ -347,7 +347,7 @@ record CatalogState(
     int surplus = ended.size() - ENDED_RETAINED_MIN;
     if (surplus <= 0) return;
     ended.entrySet().stream()
-        .filter(entry -> isForgotten(entry.getValue(), now))
+        .filter(entry -> isPastRetention(entry.getValue(), now))
         .sorted(Map.Entry.comparingByValue())
         .limit(surplus)
         .map(Map.Entry::getKey)
@@ -355,7 +355,7 @@ record CatalogState(
         .forEach(ended::remove);
   }
 
-  static boolean isForgotten(Instant ended, Instant now) {
+  static boolean isPastRetention(Instant ended, Instant now) {
     return ended.plus(ENDED_RETENTION).isBefore(now);
   }
 
@@ -367,7 +367,7 @@ record CatalogState(
 
   Reply.CatalogRecords records() {
     return new Reply.CatalogRecords(
-            mark(),
+            catalogVersion(),
             group,
             servers.values().stream().map(ServerEntry::record).toList(),
             servers.values().stream()

@@ -27,7 +27,9 @@ final class DestroyRules {
   static boolean isFull(CatalogState state, Instant now) {
     // Expired entries do not count, because they are removed when the next run ends.
     return state.ended().size() >= ENDED_RUNS_MAX
-        && state.ended().values().stream().filter(at -> !CatalogState.isForgotten(at, now)).count()
+        && state.ended().values().stream()
+                .filter(at -> !CatalogState.isPastRetention(at, now))
+                .count()
             >= ENDED_RUNS_MAX;
   }
 
@@ -51,7 +53,7 @@ final class DestroyRules {
     if (request.clock() != null
         && Duration.between(request.clock(), now).abs().compareTo(CLOCK_SKEW_MAX) > 0)
       return Optional.of(clockSkewError(attempted, request.clock(), now));
-    List<Reservation> holders = state.holders(request.volume());
+    List<Reservation> holders = state.reservationsOf(request.volume());
     if (request.originalRunId().isEmpty())
       return holders.stream()
           .filter(

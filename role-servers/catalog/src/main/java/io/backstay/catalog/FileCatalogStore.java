@@ -81,7 +81,7 @@ final class FileCatalogStore implements CatalogStore {
     LOG.info(
         "catalog of group {} at {}: {} servers, {} volumes, {} reservations",
         group,
-        state.mark(),
+        state.catalogVersion(),
         state.servers().size(),
         state.volumes().size(),
         state.reservations().size());
@@ -223,7 +223,7 @@ final class FileCatalogStore implements CatalogStore {
   /** Deletes the files of this store. The caller must have made their state durable elsewhere. */
   static void deleteFiles(Directory directory) throws IOException {
     for (String name : directory.list())
-      if (CatalogLog.isOlder(name, Long.MAX_VALUE)) directory.delete(name);
+      if (CatalogLog.isOlderGenerationFile(name, Long.MAX_VALUE)) directory.delete(name);
     directory.sync();
   }
 

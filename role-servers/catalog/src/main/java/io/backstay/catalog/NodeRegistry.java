@@ -2,7 +2,7 @@ package io.backstay.catalog;
 
 import io.backstay.model.ActiveHost;
 import io.backstay.model.BackstayException;
-import io.backstay.model.NodeList;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.Role;
 import io.backstay.model.SignedContent;
 import io.backstay.wire.Cbor;
@@ -19,7 +19,7 @@ import java.util.Optional;
  * @param signed {@code list}, as the operator signed it
  */
 record NodeRegistry(
-    Optional<SignedContent> signed, Optional<NodeList> list, Optional<ActiveHost> active) {
+    Optional<SignedContent> signed, Optional<CatalogNodeList> list, Optional<ActiveHost> active) {
 
   static final NodeRegistry EMPTY =
       new NodeRegistry(Optional.empty(), Optional.empty(), Optional.empty());
@@ -49,7 +49,7 @@ record NodeRegistry(
   /** If the active host loses its node, the first host takes over in the same change. */
   static CatalogRules.Decision changeNodes(
       CatalogState state, SignedContent signed, RecordSigner signer) {
-    NodeList next;
+    CatalogNodeList next;
     try {
       next = signer.verifyNodes(signed);
     } catch (BackstayException e) {
@@ -57,7 +57,7 @@ record NodeRegistry(
     }
     NodeRegistry now = state.nodes();
     if (now.list.equals(Optional.of(next))) return CatalogRules.unchanged(state, new Reply.Done());
-    long version = now.list.map(NodeList::version).orElse(0L);
+    long version = now.list.map(CatalogNodeList::version).orElse(0L);
     if (next.version() != version + 1)
       return CatalogRules.versionConflict(state, "the list of nodes", version, next.version() - 1);
     for (String name : next.names())
@@ -75,12 +75,13 @@ record NodeRegistry(
   static CatalogRules.Decision activateHost(CatalogState state, ActiveHost next) {
     Optional<ActiveHost> now = state.nodes().active;
     if (now.equals(Optional.of(next))) return CatalogRules.unchanged(state, new Reply.Done());
-    long generation = state.membership().generation();
+    long generation = state.membership().activeHostGeneration();
     boolean isNext = next.generation() == generation + 1 || now.isEmpty() && next.generation() == 0;
     if (!isNext)
       return CatalogRules.versionConflict(
           state, "the active host", generation, next.generation() - 1);
-    if (state.membership().nodes().stream().noneMatch(node -> node.name().equals(next.node())))
+    if (state.membership().catalogNodes().stream()
+        .noneMatch(node -> node.name().equals(next.node())))
       return CatalogRules.badInput(
           state, "the active host must have a node", "change the active host", next.node());
     return CatalogRules.changed(

@@ -109,7 +109,7 @@ final class PeerMonitor {
    *
    * @param commitIndex this node's; others are behind if their logs end before it
    */
-  void poll(long commitIndex) {
+  void startPollRound(long commitIndex) {
     for (String node : peerNames()) {
       if (!querying.add(node)) continue;
       env.fork(
@@ -130,7 +130,7 @@ final class PeerMonitor {
   }
 
   private List<String> peerNames() {
-    return context.membership().nodes().stream()
+    return context.membership().catalogNodes().stream()
         .map(ServerRecord::name)
         .filter(name -> !name.equals(self))
         .toList();

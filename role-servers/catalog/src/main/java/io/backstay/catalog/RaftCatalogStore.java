@@ -102,11 +102,11 @@ final class RaftCatalogStore implements CatalogStore {
   private final Env env;
   private final ClientId client;
   private final AtomicLong calls = new AtomicLong();
-  private final Queue<Request> waiting = new ConcurrentLinkedQueue<>();
+  private final Queue<PendingCommand> waiting = new ConcurrentLinkedQueue<>();
   private final CloseableLock roundLock = new CloseableLock();
   private volatile boolean closed;
 
-  private static final class Request {
+  private static final class PendingCommand {
     private final Function<CatalogState, Decision> decide;
 
     /** Guarded by {@code roundLock}. Empty after the round if that has failed. */
@@ -114,7 +114,7 @@ final class RaftCatalogStore implements CatalogStore {
 
     private boolean isTaken;
 
-    Request(Function<CatalogState, Decision> decide) {
+    PendingCommand(Function<CatalogState, Decision> decide) {
       this.decide = decide;
     }
   }
@@ -140,7 +140,7 @@ final class RaftCatalogStore implements CatalogStore {
     this.client = ClientId.valueOf(new UUID(env.random().nextLong(), env.random().nextLong()));
     Optional<byte[]> seed = files.readSeed();
     this.stateMachine = new CatalogStateMachine(seed);
-    RaftGroupId group = RaftGroupId.valueOf(identity.group());
+    RaftGroupId group = RaftGroupId.valueOf(identity.raftGroupId());
     this.server =
         RaftServer.newBuilder()
             .setServerId(RaftPeerId.valueOf(identity.id()))
@@ -212,13 +212,13 @@ final class RaftCatalogStore implements CatalogStore {
   @Override
   public Reply execute(Function<CatalogState, Decision> decide) throws InterruptedException {
     if (!canServe()) return notLeader.get();
-    Request request = new Request(decide);
-    waiting.add(request);
+    PendingCommand pendingCommand = new PendingCommand(decide);
+    waiting.add(pendingCommand);
     try (var _ = roundLock.acquireInterruptibly()) {
-      while (!request.isTaken) runRound();
-      return request.reply.orElseGet(notLeader);
+      while (!pendingCommand.isTaken) runRound();
+      return pendingCommand.reply.orElseGet(notLeader);
     } finally {
-      waiting.remove(request);
+      waiting.remove(pendingCommand);
     }
   }
 
@@ -238,24 +238,24 @@ final class RaftCatalogStore implements CatalogStore {
     boolean leads = canServe();
     CatalogState committed = newestState().orElseThrow();
     CatalogState state = committed;
-    Map<Request, Reply> replies = new LinkedHashMap<>();
+    Map<PendingCommand, Reply> replies = new LinkedHashMap<>();
     List<CatalogChange> changes = new ArrayList<>();
     for (int bytes = 0; bytes < ROUND_BYTES_MAX; ) {
-      Request request = waiting.poll();
-      if (request == null) break;
-      request.isTaken = true;
+      PendingCommand pendingCommand = waiting.poll();
+      if (pendingCommand == null) break;
+      pendingCommand.isTaken = true;
       if (!leads) continue;
-      Decision decision = request.decide.apply(state);
+      Decision decision = pendingCommand.decide.apply(state);
       state = decision.next();
       changes.addAll(decision.changes());
       bytes += Cbor.write(decision.changes()).length;
-      replies.put(request, decision.reply());
+      replies.put(pendingCommand, decision.reply());
     }
     if (replies.isEmpty()) return;
     if (changes.isEmpty()
         ? isConfirmed(term)
         : commit(new RaftEntry(committed.revision(), changes)))
-      replies.forEach((request, reply) -> request.reply = Optional.of(reply));
+      replies.forEach((pendingCommand, reply) -> pendingCommand.reply = Optional.of(reply));
   }
 
   /** Appends an entry that changes nothing. */

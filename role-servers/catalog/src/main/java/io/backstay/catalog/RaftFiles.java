@@ -59,7 +59,7 @@ public final class RaftFiles {
    * @param committed an index that the log is known to have held. A shorter log has lost entries
    */
   record Identity(String id, String cluster, long committed) {
-    UUID group() {
+    UUID raftGroupId() {
       return UUID.nameUUIDFromBytes(cluster.getBytes(StandardCharsets.UTF_8));
     }
   }
@@ -113,7 +113,7 @@ public final class RaftFiles {
     Optional<CatalogVersion> mark = Optional.empty();
     Optional<String> damage = Optional.empty();
     try {
-      mark = FileCatalogStore.readAnyGroup(directory).map(CatalogState::mark);
+      mark = FileCatalogStore.readAnyGroup(directory).map(CatalogState::catalogVersion);
     } catch (IOException e) {
       damage = Optional.of(String.valueOf(e.getMessage()));
     }
@@ -161,7 +161,7 @@ public final class RaftFiles {
         : Optional.empty();
   }
 
-  void write(Identity identity) throws IOException {
+  void writeIdentity(Identity identity) throws IOException {
     directory.child(RAFT).writeAtomically(NODE, Cbor.jsonMapper().writeValueAsBytes(identity));
   }
 
@@ -222,7 +222,7 @@ public final class RaftFiles {
             replay.last.getTerm(),
             replay.last.getIndex(),
             replay.voters,
-            replay.state.map(CatalogState::mark),
+            replay.state.map(CatalogState::catalogVersion),
             damage),
         replay.state);
   }
@@ -242,7 +242,7 @@ public final class RaftFiles {
         state = Optional.of(decode(seed.get(), root.resolve(SEED).toString()));
         return;
       }
-      Path group = root.resolve(identity.get().group().toString());
+      Path group = root.resolve(identity.get().raftGroupId().toString());
       readSnapshot(group.resolve("sm"));
       Path configuration = group.resolve("current/raft-meta.conf");
       if (Files.exists(configuration))

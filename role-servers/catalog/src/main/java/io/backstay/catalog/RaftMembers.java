@@ -1,6 +1,6 @@
 package io.backstay.catalog;
 
-import io.backstay.model.NodeList;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.wire.NodeInfo;
 import java.time.Duration;
 import java.util.Comparator;
@@ -41,14 +41,14 @@ record RaftMembers(SortedSet<String> voters, SortedSet<String> standbys) {
    * @param silence how long a node has not answered
    */
   RaftMembers nextConfiguration(
-      NodeList list, Map<String, String> available, Function<String, Duration> silence) {
+      CatalogNodeList list, Map<String, String> available, Function<String, Duration> silence) {
     Predicate<String> isGone = node -> silence.apply(node).compareTo(REPLACED_AFTER) >= 0;
     List<String> incumbents =
         list.names().stream().filter(node -> idOf(voters, node).isPresent()).toList();
     Stream<String> substitutes =
         list.nodes().stream()
-            .sorted(Comparator.comparing(NodeList.Node::spare))
-            .map(NodeList.Node::name)
+            .sorted(Comparator.comparing(CatalogNodeList.Node::spare))
+            .map(CatalogNodeList.Node::name)
             .filter(available::containsKey);
     Stream<String> ranked =
         list.isReplicated()
@@ -65,7 +65,7 @@ record RaftMembers(SortedSet<String> voters, SortedSet<String> standbys) {
     if (newVoters.size() < list.voters()) return this;
 
     SortedSet<String> newStandbys = new TreeSet<>();
-    for (NodeList.Node node : list.nodes()) {
+    for (CatalogNodeList.Node node : list.nodes()) {
       if (node.spare() || !list.isReplicated() || idOf(newVoters, node.name()).isPresent())
         continue;
       Optional.ofNullable(available.get(node.name()))

@@ -64,7 +64,7 @@ public final class RaftTransport implements RpcType {
 
       @Override
       public RaftServerRpc newRaftServerRpc(RaftServer server) {
-        return new Outgoing(parameters.get(PEERS, PeerMonitor.class));
+        return new OutgoingRpc(parameters.get(PEERS, PeerMonitor.class));
       }
     };
   }
@@ -123,10 +123,10 @@ public final class RaftTransport implements RpcType {
       throw ErrorCode.BAD_INPUT.exception("a snapshot has an invalid file name");
   }
 
-  private final class Outgoing implements RaftServerRpc {
+  private final class OutgoingRpc implements RaftServerRpc {
     private final PeerMonitor peers;
 
-    Outgoing(PeerMonitor peers) {
+    OutgoingRpc(PeerMonitor peers) {
       this.peers = peers;
     }
 

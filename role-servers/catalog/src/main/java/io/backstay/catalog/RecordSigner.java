@@ -2,9 +2,9 @@ package io.backstay.catalog;
 
 import io.backstay.model.AccessToken;
 import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.NodeList;
 import io.backstay.model.SignedContent;
 import io.backstay.wire.CatalogDigest;
 import io.backstay.wire.Cbor;
@@ -51,7 +51,7 @@ public interface RecordSigner {
    *
    * @throws BackstayException {@code not-authorised}
    */
-  default NodeList verifyNodes(SignedContent signed) throws BackstayException {
+  default CatalogNodeList verifyNodes(SignedContent signed) throws BackstayException {
     throw ErrorCode.NOT_AUTHORISED.exception("this catalog has only one node");
   }
 

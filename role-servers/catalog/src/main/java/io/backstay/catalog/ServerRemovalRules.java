@@ -58,7 +58,7 @@ final class ServerRemovalRules {
     List<String> volumes =
         state.volumes().values().stream()
             .map(CatalogState.VolumeEntry::record)
-            .filter(record -> record.dependsOn(server))
+            .filter(record -> record.dependsOnServer(server))
             .map(VolumeRecord::volume)
             .toList();
     if (!volumes.isEmpty())

@@ -79,7 +79,7 @@ final class TemporalFailover {
 
     // A move helps only if the new host has a worker. Taking the nodes in turn gets past a host on
     // which Temporal cannot start.
-    return group.nodes().stream()
+    return group.catalogNodes().stream()
         .filter(node -> !node.name().equals(active.node()) && candidates.contains(node.name()))
         .filter(node -> isEligible(node.name()) && !fullHosts.contains(node.host()))
         .filter(

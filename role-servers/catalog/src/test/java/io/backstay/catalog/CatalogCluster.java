@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.device.FileDirectory;
 import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.CatalogVersion;
-import io.backstay.model.NodeList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.SignedContent;
@@ -56,7 +56,7 @@ final class CatalogCluster implements AutoCloseable {
         }
 
         @Override
-        public NodeList verifyNodes(SignedContent signed) {
+        public CatalogNodeList verifyNodes(SignedContent signed) {
           try {
             return Cbor.decodeNodeList(signed);
           } catch (MalformedFrameException e) {
@@ -134,8 +134,8 @@ final class CatalogCluster implements AutoCloseable {
         assertSucceeds(new Command.WriteServer(record(name), 0));
         startEmpty(name);
       }
-    NodeList present = before.list().orElseGet(() -> NodeList.of("g", node("c0")));
-    NodeList next =
+    CatalogNodeList present = before.list().orElseGet(() -> CatalogNodeList.of("g", node("c0")));
+    CatalogNodeList next =
         present.nextVersion(voters, "c0", Stream.of(names).map(CatalogCluster::node).toList());
     copy = new Membership(records().servers(), Optional.of(next), Optional.empty());
     assertSucceeds(new Command.ChangeNodes(SIGNER.sign(Cbor.write(next))));
@@ -157,8 +157,8 @@ final class CatalogCluster implements AutoCloseable {
     awaitSameState(names);
   }
 
-  static NodeList.Node node(String name) {
-    return new NodeList.Node(name, false, "key of " + name, "");
+  static CatalogNodeList.Node node(String name) {
+    return new CatalogNodeList.Node(name, false, "key of " + name, "");
   }
 
   void setClock(String name, Duration ahead) {

@@ -60,7 +60,7 @@ class CatalogCopyImporterTest {
     VolumeRecord record = begun.volumes().get("vol0").record();
     assertThat(record.withVersion(1))
         .isEqualTo(
-            before.volumes().get("vol0").record().withHistory(begun.history()).withVersion(1));
+            before.volumes().get("vol0").record().withGroupHistory(begun.history()).withVersion(1));
     assertThat(record.version()).isGreaterThan(1L << 31);
     assertThat(begun.revision()).isGreaterThan(lost.revision());
     CatalogState next = stateAfter(begun, reserve("vol0", OperationKind.FULL_BACKUP, "new"));
@@ -75,10 +75,10 @@ class CatalogCopyImporterTest {
     CatalogState before = stateWithVolume("vol0");
     copyOf(before).store(directory);
     CatalogState begun = begun();
-    assertThat(begun.mark().includes(before.mark())).isTrue();
+    assertThat(begun.catalogVersion().includes(before.catalogVersion())).isTrue();
     CatalogState original = stateAfter(before, reserve("vol0", OperationKind.FULL_BACKUP, "run"));
-    assertThat(begun.mark().includes(original.mark())).isFalse();
-    assertThat(original.mark().includes(begun.mark())).isFalse();
+    assertThat(begun.catalogVersion().includes(original.catalogVersion())).isFalse();
+    assertThat(original.catalogVersion().includes(begun.catalogVersion())).isFalse();
   }
 
   /** It is possible that no backup of the volume has run since the recovery. */

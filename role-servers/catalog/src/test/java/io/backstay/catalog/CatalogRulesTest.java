@@ -39,9 +39,9 @@ class CatalogRulesTest {
     Command.AdoptVolume adopt = new Command.AdoptVolume(known, 12);
     CatalogState adopted = stateAfter(EMPTY, adopt);
     VolumeRecord record = adopted.volumes().get("late").record();
-    assertThat(record).isEqualTo(known.withVersion(13).withHistory(adopted.history()));
+    assertThat(record).isEqualTo(known.withVersion(13).withGroupHistory(adopted.history()));
     assertThat(known.canUpdateTo(record)).isTrue();
-    assertThat(known.isSucceededBy(record)).isFalse();
+    assertThat(known.isNameReusedBy(record)).isFalse();
     assertThat(adopted.reservations()).isEmpty();
     // The epoch of the next run is high enough for the servers.
     assertThat(reservationOf(decide(adopted, reserve("late", FULL_BACKUP, "r")).reply()).epoch())
@@ -169,7 +169,7 @@ class CatalogRulesTest {
     CatalogState held = stateAfter(stateWithVolume("vol0"), reserve("vol0", FULL_BACKUP, "r1"));
     Decision decision = decide(held, supersede("vol0", HASH_BACKUP, "r2", 2));
     assertThat(reservationOf(decision.reply()).epoch()).isEqualTo(3);
-    assertThat(decision.next().holders("vol0"))
+    assertThat(decision.next().reservationsOf("vol0"))
         .extracting(Reservation::originalRunId)
         .containsExactly("r2");
   }
@@ -206,7 +206,7 @@ class CatalogRulesTest {
     CatalogState held = stateAfter(stateWithVolume("vol0"), reserve("vol0", FULL_BACKUP, "r1"));
     Command.ReleaseReservation release = new Command.ReleaseReservation("vol0", 2);
     CatalogState free = stateAfter(held, release);
-    assertThat(free.holders("vol0")).isEmpty();
+    assertThat(free.reservationsOf("vol0")).isEmpty();
     assertThat(decide(free, release).next()).isSameAs(free);
   }
 
@@ -306,7 +306,7 @@ class CatalogRulesTest {
     Decision decision = decide(held, new Command.WriteVolumeRecord(1, record("vol0", 1)));
     SignedContent signed = ((Reply.SignedRecord) decision.reply()).record();
     assertThat(Cbor.decodeVolumeRecord(signed))
-        .isEqualTo(record("vol0", 1).asNewVolume(1).withHistory(CatalogFixtures.HISTORY));
+        .isEqualTo(record("vol0", 1).asNewVolume(1).withGroupHistory(CatalogFixtures.HISTORY));
     assertThat(decision.next().records().volumeRecords()).containsExactly(signed);
   }
 

@@ -104,16 +104,16 @@ class CatalogServiceTest {
     signing.start();
     signing.handle(OPERATOR, reserve("vol0", ADD_VOLUME, "r1"));
     Reply reply = signing.handle(OPERATOR, new Command.WriteVolumeRecord(1, record("vol0", 1)));
-    GroupHistory history = signing.catalogMark().orElseThrow().history();
-    assertThat(ca.verifier().verifyRecord(((Reply.SignedRecord) reply).record()))
-        .isEqualTo(record("vol0", 1).asNewVolume(1).withHistory(history));
+    GroupHistory history = signing.catalogVersion().orElseThrow().history();
+    assertThat(ca.verifier().verifyVolumeRecord(((Reply.SignedRecord) reply).record()))
+        .isEqualTo(record("vol0", 1).asNewVolume(1).withGroupHistory(history));
   }
 
   /** Otherwise, it would reissue the epochs that were issued after that copy was made. */
   @Test
   void aRolledBackCatalogChangesNothingRuleJ5() throws Exception {
     catalog.start();
-    CatalogVersion own = catalog.catalogMark().orElseThrow();
+    CatalogVersion own = catalog.catalogVersion().orElseThrow();
     reportVersion("a1", new CatalogVersion(own.history().fork(0, new Random(1)), 1L << 40));
     reservationOf(ask(reserve("vol0", ADD_VOLUME, "r1")));
     reportVersion("a0", new CatalogVersion(own.history(), 99));
@@ -127,7 +127,7 @@ class CatalogServiceTest {
   @Test
   void aClaimOfALaterStateIsIgnoredWithoutProof() throws Exception {
     catalog.start();
-    CatalogVersion own = catalog.catalogMark().orElseThrow();
+    CatalogVersion own = catalog.catalogVersion().orElseThrow();
     CatalogVersion later = new CatalogVersion(own.history(), 1L << 40);
     Peer proxy = new Peer("g", "p0", Role.PROXY);
     Reply.CatalogRecords records =
@@ -136,7 +136,7 @@ class CatalogServiceTest {
     catalog.handle(proxy, new Command.ReadCatalog(Optional.of(later), records.proof()));
     assertThat(records.proof()).isPresent();
     reservationOf(ask(reserve("vol0", ADD_VOLUME, "r1")));
-    assertThat(catalog.catalogMark().orElseThrow().revision()).isLessThan(100);
+    assertThat(catalog.catalogVersion().orElseThrow().revision()).isLessThan(100);
   }
 
   private void reportVersion(String archive, CatalogVersion known) throws Exception {

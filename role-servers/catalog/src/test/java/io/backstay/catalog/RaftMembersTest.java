@@ -2,7 +2,7 @@ package io.backstay.catalog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.model.NodeList;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.wire.NodeInfo;
 import java.time.Duration;
 import java.util.List;
@@ -35,14 +35,14 @@ class RaftMembersTest {
   }
 
   /** A node called c3 is a spare. */
-  private static NodeList list(int voters, String names) {
-    return new NodeList(
+  private static CatalogNodeList list(int voters, String names) {
+    return new CatalogNodeList(
         "g",
         1,
         voters,
         "c0",
         ids(names).stream()
-            .map(name -> new NodeList.Node(name, name.equals("c3"), name, ""))
+            .map(name -> new CatalogNodeList.Node(name, name.equals("c3"), name, ""))
             .toList(),
         List.of());
   }
@@ -59,7 +59,7 @@ class RaftMembersTest {
 
   @Test
   void aVoterThatIsUnreachableForTenMinutesIsReplacedByAStandbyRatherThanASpare() {
-    NodeList five = list(3, "c0 c1 c2 c3 c4");
+    CatalogNodeList five = list(3, "c0 c1 c2 c3 c4");
     Map<String, String> others = answering("c0@1 c1@1 c3@1 c4@1");
     assertThat(THREE.nextConfiguration(five, others, NOBODY_GONE))
         .isEqualTo(members("c0@1 c1@1 c2@1", "c4@1"));

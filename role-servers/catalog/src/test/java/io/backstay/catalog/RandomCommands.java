@@ -58,7 +58,8 @@ final class RandomCommands {
       }
       case 8 -> new Command.RemoveSchedule("nightly" + random.nextInt(2));
       default -> {
-        Optional<Long> holder = state.holders(volume).stream().map(Reservation::epoch).findFirst();
+        Optional<Long> holder =
+            state.reservationsOf(volume).stream().map(Reservation::epoch).findFirst();
         String run = "r" + random.nextInt(6);
         OperationKind kind = RESERVING.get(random.nextInt(RESERVING.size()));
         yield random.nextBoolean()

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.fake.ManualEnv;
 import io.backstay.model.ActiveHost;
-import io.backstay.model.NodeList;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.wire.Command;
@@ -31,7 +31,7 @@ class TemporalFailoverTest {
                   Stream.of(server("c", Role.CATALOG, host), server("w", Role.WORKER, host)))
               .toList(),
           Optional.of(
-              NodeList.of("g", CatalogCluster.node("c0"))
+              CatalogNodeList.of("g", CatalogCluster.node("c0"))
                   .nextVersion(3, "c0", NODES.stream().map(CatalogCluster::node).toList())),
           Optional.of(ACTIVE));
 

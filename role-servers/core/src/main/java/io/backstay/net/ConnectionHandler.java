@@ -38,7 +38,8 @@ import org.slf4j.LoggerFactory;
  * log names the peer and the reason. When the peer closes the connection, all frames that have
  * arrived are still delivered.
  */
-final class ConnectionHandler extends ChannelInboundHandlerAdapter implements NettyChannel.Backend {
+final class ConnectionHandler extends ChannelInboundHandlerAdapter
+    implements NettyChannel.EventLoopSide {
   private static final Logger LOG = LoggerFactory.getLogger(ConnectionHandler.class);
 
   /** Payloads are passed to TLS in parts of this size; progress is counted per part. */
@@ -194,7 +195,7 @@ final class ConnectionHandler extends ChannelInboundHandlerAdapter implements Ne
       }
       if (closeReason.isPresent() && unread.isEmpty()) finish(closeReason.get());
     } catch (IOException | RuntimeException | OutOfMemoryError e) {
-      fail(DisconnectReason.describe(e));
+      fail(DisconnectFormatter.describe(e));
     }
   }
 
@@ -351,8 +352,9 @@ final class ConnectionHandler extends ChannelInboundHandlerAdapter implements Ne
 
   @Override
   public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-    if (DisconnectReason.isResetOrTimeout(cause)) onClosedByPeer(DisconnectReason.describe(cause));
-    else fail(DisconnectReason.describe(cause));
+    if (DisconnectFormatter.isResetOrTimeout(cause))
+      onClosedByPeer(DisconnectFormatter.describe(cause));
+    else fail(DisconnectFormatter.describe(cause));
   }
 
   private void fail(String reason) {

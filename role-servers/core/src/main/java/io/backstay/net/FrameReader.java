@@ -33,13 +33,13 @@ final class FrameReader {
   /** Only the payload is missing. {@code bytes} is a view of its buffer. */
   private record ReadingPayload(ReceivedFrame received, ByteBuffer bytes) implements State {}
 
-  private sealed interface Progress {}
+  private sealed interface StepResult {}
 
-  private record Blocked() implements Progress {}
+  private record Blocked() implements StepResult {}
 
-  private record Advanced(State next) implements Progress {}
+  private record Advanced(State next) implements StepResult {}
 
-  private record Complete(ReceivedFrame received) implements Progress {}
+  private record Complete(ReceivedFrame received) implements StepResult {}
 
   /**
    * @param heads tests whether memory is available for a head of a given size
@@ -57,14 +57,14 @@ final class FrameReader {
    */
   Optional<ReceivedFrame> read(ByteBuf in) throws IOException {
     while (true) {
-      Progress progress =
+      StepResult stepResult =
           switch (state) {
             case ReadingHeader start -> readHeader(in);
             case AwaitingMemory awaitingMemory -> begin(awaitingMemory.header);
             case ReadingPrefix prefix -> readPrefix(prefix, in);
             case ReadingPayload readingPayload -> readBody(readingPayload, in);
           };
-      switch (progress) {
+      switch (stepResult) {
         case Blocked more -> {
           return Optional.empty();
         }
@@ -77,7 +77,7 @@ final class FrameReader {
     }
   }
 
-  private Progress readHeader(ByteBuf in) throws MalformedFrameException {
+  private StepResult readHeader(ByteBuf in) throws MalformedFrameException {
     if (!fill(header, in)) return new Blocked();
     FrameCodec.Header found = FrameCodec.decodeHeader(header.flip());
     header.clear();
@@ -85,12 +85,12 @@ final class FrameReader {
     return new Advanced(new AwaitingMemory(found));
   }
 
-  private Progress begin(FrameCodec.Header found) {
+  private StepResult begin(FrameCodec.Header found) {
     if (!heads.test(found.prefixBytes())) return new Blocked();
     return new Advanced(new ReadingPrefix(found, ByteBuffer.allocate(found.prefixBytes())));
   }
 
-  private Progress readPrefix(ReadingPrefix prefix, ByteBuf in) throws IOException {
+  private StepResult readPrefix(ReadingPrefix prefix, ByteBuf in) throws IOException {
     if (!fill(prefix.bytes, in)) return new Blocked();
     ByteBuffer bytes = prefix.bytes.duplicate().flip();
     int payloadBytes = prefix.header.payloadBytes();
@@ -113,7 +113,7 @@ final class FrameReader {
     }
   }
 
-  private static Progress readBody(ReadingPayload readingPayload, ByteBuf in) {
+  private static StepResult readBody(ReadingPayload readingPayload, ByteBuf in) {
     return fill(readingPayload.bytes, in) ? new Complete(readingPayload.received) : new Blocked();
   }
 

@@ -42,7 +42,7 @@ final class HandshakeHandler extends ChannelInboundHandlerAdapter {
   public void userEventTriggered(ChannelHandlerContext context, Object event) {
     if (!(event instanceof SslHandshakeCompletionEvent handshake)) return;
     if (!handshake.isSuccess()) {
-      fail(context, DisconnectReason.describe(handshake.cause()));
+      fail(context, DisconnectFormatter.describe(handshake.cause()));
       return;
     }
     try {
@@ -55,13 +55,13 @@ final class HandshakeHandler extends ChannelInboundHandlerAdapter {
       opened.start();
       callback.onSuccess(opened.channel());
     } catch (CertificateException | SSLPeerUnverifiedException e) {
-      fail(context, DisconnectReason.describe(e));
+      fail(context, DisconnectFormatter.describe(e));
     }
   }
 
   @Override
   public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-    fail(context, DisconnectReason.describe(cause));
+    fail(context, DisconnectFormatter.describe(cause));
   }
 
   @Override

@@ -35,8 +35,8 @@ public final class HttpPageServer implements AutoCloseable {
 
   private final Map<String, Supplier<Page>> pages;
   private final Env env;
-  private final PendingConnections<Channel> pending;
-  private final PendingConnections<Channel> answered;
+  private final UnauthenticatedConnections<Channel> pending;
+  private final UnauthenticatedConnections<Channel> answered;
   private final CloseableLock writeLock = new CloseableLock();
   private volatile Runnable unbind = () -> {};
   private volatile String address = "";
@@ -47,8 +47,8 @@ public final class HttpPageServer implements AutoCloseable {
   HttpPageServer(Map<String, Supplier<Page>> pages, Env env) {
     this.pages = pages;
     this.env = env;
-    this.pending = new PendingConnections<>(PENDING_MAX, Channel::close, LOG, env);
-    this.answered = new PendingConnections<>(ANSWERED_MAX, Channel::close, LOG, env);
+    this.pending = new UnauthenticatedConnections<>(PENDING_MAX, Channel::close, LOG, env);
+    this.answered = new UnauthenticatedConnections<>(ANSWERED_MAX, Channel::close, LOG, env);
   }
 
   void onBound(String to, Runnable whenClosed) {
@@ -116,7 +116,7 @@ public final class HttpPageServer implements AutoCloseable {
 
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-      LOG.debug("{}: {}", context.channel().remoteAddress(), DisconnectReason.describe(cause));
+      LOG.debug("{}: {}", context.channel().remoteAddress(), DisconnectFormatter.describe(cause));
       context.close();
     }
   }

@@ -21,7 +21,7 @@ import java.util.concurrent.locks.Condition;
  */
 final class NettyChannel implements Channel {
   private final Peer peer;
-  private final Backend backend;
+  private final EventLoopSide loopSide;
   private final NetworkLimits limits;
 
   private final CloseableLock lock = new CloseableLock();
@@ -35,7 +35,7 @@ final class NettyChannel implements Channel {
   private boolean demandReportPending;
 
   /** The event loop's side. Any thread may call its methods. */
-  interface Backend {
+  interface EventLoopSide {
 
     X509Certificate certificate();
 
@@ -65,9 +65,9 @@ final class NettyChannel implements Channel {
     void close();
   }
 
-  NettyChannel(Peer peer, Backend backend, NetworkLimits limits) {
+  NettyChannel(Peer peer, EventLoopSide loopSide, NetworkLimits limits) {
     this.peer = peer;
-    this.backend = backend;
+    this.loopSide = loopSide;
     this.limits = limits;
   }
 
@@ -78,12 +78,12 @@ final class NettyChannel implements Channel {
 
   @Override
   public Optional<X509Certificate> certificate() {
-    return Optional.of(backend.certificate());
+    return Optional.of(loopSide.certificate());
   }
 
   @Override
   public String remoteAddress() {
-    return backend.remoteAddress();
+    return loopSide.remoteAddress();
   }
 
   @Override
@@ -92,7 +92,7 @@ final class NettyChannel implements Channel {
     try {
       ByteBuffer prefix = FrameCodec.encodePrefix(frame);
       awaitSpace(prefix.remaining() + (long) frame.payload().sizeBytes());
-      backend.write(prefix, frame.payload());
+      loopSide.write(prefix, frame.payload());
       handedOver = true;
     } catch (RejectedExecutionException networkIsClosed) {
       throw new ChannelClosedException("the network is closed", networkIsClosed);
@@ -121,8 +121,8 @@ final class NettyChannel implements Channel {
       queuedBytes -= next.sizeBytes();
       spaceAgain = wasFull && !isFull();
     }
-    backend.onDequeued(next.headBytes());
-    if (spaceAgain) backend.resumeReading();
+    loopSide.onDequeued(next.headBytes());
+    if (spaceAgain) loopSide.resumeReading();
     return next.frame();
   }
 
@@ -130,7 +130,7 @@ final class NettyChannel implements Channel {
     receiverWaits = true;
     try {
       while (closeReason.isEmpty() && queue.isEmpty()) {
-        if (demandReportPending) backend.onDemand();
+        if (demandReportPending) loopSide.onDemand();
         demandReportPending = false;
         arrived.await();
       }
@@ -143,7 +143,7 @@ final class NettyChannel implements Channel {
   public void close() {
     markClosed("closed locally");
     discardReceived();
-    backend.close();
+    loopSide.close();
   }
 
   private void discardReceived() {
@@ -178,16 +178,17 @@ final class NettyChannel implements Channel {
     }
   }
 
-  /** Calls {@link Backend#onDemand} once, as soon as {@link #hasWaitingReceiver} is true. */
+  /** Calls {@link EventLoopSide#onDemand} once, as soon as {@link #hasWaitingReceiver} is true. */
   void reportDemand() {
     try (var _ = lock.acquire()) {
       demandReportPending = !(receiverWaits && queue.isEmpty());
-      if (!demandReportPending) backend.onDemand();
+      if (!demandReportPending) loopSide.onDemand();
     }
   }
 
   /**
-   * Whether the queue is full. If so, reading pauses until {@link Backend#resumeReading} is called.
+   * Whether the queue is full. If so, reading pauses until {@link EventLoopSide#resumeReading} is
+   * called.
    */
   boolean isQueueFull() {
     try (var _ = lock.acquire()) {

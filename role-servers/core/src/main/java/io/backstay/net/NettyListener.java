@@ -16,7 +16,7 @@ final class NettyListener implements Network.Listener {
   private static final Logger LOG = LoggerFactory.getLogger(NettyListener.class);
 
   private final NetworkLimits limits;
-  private final PendingConnections<io.netty.channel.Channel> pending;
+  private final UnauthenticatedConnections<io.netty.channel.Channel> pending;
   private final PeerConnectionLimiter<NettyChannel> members;
   private final RateLimitedLogger rejectionLog;
   private final CloseableLock lock = new CloseableLock();
@@ -29,7 +29,7 @@ final class NettyListener implements Network.Listener {
   NettyListener(NetworkLimits limits, Env env) {
     this.limits = limits;
     this.pending =
-        new PendingConnections<>(
+        new UnauthenticatedConnections<>(
             limits.connectionsMax(), io.netty.channel.Channel::close, LOG, env);
     this.members = new PeerConnectionLimiter<>(limits.connectionsMax());
     this.rejectionLog = new RateLimitedLogger(LOG, RateLimitedLogger.LINES, env);

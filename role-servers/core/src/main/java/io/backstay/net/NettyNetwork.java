@@ -79,7 +79,7 @@ public final class NettyNetwork implements Network, AutoCloseable {
     return memory.buffersInUse();
   }
 
-  /** Bytes in socket and TLS buffers. Zero after the network is closed. */
+  /** The number of socket and TLS buffers in use. Zero after the network is closed. */
   long socketBuffersInUse() {
     return transport.buffersInUse();
   }
@@ -113,7 +113,7 @@ public final class NettyNetwork implements Network, AutoCloseable {
   }
 
   private static ConnectException connectError(String address, Throwable cause) {
-    String message = "cannot connect to " + address + ": " + DisconnectReason.describe(cause);
+    String message = "cannot connect to " + address + ": " + DisconnectFormatter.describe(cause);
     boolean isRefused =
         cause instanceof ConnectException && !(cause instanceof ConnectTimeoutException);
     ConnectException failure =
@@ -155,7 +155,7 @@ public final class NettyNetwork implements Network, AutoCloseable {
     if (!bound.isSuccess()) {
       BindException failure =
           new BindException(
-              "cannot listen on " + address + ": " + DisconnectReason.describe(bound.cause()));
+              "cannot listen on " + address + ": " + DisconnectFormatter.describe(bound.cause()));
       failure.initCause(bound.cause());
       throw failure;
     }

@@ -95,7 +95,7 @@ public final class TlsHandlerFactory implements AutoCloseable {
    */
   static Peer peer(SslHandler tls, String group)
       throws CertificateException, SSLPeerUnverifiedException {
-    Peer peer = subject(tls, group).peer();
+    Peer peer = peerSubject(tls, group).peer();
     if (peer.role() == Role.CLIENT) {
       throw new CertificateException(
           "it belongs to %s, which may only use volumes over NBD".formatted(PeerUri.of(peer)));
@@ -109,7 +109,7 @@ public final class TlsHandlerFactory implements AutoCloseable {
    *
    * @throws CertificateException if its certificate names neither a member nor a client
    */
-  public static CertificateSubject subject(SslHandler tls, String group)
+  public static CertificateSubject peerSubject(SslHandler tls, String group)
       throws CertificateException, SSLPeerUnverifiedException {
     CertificateSubject subject = CertificateSubject.of(peerCertificate(tls));
     if (!subject.peer().group().equals(group)) {

@@ -9,7 +9,7 @@ import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
-import io.backstay.wire.StabilityInfo;
+import io.backstay.wire.CrashStatus;
 import java.time.Instant;
 import java.util.Objects;
 import java.util.Optional;
@@ -137,9 +137,8 @@ public record LedgerEntry(
     };
   }
 
-  StabilityInfo.ResumedWork toResumedWork(String volume) {
-    return new StabilityInfo.ResumedWork(
-        work.kind().externalName(), volume, requester.workflowId());
+  CrashStatus.ResumedWork toResumedWork(String volume) {
+    return new CrashStatus.ResumedWork(work.kind().externalName(), volume, requester.workflowId());
   }
 
   boolean hasSameWork(Work other) {

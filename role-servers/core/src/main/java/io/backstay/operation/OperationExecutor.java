@@ -81,7 +81,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
     this.crashes = context.crashLoopBreaker();
     this.store = store;
     this.handler = handler;
-    this.epochs = new EpochValidator(destroyAuthoriser.servers());
+    this.epochs = new EpochValidator(destroyAuthoriser.serverRpc());
     this.attempts = new OperationRetryLoop<>(server, env, store, handler, destroyAuthoriser);
     this.parking =
         new PeriodicTask(
@@ -105,7 +105,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
     return switch (command) {
       case Command.StartOperation start -> new Reply.Operation(start(start));
       case Command.WatchOperation watch ->
-          new Reply.Operation(watch(watch.volume(), watch.operation()));
+          new Reply.Operation(pollReport(watch.volume(), watch.operation()));
       case Command.CancelOperation cancel ->
           new Reply.Operation(cancel(cancel.volume(), cancel.operation()));
       case Command.ListOperations list -> new Reply.Operations(listReports(list));
@@ -147,10 +147,10 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
     if (entry.state() == State.PARKED) {
       fence(start);
       LedgerEntry again = entry.with(State.RUNNING, env.now());
-      attempts.record(start.volume(), again);
+      attempts.saveEntry(start.volume(), again);
       run(start.volume(), again);
     }
-    return watch(start.volume(), start.operation());
+    return pollReport(start.volume(), start.operation());
   }
 
   private OperationReport begin(Command.StartOperation start)
@@ -166,7 +166,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
     // If the server is stopping, the superseded operation may only have been suspended, and would
     // resume after the restart.
     requireServing("start " + start.operation());
-    handler.prepare(start);
+    handler.stopBlockingTransfers(start);
     LedgerEntry entry = LedgerEntry.begin(start, env.now());
     store.change(
         start.volume(),
@@ -180,7 +180,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
         start.volume(),
         start.operation());
     run(start.volume(), entry);
-    return watch(start.volume(), start.operation());
+    return pollReport(start.volume(), start.operation());
   }
 
   /** Refuses a command with a lower epoch than the highest one so far. */
@@ -214,7 +214,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
   }
 
   /** Returns the progress. A call counts as watching the operation, which prevents parking. */
-  public OperationReport watch(String volume, String operation) throws BackstayException {
+  public OperationReport pollReport(String volume, String operation) throws BackstayException {
     RunningOperation live = running.get(operation);
     if (live != null) {
       live.markWatched();
@@ -249,7 +249,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
             .orElseThrow(() -> unknownOperationError(volume, operation));
     if (entry.state() == State.PARKED)
       attempts.abort(volume, entry.with(State.CANCELLED, env.now()));
-    return watch(volume, operation);
+    return pollReport(volume, operation);
   }
 
   private void requireServing(String attempted) throws BackstayException {

@@ -20,7 +20,7 @@ public interface OperationHandler<M extends VolumeMetadata<M>> {
    * Stops older transfers that would block the work. Called without any lock, after the work has
    * passed the fence and before {@link #admit}.
    */
-  default void prepare(Command.StartOperation start)
+  default void stopBlockingTransfers(Command.StartOperation start)
       throws BackstayException, IOException, InterruptedException {}
 
   /**

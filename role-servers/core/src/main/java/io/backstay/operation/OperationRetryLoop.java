@@ -85,7 +85,7 @@ final class OperationRetryLoop<M extends VolumeMetadata<M>> {
             return;
           }
           LOG.warn("{}: {} {}", live.operationId(), e.error().message(), e.error().found());
-          live.setObstacle(obstacle(live, e.error()));
+          live.setBlockingFailure(obstacle(live, e.error()));
           live.awaitRetry(reason(live, e.error()), delay);
         } catch (DamagedDataException e) {
           end(live, damagedError(live, e));
@@ -99,7 +99,7 @@ final class OperationRetryLoop<M extends VolumeMetadata<M>> {
             return;
           }
           LOG.warn("{}: {}", live.operationId(), e.toString(), e instanceof IOException ? null : e);
-          live.setObstacle(
+          live.setBlockingFailure(
               e instanceof NoSpaceException
                   ? Optional.of(
                       new AttemptFailure(
@@ -126,7 +126,7 @@ final class OperationRetryLoop<M extends VolumeMetadata<M>> {
   private void awaitTurn(RunningOperation live) throws BackstayException, InterruptedException {
     live.throwIfStopped();
     for (Optional<CrashLoopBreaker.RunDelay> wait;
-        (wait = live.crashTracker().tryToRun()).isPresent(); ) {
+        (wait = live.crashTracker().tryBeginAttempt()).isPresent(); ) {
       live.awaitRetry(server + " " + wait.get().reason(), wait.get().duration());
       live.throwIfStopped();
       if (live.crashTracker().currentDelay().isEmpty()) live.stopWaiting();
@@ -221,7 +221,7 @@ final class OperationRetryLoop<M extends VolumeMetadata<M>> {
     RunningOperation.StopReason reason = live.stopReason().orElse(null);
     LedgerEntry now = live.currentEntry();
     if (reason == RunningOperation.StopReason.SHUTDOWN) {
-      record(live.volume(), now);
+      saveEntry(live.volume(), now);
     } else if (reason == RunningOperation.StopReason.PARKED) {
       LedgerEntry parked = now.with(State.PARKED, env.now());
       store.update(
@@ -252,7 +252,7 @@ final class OperationRetryLoop<M extends VolumeMetadata<M>> {
         });
   }
 
-  void record(String volume, LedgerEntry entry) throws IOException {
+  void saveEntry(String volume, LedgerEntry entry) throws IOException {
     store.update(volume, before -> before.withLedger(before.ledger().withEntry(entry, env.now())));
   }
 

@@ -45,7 +45,7 @@ public final class RunningOperation implements TransferListener {
   private Optional<Long> startOffset;
   private Instant lastProgress;
   private String step = "starting";
-  private Optional<WaitReason> waiting = Optional.empty();
+  private Optional<WaitReason> waitReason = Optional.empty();
   private Optional<OperationReport.AttemptFailure> obstacle = Optional.empty();
   private long blockedAtBytes;
   private Optional<StopReason> stop = Optional.empty();
@@ -135,7 +135,7 @@ public final class RunningOperation implements TransferListener {
     if (startOffset.isEmpty()) startOffset = Optional.of(offset);
     movedUpTo = Math.max(movedUpTo, offset);
     done = offset;
-    waiting = Optional.empty();
+    waitReason = Optional.empty();
   }
 
   @Override
@@ -150,7 +150,7 @@ public final class RunningOperation implements TransferListener {
     if (upTo == done) return;
     done = upTo;
     lastProgress = env.now();
-    waiting = Optional.empty();
+    waitReason = Optional.empty();
   }
 
   @Override
@@ -222,17 +222,17 @@ public final class RunningOperation implements TransferListener {
   private void awaitRetry(Optional<String> server, String cause, Duration delay)
       throws InterruptedException {
     synchronized (this) {
-      if (waiting
+      if (waitReason
           .filter(known -> known.server().equals(server) && known.cause().equals(cause))
           .isEmpty())
-        waiting =
+        waitReason =
             Optional.of(new WaitReason(server, env.now().truncatedTo(ChronoUnit.SECONDS), cause));
     }
     wake.await(delay);
   }
 
   /** The obstacle is reported until the operation makes progress or fails in a different way. */
-  synchronized void setObstacle(Optional<OperationReport.AttemptFailure> found) {
+  synchronized void setBlockingFailure(Optional<OperationReport.AttemptFailure> found) {
     obstacle = found;
     blockedAtBytes = currentEntry().progress().bytesDone();
   }
@@ -240,11 +240,11 @@ public final class RunningOperation implements TransferListener {
   synchronized OperationReport report(String server) {
     LedgerEntry now = currentEntry();
     if (now.progress().bytesDone() > blockedAtBytes) obstacle = Optional.empty();
-    return now.toReport(volume(), server, step(), waiting, obstacle);
+    return now.toReport(volume(), server, step(), waitReason, obstacle);
   }
 
   synchronized void stopWaiting() {
-    waiting = Optional.empty();
+    waitReason = Optional.empty();
   }
 
   synchronized void markWatched() {
@@ -259,8 +259,8 @@ public final class RunningOperation implements TransferListener {
     return step;
   }
 
-  synchronized Optional<WaitReason> waiting() {
-    return waiting;
+  synchronized Optional<WaitReason> waitReason() {
+    return waitReason;
   }
 
   void markFinished() {

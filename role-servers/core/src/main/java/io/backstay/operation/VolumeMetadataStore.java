@@ -157,17 +157,18 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
   }
 
   /** A change that may be refused, in which case nothing is written. */
-  public interface Change<M> {
+  public interface UpdateAction<M> {
     M apply(M before) throws BackstayException, IOException;
   }
 
   /** Changes the metadata of one volume. The new value is durable before others can see it. */
-  public M change(String volume, Change<M> change) throws BackstayException, IOException {
+  public M change(String volume, UpdateAction<M> updateAction)
+      throws BackstayException, IOException {
     ReentrantLock lock = locks.computeIfAbsent(volume, name -> new ReentrantLock());
     lock.lock();
     try {
       M before = get(volume);
-      M after = change.apply(before);
+      M after = updateAction.apply(before);
       if (after.equals(before) && !unconfirmed.contains(volume)) return before;
       unconfirmed.add(volume);
       new MirroredFile<>(directory(volume), FILE, type).publish(after);
@@ -193,15 +194,15 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
    * name. None of the volume's files may be open. Atomic with respect to crashes.
    *
    * @param label distinguishes directories that had the same original name
-   * @param change derives the new directory's metadata from the current metadata; may refuse
+   * @param updateAction derives the new directory's metadata from the current metadata; may refuse
    * @return the new name
    */
-  public String quarantine(String volume, String label, Change<M> change)
+  public String quarantine(String volume, String label, UpdateAction<M> updateAction)
       throws BackstayException, IOException {
     ReentrantLock lock = locks.computeIfAbsent(volume, name -> new ReentrantLock());
     lock.lock();
     try {
-      M next = change.apply(get(volume));
+      M next = updateAction.apply(get(volume));
       String quarantined = unusedName(volume + QUARANTINE + label);
       new MirroredFile<>(volumes.child(volume + NEXT), FILE, type).publish(next);
       volumes.sync();

@@ -96,7 +96,7 @@ public final class CertificateAuthority {
           null,
           "the group already has a CA, which cannot be replaced");
     }
-    KeyPair pair = ecKey();
+    KeyPair pair = generateEcKey();
     X509Certificate certificate =
         CertificateTemplate.ofAuthority(group, pair.getPublic())
             .selfSigned(pair.getPrivate(), notBefore(env.now()), notAfter(env.now(), CA_VALIDITY));
@@ -115,7 +115,7 @@ public final class CertificateAuthority {
   public static CertificateAuthority open(Path directory, String group, Env env)
       throws IOException {
     CertificateFiles files = CertificateFiles.of("ca", directory);
-    X509Certificate certificate = read(files.certificate());
+    X509Certificate certificate = readCertificate(files.certificate());
     X500Name expected = CertificateTemplate.authorityName(group);
     X500Name found = X500Name.getInstance(certificate.getSubjectX500Principal().getEncoded());
     if (!found.equals(expected)) {
@@ -157,7 +157,7 @@ public final class CertificateAuthority {
   public CertificateFiles issue(String name, Role role, Path directory, String... hosts)
       throws IOException {
     List<String> names = Stream.concat(LOOPBACK.stream(), Stream.of(hosts)).distinct().toList();
-    KeyPair pair = ecKey();
+    KeyPair pair = generateEcKey();
     CertificateTemplate template =
         CertificateTemplate.ofTls(new Peer(group, name, role), pair.getPublic(), names);
     return write(CertificateFiles.of(name, directory), template, pair);
@@ -175,7 +175,7 @@ public final class CertificateAuthority {
   }
 
   /** Creates a signing certificate for a catalog node's key, which another host holds. */
-  public X509Certificate certifySigning(String name, PublicKey key) throws IOException {
+  public X509Certificate certifySigningKey(String name, PublicKey key) throws IOException {
     return issue(CertificateTemplate.ofSigning(new Peer(group, name, Role.CATALOG), key));
   }
 
@@ -185,7 +185,7 @@ public final class CertificateAuthority {
    * OPERATOR key signs grants.
    */
   public CertificateFiles issueSigning(String name, Role role, Path directory) throws IOException {
-    KeyPair pair = signingKey();
+    KeyPair pair = generateSigningKey();
     CertificateTemplate template =
         CertificateTemplate.ofSigning(new Peer(group, name, role), pair.getPublic());
     return write(CertificateFiles.of(name + SIGNING_SUFFIX, directory), template, pair);
@@ -201,14 +201,14 @@ public final class CertificateAuthority {
    * @throws FileAlreadyExistsException if one of the files exists and does not belong to this
    *     client
    */
-  public X509Certificate issueClient(
+  public X509Certificate issueNbdClient(
       String name, Map<String, Long> volumes, Period life, NbdClientTlsFiles to)
       throws IOException {
     CertificateSubject client = new CertificateSubject(new Peer(group, name, Role.CLIENT), volumes);
     to.requireReplaceable(this, client.peer());
     if (!Files.exists(to.directory())) Files.createDirectories(to.directory(), OWNER_ONLY);
-    KeyPair pair = ecKey();
-    X509Certificate issued = issue(CertificateTemplate.ofClient(client, pair.getPublic()), life);
+    KeyPair pair = generateEcKey();
+    X509Certificate issued = issue(CertificateTemplate.ofNbdClient(client, pair.getPublic()), life);
     // Keep this order, so that a retry is accepted after a crash at any step.
     CertificateFiles.writeAtomically(to.ca(), Pem.encode(certificate));
     CertificateFiles.writeAtomically(to.certificate(), Pem.encode(issued));
@@ -236,7 +236,7 @@ public final class CertificateAuthority {
    * @throws IOException if this CA did not issue the certificate in the file
    */
   public boolean renewIfDue(Path certificateFile, String... hosts) throws IOException {
-    X509Certificate old = read(certificateFile);
+    X509Certificate old = readCertificate(certificateFile);
     requireIssuedHere(old, certificateFile);
     Optional<X509Certificate> next = reissueIfDue(old, hosts);
     if (next.isPresent()) CertificateFiles.writeAtomically(certificateFile, Pem.encode(next.get()));
@@ -264,7 +264,7 @@ public final class CertificateAuthority {
    * Whether the file holds a certificate that was issued by this CA, matches the file name, and has
    * its key in the same directory. If not, the certificate must be reissued.
    */
-  public boolean isUsable(Path certificateFile) {
+  public boolean isUsableCertificate(Path certificateFile) {
     String base = certificateFile.getFileName().toString().replaceFirst("\\.crt$", "");
     String name =
         base.endsWith(SIGNING_SUFFIX)
@@ -272,7 +272,7 @@ public final class CertificateAuthority {
             : base;
     Path keyFile = certificateFile.resolveSibling(base + ".key");
     try {
-      X509Certificate issued = read(certificateFile);
+      X509Certificate issued = readCertificate(certificateFile);
       requireIssuedHere(issued, certificateFile);
       PrivateKey key = Pem.parsePrivateKey(Files.readAllBytes(keyFile), keyFile.toString());
       return PeerUri.peer(issued).name().equals(name) && isKeyPair(key, issued.getPublicKey());
@@ -344,11 +344,11 @@ public final class CertificateAuthority {
     return now.atOffset(ZoneOffset.UTC).plus(validity).toInstant();
   }
 
-  static X509Certificate read(Path file) throws IOException {
+  static X509Certificate readCertificate(Path file) throws IOException {
     return Pem.parseCertificate(Files.readAllBytes(file), file.toString());
   }
 
-  static KeyPair ecKey() {
+  static KeyPair generateEcKey() {
     try {
       KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
       generator.initialize(new ECGenParameterSpec("secp256r1"));
@@ -373,7 +373,7 @@ public final class CertificateAuthority {
     return KeyFactory.getInstance("EC").generatePrivate(new PKCS8EncodedKeySpec(encoded));
   }
 
-  static KeyPair signingKey() {
+  static KeyPair generateSigningKey() {
     String algorithm = "Ed25519";
     try {
       return KeyPairGenerator.getInstance(algorithm).generateKeyPair();

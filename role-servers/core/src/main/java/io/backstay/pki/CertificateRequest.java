@@ -29,13 +29,15 @@ public final class CertificateRequest {
    * NAME.key} and {@code NAME.csr} in the directory.
    */
   public static byte[] of(String server, Path directory) throws IOException {
-    return of(server, directory, CertificateAuthority::ecKey);
+    return of(server, directory, CertificateAuthority::generateEcKey);
   }
 
   /** Like {@link #of(String, Path)}, for the signing key of a catalog node. */
   public static byte[] ofSigning(String server, Path directory) throws IOException {
     return of(
-        server + CertificateAuthority.SIGNING_SUFFIX, directory, CertificateAuthority::signingKey);
+        server + CertificateAuthority.SIGNING_SUFFIX,
+        directory,
+        CertificateAuthority::generateSigningKey);
   }
 
   private static byte[] of(String server, Path directory, Supplier<KeyPair> keys)

@@ -66,7 +66,8 @@ record CertificateTemplate(X500Name subject, PublicKey key, List<Extension> exte
   }
 
   /** The template for an NBD client, whose certificate is never valid for a server. */
-  static CertificateTemplate ofClient(CertificateSubject client, PublicKey key) throws IOException {
+  static CertificateTemplate ofNbdClient(CertificateSubject client, PublicKey key)
+      throws IOException {
     return of(client, key, new ExtendedKeyUsage(KeyPurposeId.id_kp_clientAuth), List.of());
   }
 

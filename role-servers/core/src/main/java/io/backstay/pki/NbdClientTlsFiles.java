@@ -56,7 +56,7 @@ public record NbdClientTlsFiles(Path directory) {
   /** Why the existing certificate does not belong to this client; empty if it does belong. */
   private Optional<String> findMismatch(CertificateAuthority authority, Peer client) {
     try {
-      X509Certificate old = CertificateAuthority.read(certificate());
+      X509Certificate old = CertificateAuthority.readCertificate(certificate());
       authority.requireIssuedHere(old, certificate());
       Peer named = PeerUri.peer(old);
       return named.equals(client)

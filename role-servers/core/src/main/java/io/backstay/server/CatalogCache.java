@@ -9,8 +9,8 @@ import io.backstay.model.VolumeRecord;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
+import io.backstay.wire.CatalogCopyStatus;
 import io.backstay.wire.CatalogDigest;
-import io.backstay.wire.CatalogInfo;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Membership;
@@ -57,7 +57,7 @@ final class CatalogCache {
 
   /**
    * The records behind {@link #cachedView}, and their lazily computed hash. Written under the lock;
-   * {@link #copy} reads the records without it.
+   * {@link #localCopy} reads the records without it.
    */
   private volatile Optional<Reply.CatalogRecords> held = Optional.empty();
 
@@ -107,20 +107,20 @@ final class CatalogCache {
   }
 
   /** Records that the catalog connected from this host, so it may also be listening there. */
-  void recordCallerHost(String host) {
-    leader.recordCallerHost(host);
+  void recordCatalogHost(String host) {
+    leader.recordCatalogHost(host);
   }
 
   /** Name of a single node. Empty until the first successful contact. */
-  Optional<String> name() {
-    return leader.name();
+  Optional<String> singleNodeName() {
+    return leader.singleNodeName();
   }
 
   Membership membership() {
     return cachedView.map(CatalogView::membership).orElse(Membership.UNKNOWN);
   }
 
-  Optional<CatalogCopy> copy() {
+  Optional<CatalogCopy> localCopy() {
     return held.flatMap(
         records -> cachedView.map(view -> new CatalogCopy(view.confirmed(), records)));
   }
@@ -131,8 +131,8 @@ final class CatalogCache {
   }
 
   /** The state of our copy, plus the catalog's state if it has diverged. No remote call. */
-  Optional<CatalogInfo> info() {
-    return cachedView.map(view -> new CatalogInfo(view.version(), divergedMark));
+  Optional<CatalogCopyStatus> catalogInfo() {
+    return cachedView.map(view -> new CatalogCopyStatus(view.version(), divergedMark));
   }
 
   /**

@@ -60,7 +60,7 @@ final class CatalogLeaderClient {
   private volatile long firstAskedNanos;
 
   /** The name of the single node that last answered. */
-  private volatile Optional<String> name = Optional.empty();
+  private volatile Optional<String> singleNodeName = Optional.empty();
 
   /** The host from which a catalog node last connected. */
   private volatile Optional<String> caller = Optional.empty();
@@ -84,11 +84,11 @@ final class CatalogLeaderClient {
     return current;
   }
 
-  Optional<String> name() {
-    return name;
+  Optional<String> singleNodeName() {
+    return singleNodeName;
   }
 
-  void recordCallerHost(String host) {
+  void recordCatalogHost(String host) {
     caller = Optional.of(host);
   }
 
@@ -99,7 +99,7 @@ final class CatalogLeaderClient {
   Reply call(Command command, Duration timeout)
       throws BackstayException, UnreachableException, InterruptedException {
     Membership known = group.get();
-    List<String> nodes = known.nodes().stream().map(ServerRecord::address).toList();
+    List<String> nodes = known.catalogNodes().stream().map(ServerRecord::address).toList();
     if (known.isReplicated()) return new LeaderSearch(command, timeout, known, nodes).run();
     Reply reply =
         connections.call(
@@ -111,7 +111,7 @@ final class CatalogLeaderClient {
   }
 
   private Channel recordName(Channel channel) {
-    name = Optional.of(channel.peer().name());
+    singleNodeName = Optional.of(channel.peer().name());
     return channel;
   }
 
@@ -143,7 +143,8 @@ final class CatalogLeaderClient {
             known.servers().stream()
                 .map(server -> server.address().substring(0, server.address().lastIndexOf(':'))));
     return Stream.concat(
-            known.nodes().stream().map(ServerRecord::address), hosts.map(host -> host + port))
+            known.catalogNodes().stream().map(ServerRecord::address),
+            hosts.map(host -> host + port))
         .distinct()
         .filter(other -> !ServerRecord.hostOf(other).equals(ServerRecord.hostOf(address)))
         .toList();
@@ -236,7 +237,7 @@ final class CatalogLeaderClient {
 
     /** A node in another history may be one that was lost and has returned. */
     private static boolean isFinal(Reply reply) {
-      return !(reply instanceof Reply.NotLeader) && !ConnectionPool.closesConnection(reply);
+      return !(reply instanceof Reply.NotLeader) && !ConnectionPool.isClosingReply(reply);
     }
 
     private List<Reply.NotLeader> hints() {

@@ -80,7 +80,7 @@ public final class CommandAuthoriser {
    * check. An archive also accepts its own certificate, which commands on its host use: whoever has
    * that key can read the archive's files anyway.
    */
-  public static void requireReader(Peer peer, Message.OpenFiles open, String archive)
+  public static void requirePointReadAccess(Peer peer, Message.OpenFiles open, String archive)
       throws BackstayException {
     if (peer.role() == Role.OPERATOR
         || peer.role() == Role.GATEWAY && open.token().isPresent()

@@ -104,7 +104,8 @@ public final class ConnectionAcceptor implements AutoCloseable {
     try (channel) {
       HelloHandshake.Result result = hello.accept(channel);
       LOG.debug("{} ({}) is connected", who, result.software());
-      new RequestDispatcher(channel, result, hello::generation, service, self, metrics, env).run();
+      new RequestDispatcher(channel, result, hello::temporalGeneration, service, self, metrics, env)
+          .run();
     } catch (BackstayException e) {
       LOG.warn("{} was refused: {}: {}", who, e.error().message(), e.error().found());
     } catch (ChannelClosedException e) {

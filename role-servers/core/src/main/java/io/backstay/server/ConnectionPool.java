@@ -45,7 +45,7 @@ final class ConnectionPool implements AutoCloseable {
     if (connection == null) connection = new RpcConnection(opener.open(), env);
     try {
       Reply reply = connection.call(command, timeout);
-      if (closesConnection(reply)) connection.close();
+      if (isClosingReply(reply)) connection.close();
       else recycle(destination, connection);
       return reply;
     } catch (IOException e) {
@@ -60,7 +60,7 @@ final class ConnectionPool implements AutoCloseable {
    * Whether the other side closes the connection after this reply, because the two sides are in
    * different histories.
    */
-  static boolean closesConnection(Reply reply) {
+  static boolean isClosingReply(Reply reply) {
     return reply instanceof Reply.Refused refused
         && refused.error().code() == ErrorCode.HISTORY_DIVERGED;
   }

@@ -5,7 +5,7 @@ import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
 import io.backstay.platform.ExponentialBackoff;
-import io.backstay.wire.StabilityInfo;
+import io.backstay.wire.CrashStatus;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -90,7 +90,7 @@ public final class CrashLoopBreaker {
   }
 
   /** Tracks work that starts in this process. */
-  public TrackedWork trackNew(String id, StabilityInfo.ResumedWork work, long position) {
+  public TrackedWork trackNew(String id, CrashStatus.ResumedWork work, long position) {
     try (var _ = lock.acquire()) {
       if (records.remove(id) != null) publish(); // left by an earlier run of this operation
       TrackedWork trackedWork = new TrackedWork(id, work, new CrashRecord(1, position), 0);
@@ -104,7 +104,7 @@ public final class CrashLoopBreaker {
    *
    * @param position any durable number that grows when the work makes progress
    */
-  public TrackedWork trackResumed(String id, StabilityInfo.ResumedWork work, long position) {
+  public TrackedWork trackResumed(String id, CrashStatus.ResumedWork work, long position) {
     try (var _ = lock.acquire()) {
       CrashRecord record = records.get(id);
       if (record == null) record = new CrashRecord(1, position);
@@ -134,7 +134,7 @@ public final class CrashLoopBreaker {
   }
 
   /** The work that is waiting for its delay or its turn. */
-  public List<StabilityInfo.DelayedWork> delayedWork() {
+  public List<CrashStatus.DelayedWork> delayedWork() {
     return tracked.values().stream().flatMap(work -> work.waiting.stream()).toList();
   }
 
@@ -155,7 +155,7 @@ public final class CrashLoopBreaker {
   /** One operation, or the reopening of one export. */
   public final class TrackedWork {
     private final String id;
-    private final StabilityInfo.ResumedWork work;
+    private final CrashStatus.ResumedWork work;
     private CrashRecord record;
 
     /** Number of crashes since the work last made progress, as of process start. */
@@ -163,10 +163,9 @@ public final class CrashLoopBreaker {
 
     private long dueNanos;
     private boolean ended;
-    private volatile Optional<StabilityInfo.DelayedWork> waiting = Optional.empty();
+    private volatile Optional<CrashStatus.DelayedWork> waiting = Optional.empty();
 
-    private TrackedWork(
-        String id, StabilityInfo.ResumedWork work, CrashRecord record, int crashes) {
+    private TrackedWork(String id, CrashStatus.ResumedWork work, CrashRecord record, int crashes) {
       this.id = id;
       this.work = work;
       this.record = record;
@@ -183,13 +182,13 @@ public final class CrashLoopBreaker {
       Instant latest = now.plus(CrashLoopBreaker.delay(crashes));
       Instant until = record.until().filter(latest::isAfter).orElse(latest);
       dueNanos = env.nanoTime() + (until.isAfter(now) ? Duration.between(now, until).toNanos() : 0);
-      waiting = Optional.of(new StabilityInfo.DelayedWork(work, crashes, until));
+      waiting = Optional.of(new CrashStatus.DelayedWork(work, crashes, until));
       write(new CrashRecord(crashes, record.position(), Optional.of(until)));
       LOG.warn("{} is delayed until {}, after {} crashes", work.description(), until, crashes);
     }
 
     /** Call before each attempt. An empty result means that the attempt may start. */
-    public Optional<RunDelay> tryToRun() {
+    public Optional<RunDelay> tryBeginAttempt() {
       try (var _ = lock.acquire()) {
         if (ended) return Optional.empty();
         if (isSuspect()) {
@@ -204,7 +203,7 @@ public final class CrashLoopBreaker {
       }
     }
 
-    /** Like {@link #tryToRun}, but without side effects. */
+    /** Like {@link #tryBeginAttempt}, but without side effects. */
     public Optional<RunDelay> currentDelay() {
       try (var _ = lock.acquire()) {
         if (!isSuspect()) return Optional.empty();

@@ -2,8 +2,8 @@ package io.backstay.server;
 
 import io.backstay.authority.SignatureVerifier;
 import io.backstay.model.BackstayException;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.NodeList;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
 import io.backstay.wire.CatalogView;
@@ -32,7 +32,7 @@ final class CurrentSignerVerifier implements RecordVerifier {
     VolumeRecord record = signatures.verify(signed);
     Optional<CatalogView> view = known.get();
     Set<String> retired =
-        view.flatMap(CatalogView::nodes).map(NodeList::retiredKeys).orElse(Set.of());
+        view.flatMap(CatalogView::nodes).map(CatalogNodeList::retiredKeys).orElse(Set.of());
     if (retired.isEmpty() || !retired.contains(SignatureVerifier.signerKeyHash(signed)))
       return record;
     VolumeRecord current = view.orElseThrow().volumes().get(record.volume());

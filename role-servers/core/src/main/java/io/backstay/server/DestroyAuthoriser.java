@@ -19,14 +19,14 @@ import java.util.Optional;
  * database may have revived a cancelled run.
  */
 public final class DestroyAuthoriser {
-  private final ServerRpc servers;
+  private final ServerRpc serverRpc;
 
-  public DestroyAuthoriser(ServerRpc servers) {
-    this.servers = servers;
+  public DestroyAuthoriser(ServerRpc serverRpc) {
+    this.serverRpc = serverRpc;
   }
 
-  public ServerRpc servers() {
-    return servers;
+  public ServerRpc serverRpc() {
+    return serverRpc;
   }
 
   /**
@@ -43,7 +43,7 @@ public final class DestroyAuthoriser {
       throws BackstayException, IOException, InterruptedException {
     String run = Command.StartOperation.runIdOf(operation);
     // A quarantined copy has no reservations of its own.
-    String reserved = Names.originalVolume(volume);
+    String reserved = Names.nameBeforeQuarantine(volume);
     authorise(new Command.CheckDestroyAllowed(reserved, kind, run, epoch, granted.orElse(null)));
   }
 
@@ -72,7 +72,7 @@ public final class DestroyAuthoriser {
       throws InterruptedException {
     if (requester.workflowId().isEmpty()) return false;
     try {
-      queryCatalog(servers, new Command.CheckResumeAllowed(operation, requester.runId()));
+      queryCatalog(serverRpc, new Command.CheckResumeAllowed(operation, requester.runId()));
       return false;
     } catch (BackstayException e) {
       return e.error().code() == ErrorCode.CANCELLED;
@@ -85,7 +85,7 @@ public final class DestroyAuthoriser {
       throws BackstayException, IOException, InterruptedException {
     Reply reply;
     try {
-      reply = queryCatalog(servers, ask);
+      reply = queryCatalog(serverRpc, ask);
     } catch (UnreachableException e) {
       throw new IOException(
           "cannot destroy data without the catalog's approval: " + e.getMessage(), e);
@@ -100,10 +100,10 @@ public final class DestroyAuthoriser {
    *
    * @throws BackstayException if the catalog refuses
    */
-  static Reply queryCatalog(ServerRpc servers, Command.ForCatalog query)
+  static Reply queryCatalog(ServerRpc serverRpc, Command.ForCatalog query)
       throws BackstayException, IOException, InterruptedException {
-    servers.catalog();
-    Reply reply = servers.call(ServerRpc.CATALOG, query);
+    serverRpc.catalog();
+    Reply reply = serverRpc.call(ServerRpc.CATALOG, query);
     if (reply instanceof Reply.Refused refused) throw new BackstayException(refused.error());
     return reply;
   }

@@ -34,7 +34,7 @@ public final class EpochValidator {
       throws BackstayException, IOException, InterruptedException {
     if (epoch <= seen) return;
     // A quarantined copy has no reservations of its own.
-    String reserved = Names.originalVolume(volume);
+    String reserved = Names.nameBeforeQuarantine(volume);
     String run = Command.StartOperation.runIdOf(operation);
     try {
       DestroyAuthoriser.queryCatalog(

@@ -42,7 +42,7 @@ public interface GrantVerifier {
 
   /**
    * Checks the signature of a console token. See {@link
-   * AccessToken#requireAccess(AccessToken.Right, String, io.backstay.model.RevocationList,
+   * AccessToken#requireCoversVolume(AccessToken.Right, String, io.backstay.model.RevocationList,
    * java.time.Instant)} for the remaining checks.
    *
    * @throws BackstayException {@code not-authorised}

@@ -2,7 +2,7 @@ package io.backstay.server;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.Role;
-import io.backstay.net.DisconnectReason;
+import io.backstay.net.DisconnectFormatter;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Network;
 import io.backstay.wire.Peer;
@@ -73,7 +73,7 @@ public final class GroupDialer implements Dialer {
       return network.connect(address);
     } catch (IOException e) {
       throw new UnreachableException(
-          server, DisconnectReason.describe(Objects.requireNonNullElse(e.getCause(), e)), e);
+          server, DisconnectFormatter.describe(Objects.requireNonNullElse(e.getCause(), e)), e);
     }
   }
 }

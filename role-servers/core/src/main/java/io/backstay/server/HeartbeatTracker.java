@@ -31,7 +31,7 @@ final class HeartbeatTracker {
   /** When each server first sent a heartbeat with an outdated count. */
   private final Map<String, Long> suspects = new HashMap<>();
 
-  private final Map<String, Reply.StaleClone> detectedClones = new TreeMap<>();
+  private final Map<String, Reply.DuplicateServerInfo> detectedClones = new TreeMap<>();
 
   HeartbeatTracker(Env env) {
     this.env = env;
@@ -71,7 +71,7 @@ final class HeartbeatTracker {
     if (suspected == null || known.nanos() <= suspected)
       throw ErrorCode.STARTING.exception("another host may also be running " + server);
     suspects.remove(server);
-    detectedClones.put(server, new Reply.StaleClone(server, address, env.now()));
+    detectedClones.put(server, new Reply.DuplicateServerInfo(server, address, env.now()));
     throw ErrorCode.ALREADY_RUNNING
         .exception("another host is also running %s, with newer data".formatted(server))
         .attempted("run " + server)
@@ -82,7 +82,7 @@ final class HeartbeatTracker {
         .next("run 'backstay doctor' on the group's first host");
   }
 
-  synchronized List<Reply.StaleClone> detectedClones() {
+  synchronized List<Reply.DuplicateServerInfo> detectedClones() {
     detectedClones.values().removeIf(copy -> copy.stopped().plus(SHOWN).isBefore(env.now()));
     return List.copyOf(detectedClones.values());
   }

@@ -38,7 +38,7 @@ public final class HelloHandshake {
   /** What this side knows from the catalog. */
   public interface GroupState {
     /** The group history that this side belongs to. */
-    Optional<String> history();
+    Optional<String> groupHistoryId();
 
     /** Whether the other end of the channel belongs to the group. */
     default boolean hasMember(Channel other) {
@@ -46,17 +46,17 @@ public final class HelloHandshake {
     }
 
     /** The generation of the group's Temporal server. */
-    default long generation() {
+    default long temporalGeneration() {
       return 0;
     }
 
     /** For a worker, the generation that it works for. */
-    default Optional<Long> ownGeneration() {
+    default Optional<Long> workerGeneration() {
       return Optional.empty();
     }
 
     /** The group's protocol version. Servers that do not support it are rejected. */
-    default int protocol() {
+    default int protocolVersion() {
       return ProtocolVersion.VERSION_MIN;
     }
 
@@ -101,11 +101,11 @@ public final class HelloHandshake {
     return new Hello(
         ownHello.group(),
         ownHello.name(),
-        Math.max(ownHello.versionMin(), known.protocol()),
+        Math.max(ownHello.versionMin(), known.protocolVersion()),
         ownHello.versionMax(),
         ownHello.software(),
-        known.history(),
-        known.ownGeneration());
+        known.groupHistoryId(),
+        known.workerGeneration());
   }
 
   /**
@@ -150,7 +150,7 @@ public final class HelloHandshake {
       Message first = receiveFirst(channel, deadline);
       if (!(first instanceof Hello theirs)) throw unexpectedMessageError(channel, first);
       try {
-        boolean isAhead = theirs.generation().orElse(0L) > known.generation();
+        boolean isAhead = theirs.generation().orElse(0L) > known.temporalGeneration();
         if (isOther(theirs) || isAhead || !known.hasMember(channel)) known.refresh();
         Result result = negotiate(channel, theirs);
         requireMember(channel);
@@ -204,8 +204,8 @@ public final class HelloHandshake {
         theirs.generation());
   }
 
-  long generation() {
-    return known.generation();
+  long temporalGeneration() {
+    return known.temporalGeneration();
   }
 
   boolean isMember(Channel other) {
@@ -224,7 +224,7 @@ public final class HelloHandshake {
   }
 
   private boolean isOther(Hello theirs) {
-    Optional<String> mine = known.history();
+    Optional<String> mine = known.groupHistoryId();
     return mine.isPresent() && theirs.history().isPresent() && !mine.equals(theirs.history());
   }
 

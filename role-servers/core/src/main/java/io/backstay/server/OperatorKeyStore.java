@@ -51,7 +51,7 @@ public final class OperatorKeyStore implements Predicate<String> {
   }
 
   /** The number of listed operators, each of whom has two keys. At least 1. */
-  int count() {
+  int operatorCount() {
     return Math.max(
         1, (int) lines().stream().filter(line -> line.matches("\\p{XDigit}+")).count() / 2);
   }
@@ -87,13 +87,13 @@ public final class OperatorKeyStore implements Predicate<String> {
             .filter(line -> line.startsWith(VERSION))
             .anyMatch(line -> Long.parseLong(line.substring(VERSION.length())) >= list.version());
     if (isOld) return;
-    List<String> next = linesOf(list);
+    List<String> next = toKeyFileLines(list);
     if (before.contains(ANY)) next.add(ANY);
     write(next);
   }
 
   /** The file content for a server that is not on the CA's host. */
-  public static List<String> linesOf(OperatorList list) {
+  public static List<String> toKeyFileLines(OperatorList list) {
     List<String> lines = new ArrayList<>(List.of(VERSION + list.version()));
     lines.addAll(list.keys());
     list.removed().forEach(key -> lines.add(REMOVED + key));

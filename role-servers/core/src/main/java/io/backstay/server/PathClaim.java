@@ -55,7 +55,7 @@ public record PathClaim(Kind kind, String volume, String path, String identity) 
    * Whether kind and volume are equal, even if the path has changed. Restores to different paths
    * count as different uses.
    */
-  boolean isMovedOrSame(PathClaim other) {
+  boolean hasSameKindAndVolume(PathClaim other) {
     boolean moves = kind != Kind.TARGET && kind == other.kind && volume.equals(other.volume);
     return moves || isSameAs(other);
   }

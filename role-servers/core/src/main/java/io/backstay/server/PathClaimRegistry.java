@@ -210,7 +210,7 @@ public final class PathClaimRegistry {
     for (Owner owner : owners()) {
       boolean own = owner.marker().equals(self.marker());
       for (PathClaim claim : owner.uses()) {
-        if (own && claim.isMovedOrSame(wanted)) continue;
+        if (own && claim.hasSameKindAndVolume(wanted)) continue;
         boolean inOrder = owner.group().equals(self.group()) && claim.canShareWith(wanted);
         if (!inOrder && overlaps(wanted, stack, identity, claim))
           return Optional.of(describe(claim, owner));

@@ -3,7 +3,7 @@ package io.backstay.server;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.platform.InUseException;
+import io.backstay.platform.DeviceInUseException;
 import io.backstay.platform.UnusablePathException;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
@@ -44,7 +44,7 @@ public final class PathErrors {
                   .next(
                       "grant user %s access to the file and its parent directories, or specify another path"
                           .formatted(System.getProperty("user.name"))));
-      case InUseException used ->
+      case DeviceInUseException used ->
           Optional.of(
               ErrorInfo.of(ErrorCode.IN_USE, "another program is using that file or device")
                   .found(String.valueOf(used.getMessage()))

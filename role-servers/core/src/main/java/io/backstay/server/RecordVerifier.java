@@ -1,7 +1,7 @@
 package io.backstay.server;
 
 import io.backstay.model.BackstayException;
-import io.backstay.model.NodeList;
+import io.backstay.model.CatalogNodeList;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
 import io.backstay.wire.CatalogDigest;
@@ -22,6 +22,8 @@ public interface RecordVerifier {
    * checked.
    */
   default void verifyCatalog(
-      Reply.CatalogRecords records, Supplier<CatalogDigest> expected, Optional<NodeList> known)
+      Reply.CatalogRecords records,
+      Supplier<CatalogDigest> expected,
+      Optional<CatalogNodeList> known)
       throws BackstayException {}
 }

@@ -5,7 +5,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.ServerRecord;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
-import io.backstay.wire.CatalogInfo;
+import io.backstay.wire.CatalogCopyStatus;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
@@ -60,14 +60,14 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
     try {
       if (server.equals(CATALOG) || command instanceof Command.ForCatalog) {
         Reply reply = catalog.call(command, REPLY_TIMEOUT);
-        return ConnectionPool.closesConnection(reply) && refreshHistory()
+        return ConnectionPool.isClosingReply(reply) && refreshHistory()
             ? catalog.call(command, REPLY_TIMEOUT)
             : reply;
       }
       String address = addressOf(server);
       try {
         Reply reply = callServer(server, address, command);
-        return ConnectionPool.closesConnection(reply) && refreshHistory()
+        return ConnectionPool.isClosingReply(reply) && refreshHistory()
             ? callServer(server, address, command)
             : reply;
       } catch (UnreachableException e) {
@@ -88,13 +88,13 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
 
   /** Whether the catalog has started a new history that this side did not know about. */
   private boolean refreshHistory() throws UnreachableException, InterruptedException {
-    Optional<String> before = history();
+    Optional<String> before = groupHistoryId();
     catalog.read();
-    return !history().equals(before);
+    return !groupHistoryId().equals(before);
   }
 
   /** The group's history according to the newest copy of the catalog. */
-  public Optional<String> history() {
+  public Optional<String> groupHistoryId() {
     return catalog.cachedView().map(view -> view.version().history().id());
   }
 
@@ -122,12 +122,12 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
   }
 
   void recordCatalogHost(String host) {
-    catalog.recordCallerHost(host);
+    catalog.recordCatalogHost(host);
   }
 
   /** What is known locally about the catalog. Makes no remote call. */
-  public Optional<CatalogInfo> catalogInfo() {
-    return catalog.info();
+  public Optional<CatalogCopyStatus> catalogInfo() {
+    return catalog.catalogInfo();
   }
 
   /**
@@ -190,10 +190,10 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
   private Optional<String> addressIn(CatalogView view, String server) {
     // A single node is where it last answered, even if it has another address in its record, or no
     // record yet.
-    List<String> nodes = view.membership().nodes().stream().map(ServerRecord::name).toList();
+    List<String> nodes = view.membership().catalogNodes().stream().map(ServerRecord::name).toList();
     boolean isOnlyNode =
         nodes.isEmpty()
-            ? catalog.name().equals(Optional.of(server))
+            ? catalog.singleNodeName().equals(Optional.of(server))
             : nodes.equals(List.of(server));
     return isOnlyNode
         ? Optional.of(catalog.address())
@@ -201,7 +201,7 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
   }
 
   private Optional<String> newAddressOf(String server, String address) throws InterruptedException {
-    if (membership().nodes().stream().anyMatch(node -> node.name().equals(server)))
+    if (membership().catalogNodes().stream().anyMatch(node -> node.name().equals(server)))
       return Optional.empty();
     try {
       return addressIn(catalog.read(), server).filter(found -> !found.equals(address));
@@ -217,7 +217,7 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
 
   /** This server's copy of the catalog, without asking the catalog. */
   public Optional<CatalogCopy> catalogCopy() {
-    return catalog.copy();
+    return catalog.localCopy();
   }
 
   /** Closes the idle connections. Connections in use are closed after their reply. */

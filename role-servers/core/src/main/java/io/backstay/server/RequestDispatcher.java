@@ -162,7 +162,7 @@ final class RequestDispatcher {
         case Command.DescribeServer _ -> self.info();
         case Command.Rejoin(String history) -> {
           CommandAuthoriser.requireRole(peer, command);
-          self.rejoin(history);
+          self.adoptGroupHistory(history);
           yield new Reply.Done();
         }
         case Command.RenewCertificate(Bytes certificate) -> {
@@ -199,7 +199,7 @@ final class RequestDispatcher {
         }
         case Command.OfferInvitation(String line) -> {
           CommandAuthoriser.requireRole(peer, command);
-          self.offerInvitation(line);
+          self.storeInvitation(line);
           yield new Reply.Done();
         }
         case Command.ReadCatalog _, Command.DescribeNode _ -> service.handle(peer, command);

@@ -7,12 +7,12 @@ import io.backstay.platform.Directory;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
+import io.backstay.wire.CrashStatus;
 import io.backstay.wire.Membership;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
 import io.backstay.wire.PoolInfo;
 import io.backstay.wire.Reply;
-import io.backstay.wire.StabilityInfo;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.util.List;
@@ -54,17 +54,17 @@ public interface RoleService {
   }
 
   /** The catalog's state. Empty for all roles except the catalog itself. */
-  default Optional<CatalogVersion> catalogMark() {
+  default Optional<CatalogVersion> catalogVersion() {
     return Optional.empty();
   }
 
-  /** The membership in the catalog's state. Empty like {@link #catalogMark}. */
+  /** The membership in the catalog's state. Empty like {@link #catalogVersion}. */
   default Optional<Membership> membership() {
     return Optional.empty();
   }
 
   /** Whether this is one of several catalog nodes, so that its own state may be behind. */
-  default boolean isReplica() {
+  default boolean isCatalogReplica() {
     return false;
   }
 
@@ -86,7 +86,7 @@ public interface RoleService {
   }
 
   /** Work that is delayed because the server crashed repeatedly. */
-  default List<StabilityInfo.DelayedWork> delayedWork() {
+  default List<CrashStatus.DelayedWork> delayedWork() {
     return List.of();
   }
 

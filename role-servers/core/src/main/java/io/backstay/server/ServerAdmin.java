@@ -42,7 +42,7 @@ public interface ServerAdmin {
   }
 
   /** Stores an invitation for this host's supervisor. */
-  default void offerInvitation(String line) throws BackstayException, IOException {
+  default void storeInvitation(String line) throws BackstayException, IOException {
     throw ErrorCode.UNSUPPORTED.exception("this server has no supervisor");
   }
 
@@ -65,7 +65,8 @@ public interface ServerAdmin {
    *
    * @param history the catalog's current history
    */
-  default void rejoin(String history) throws BackstayException, IOException, InterruptedException {
+  default void adoptGroupHistory(String history)
+      throws BackstayException, IOException, InterruptedException {
     throw ErrorCode.UNSUPPORTED
         .exception("this server does not track a catalog")
         .attempted("follow history " + history);

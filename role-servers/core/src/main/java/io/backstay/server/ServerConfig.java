@@ -2,10 +2,10 @@ package io.backstay.server;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.core.JsonProcessingException;
+import io.backstay.model.ConsoleEndpoint;
 import io.backstay.model.ErasureScheme;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
-import io.backstay.model.WebAddress;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -51,7 +51,7 @@ public record ServerConfig(
     Optional<Temporal> temporal,
     TransferLimits transfers,
     Optional<String> nbdListen,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<WebAddress> web,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ConsoleEndpoint> web,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PoolDisks> pool) {
 
   /**

@@ -18,18 +18,18 @@ import io.backstay.platform.Env;
 import io.backstay.platform.PeriodicTask;
 import io.backstay.platform.TaskFailure;
 import io.backstay.space.DiskUsageMonitor;
-import io.backstay.wire.CatalogInfo;
+import io.backstay.wire.CatalogCopyStatus;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
 import io.backstay.wire.CrashSeries;
+import io.backstay.wire.CrashStatus;
 import io.backstay.wire.Membership;
 import io.backstay.wire.Network;
 import io.backstay.wire.Peer;
 import io.backstay.wire.ProtocolVersion;
 import io.backstay.wire.Reply;
-import io.backstay.wire.StabilityInfo;
 import io.backstay.wire.UnreachableException;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -113,10 +113,10 @@ public final class ServerProcess implements AutoCloseable {
   private final OperatorKeyStore operators;
   private final NettyNetwork network;
   private final Network reached;
-  private final GroupVerifier verifier;
+  private final GroupSignatureVerifier verifier;
   private final HelloHandshake hello;
   private final GroupDialer dialer;
-  private final RemoteServerClient servers;
+  private final RemoteServerClient serverClient;
   private final ServerMetrics metrics;
   private final DiskUsageMonitor ownDisk;
   private final Optional<DiskUsageMonitor> poolDisks;
@@ -156,11 +156,11 @@ public final class ServerProcess implements AutoCloseable {
     this.reached = reached;
     SignatureVerifier ca =
         SignatureVerifier.load(config.group(), Path.of(config.caFile())).withOperators(operators);
-    this.verifier = new GroupVerifier(ca, config.name(), config.host(), env);
+    this.verifier = new GroupSignatureVerifier(ca, config.name(), config.host(), env);
     this.hello =
         new HelloHandshake(config.group(), config.name(), software, new CatalogGroupState(), env);
     this.dialer = new GroupDialer(reached, hello);
-    this.servers =
+    this.serverClient =
         new RemoteServerClient(config.group(), config.catalog(), dialer, verifier, directory, env);
     this.metrics = new ServerMetrics(config, this::certificateDaysLeft);
     Tags own = config.pool().isEmpty() ? Tags.empty() : Tags.of("store", "directory");
@@ -177,7 +177,7 @@ public final class ServerProcess implements AutoCloseable {
             directory,
             Files.readString(Path.of(config.keyFile())),
             this::heartbeatRecipients,
-            servers::callServer,
+            serverClient::callServer,
             env);
     Gauge.builder("backstay.payload.buffers", network, NettyNetwork::payloadBuffersInUse)
         .description("receive buffers that are still in use")
@@ -245,7 +245,7 @@ public final class ServerProcess implements AutoCloseable {
   }
 
   /** Makes this server report crashes of the processes on its host. */
-  public void setCrashSource(Supplier<List<CrashSeries>> onHost) {
+  public void setCrashReportSupplier(Supplier<List<CrashSeries>> onHost) {
     crashes = onHost;
     Gauge.builder("backstay.server.crashes", this::countCrashes)
         .description("crashes since this server last stopped cleanly or ran for a full day")
@@ -271,18 +271,18 @@ public final class ServerProcess implements AutoCloseable {
   }
 
   /** Checks records and grants against the group's CA. */
-  public GroupVerifier verifier() {
+  public GroupSignatureVerifier verifier() {
     return verifier;
   }
 
   /** All servers of the group by name, and the newest copy of the catalog. */
-  public RemoteServerClient servers() {
-    return servers;
+  public RemoteServerClient serverClient() {
+    return serverClient;
   }
 
   /** Like {@link #verifier}, but also refuses new records from removed catalog nodes. */
   public RecordVerifier recordVerifier() {
-    return new CurrentSignerVerifier(verifier, servers::cachedCatalog);
+    return new CurrentSignerVerifier(verifier, serverClient::cachedCatalog);
   }
 
   /** Makes a worker name its generation of Temporal in each Hello. */
@@ -292,7 +292,7 @@ public final class ServerProcess implements AutoCloseable {
 
   /** The number of operators that this server accepts. */
   public int operatorCount() {
-    return operators.count();
+    return operators.operatorCount();
   }
 
   public MeterRegistry metrics() {
@@ -358,7 +358,7 @@ public final class ServerProcess implements AutoCloseable {
    */
   private void refreshCatalog(ConnectionAcceptor taking) throws IOException, InterruptedException {
     try {
-      if (keepsCopy()) servers.catalog();
+      if (keepsCopy()) serverClient.catalog();
     } catch (UnreachableException e) {
       LOG.debug("the catalog cannot be reached: {}", e.getMessage());
     }
@@ -376,7 +376,8 @@ public final class ServerProcess implements AutoCloseable {
 
   /** Only a single catalog node needs no copy. One of several may be behind, or empty. */
   private boolean keepsCopy() {
-    return config.role() != Role.CATALOG || service.filter(RoleService::isReplica).isPresent();
+    return config.role() != Role.CATALOG
+        || service.filter(RoleService::isCatalogReplica).isPresent();
   }
 
   /** Who does what, from this node's own state or from the copy, whichever is newer. */
@@ -384,7 +385,7 @@ public final class ServerProcess implements AutoCloseable {
     return catalogMark()
         .flatMap(_ -> service)
         .flatMap(RoleService::membership)
-        .orElseGet(servers::membership);
+        .orElseGet(serverClient::membership);
   }
 
   /**
@@ -474,9 +475,11 @@ public final class ServerProcess implements AutoCloseable {
         software,
         network.certificate().getNotAfter().toInstant(),
         poolDisks.orElse(ownDisk).info(),
-        catalogMark().map(mark -> new CatalogInfo(mark, Optional.empty())).or(servers::catalogInfo),
+        catalogMark()
+            .map(mark -> new CatalogCopyStatus(mark, Optional.empty()))
+            .or(serverClient::catalogInfo),
         heartbeatTracker.detectedClones(),
-        new StabilityInfo(
+        new CrashStatus(
             crashes.get(),
             service.stream()
                 .flatMap(role -> role.delayedWork().stream())
@@ -497,16 +500,16 @@ public final class ServerProcess implements AutoCloseable {
 
   /** A catalog node's own state, unless its copy is at least as new. */
   private Optional<CatalogVersion> catalogMark() {
-    Optional<CatalogView> copy = servers.cachedCatalog().filter(_ -> keepsCopy());
+    Optional<CatalogView> copy = serverClient.cachedCatalog().filter(_ -> keepsCopy());
     return service
-        .flatMap(RoleService::catalogMark)
+        .flatMap(RoleService::catalogVersion)
         .filter(own -> copy.isEmpty() || own.revision() > copy.get().version().revision());
   }
 
   private final class CatalogGroupState implements HelloHandshake.GroupState {
     @Override
-    public Optional<String> history() {
-      return catalogMark().map(mark -> mark.history().id()).or(servers::history);
+    public Optional<String> groupHistoryId() {
+      return catalogMark().map(mark -> mark.history().id()).or(serverClient::groupHistoryId);
     }
 
     @Override
@@ -518,17 +521,17 @@ public final class ServerProcess implements AutoCloseable {
     }
 
     @Override
-    public long generation() {
-      return membership().generation();
+    public long temporalGeneration() {
+      return membership().activeHostGeneration();
     }
 
     @Override
-    public Optional<Long> ownGeneration() {
+    public Optional<Long> workerGeneration() {
       return generation;
     }
 
     @Override
-    public int protocol() {
+    public int protocolVersion() {
       return ProtocolVersion.groupVersion(group());
     }
 
@@ -537,7 +540,7 @@ public final class ServerProcess implements AutoCloseable {
       // A node would have to wait for other nodes, which may be waiting for this Hello.
       if (config.role() == Role.CATALOG) return;
       try {
-        servers.catalog();
+        serverClient.catalog();
       } catch (UnreachableException e) {
         LOG.debug("the catalog cannot be reached: {}", e.getMessage());
       }
@@ -571,7 +574,7 @@ public final class ServerProcess implements AutoCloseable {
     }
 
     @Override
-    public void offerInvitation(String line) throws IOException {
+    public void storeInvitation(String line) throws IOException {
       directory.writeAtomically(INVITATION, line.getBytes(StandardCharsets.UTF_8));
     }
 
@@ -588,7 +591,7 @@ public final class ServerProcess implements AutoCloseable {
 
     @Override
     public void changeOperators(SignedContent list) throws BackstayException, IOException {
-      operators.updateIfNewer(verifier.signatureVerifier().verifyOperators(list));
+      operators.updateIfNewer(verifier.signatureVerifier().verifyOperatorList(list));
       LOG.info("the group's list of operators has changed");
     }
 
@@ -601,13 +604,14 @@ public final class ServerProcess implements AutoCloseable {
     public Reply handleHeartbeat(Peer server, Command.HostHeartbeat heartbeat, String address) {
       Reply reply = heartbeatTracker.handleHeartbeat(server.name(), heartbeat, address);
       if (reply instanceof Reply.Done && server.role() == Role.CATALOG)
-        servers.recordCatalogHost(address.substring(0, address.lastIndexOf(':')));
+        serverClient.recordCatalogHost(address.substring(0, address.lastIndexOf(':')));
       return reply;
     }
 
     @Override
-    public void rejoin(String history) throws BackstayException, IOException, InterruptedException {
-      servers.adoptHistory(history, role::beforeHistorySwitch);
+    public void adoptGroupHistory(String history)
+        throws BackstayException, IOException, InterruptedException {
+      serverClient.adoptHistory(history, role::beforeHistorySwitch);
       LOG.warn("{} now follows history {} of the group", config.name(), history);
     }
   }
@@ -653,7 +657,7 @@ public final class ServerProcess implements AutoCloseable {
     acceptor.ifPresent(ConnectionAcceptor::stopListening);
     service.ifPresent(this::stop);
     acceptor.ifPresent(ConnectionAcceptor::close);
-    servers.close();
+    serverClient.close();
     health.ifPresent(HttpPageServer::close);
     network.close();
     metrics.close();

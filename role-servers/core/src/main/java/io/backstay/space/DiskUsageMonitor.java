@@ -3,7 +3,7 @@ package io.backstay.space;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
 import io.backstay.platform.InodeCounts;
-import io.backstay.wire.DiskInfo;
+import io.backstay.wire.DiskSpaceInfo;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Tags;
@@ -45,12 +45,12 @@ public final class DiskUsageMonitor {
       Supplier<Optional<Directory>> measured, Env env, MeterRegistry registry, Tags tags) {
     DiskUsageMonitor disk = new DiskUsageMonitor(measured, env);
     disk.info();
-    Gauge.builder("backstay.disk.free", disk, use -> use.meter(DiskInfo::freeBytes))
+    Gauge.builder("backstay.disk.free", disk, use -> use.meter(DiskSpaceInfo::freeBytes))
         .description("free space on the server's data disk")
         .baseUnit("bytes")
         .tags(tags)
         .register(registry);
-    Gauge.builder("backstay.disk.size", disk, use -> use.meter(DiskInfo::totalBytes))
+    Gauge.builder("backstay.disk.size", disk, use -> use.meter(DiskSpaceInfo::totalBytes))
         .description("size of the server's data disk")
         .baseUnit("bytes")
         .tags(tags)
@@ -74,8 +74,8 @@ public final class DiskUsageMonitor {
   }
 
   private double secondsToFull() {
-    return meter(
-        info -> info.secondsLeft().map(Long::doubleValue).orElse(Double.POSITIVE_INFINITY));
+    return meter(info ->
+        info.secondsUntilExhausted().map(Long::doubleValue).orElse(Double.POSITIVE_INFINITY));
   }
 
   private double inodes(ToLongFunction<InodeCounts> count) {
@@ -83,27 +83,27 @@ public final class DiskUsageMonitor {
         info -> info.inodes().map(inodes -> (double) count.applyAsLong(inodes)).orElse(Double.NaN));
   }
 
-  private double meter(ToDoubleFunction<DiskInfo> measure) {
+  private double meter(ToDoubleFunction<DiskSpaceInfo> measure) {
     return info().map(measure::applyAsDouble).orElse(Double.NaN);
   }
 
   /** Empty if the disk does not respond. */
-  public Optional<DiskInfo> info() {
+  public Optional<DiskSpaceInfo> info() {
     return measured.get().flatMap(this::sample);
   }
 
-  private Optional<DiskInfo> sample(Directory directory) {
+  private Optional<DiskSpaceInfo> sample(Directory directory) {
     sampling.lock();
     try {
       long free = directory.usableBytes();
       long total = directory.totalBytes();
       rate.addSample(total - free, env.nanoTime());
-      long forBulk = Math.max(0, free - DiskInfo.freeBytesMin(total));
+      long forBulk = Math.max(0, free - DiskSpaceInfo.freeBytesMin(total));
       Optional<InodeCounts> inodes = directory.inodes();
       inodes.ifPresent(
           counts -> inodeRate.addSample(counts.total() - counts.free(), env.nanoTime()));
       return Optional.of(
-          new DiskInfo(
+          new DiskSpaceInfo(
               free,
               total,
               rate.secondsToGrow(forBulk),

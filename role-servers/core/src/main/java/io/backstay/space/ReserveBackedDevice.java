@@ -57,7 +57,7 @@ final class ReserveBackedDevice implements BlockDevice {
       return;
     }
     int position = from.position();
-    reserve.writeLarge(() -> {
+    reserve.writeUsingHalfReserve(() -> {
       device.write(offset, from.position(position));
       return device;
     });
@@ -65,7 +65,7 @@ final class ReserveBackedDevice implements BlockDevice {
 
   @Override
   public void zero(long offset, long lengthBytes) throws IOException {
-    reserve.writeLarge(() -> {
+    reserve.writeUsingHalfReserve(() -> {
       device.zero(offset, lengthBytes);
       return device;
     });

@@ -5,7 +5,7 @@ import io.backstay.platform.BlockDevice;
 import io.backstay.platform.Directory;
 import io.backstay.platform.InodeCounts;
 import io.backstay.platform.NoSpaceException;
-import io.backstay.wire.DiskInfo;
+import io.backstay.wire.DiskSpaceInfo;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -170,7 +170,7 @@ public final class ReserveBackedDirectory implements Directory {
   }
 
   private Optional<String> shortage(long bytes) throws IOException {
-    long kept = DiskInfo.freeBytesMin(directory.totalBytes());
+    long kept = DiskSpaceInfo.freeBytesMin(directory.totalBytes());
     long free = directory.usableBytes();
     if (free - bytes < kept)
       return Optional.of(
@@ -222,7 +222,7 @@ public final class ReserveBackedDirectory implements Directory {
             }
           };
       if (before + content.remaining() <= SMALL_FILE_BYTES_MAX) reserve.write(write);
-      else reserve.writeLarge(write);
+      else reserve.writeUsingHalfReserve(write);
     }
 
     @Override

@@ -102,7 +102,7 @@ public final class SpaceReserve {
   /**
    * Like {@link #write(RetryableWrite)}, but for large files, which may use only half the reserve.
    */
-  <T> T writeLarge(RetryableWrite<T> write) throws IOException {
+  <T> T writeUsingHalfReserve(RetryableWrite<T> write) throws IOException {
     return write(wantedBytes / 2, write);
   }
 

@@ -8,16 +8,16 @@ import io.backstay.model.PathPermission;
 import io.backstay.model.Work;
 import io.backstay.model.Work.OverwriteMode;
 import io.backstay.platform.BlockDevice;
+import io.backstay.platform.DeviceInUseException;
 import io.backstay.platform.DeviceInfo;
 import io.backstay.platform.DeviceProvider;
 import io.backstay.platform.DeviceProvider.CacheMode;
-import io.backstay.platform.InUseException;
 import io.backstay.server.PathAuthoriser;
 import io.backstay.server.PathClaim;
 import io.backstay.server.PathErrors;
 import io.backstay.server.ServerContext;
-import io.backstay.target.TargetRecord.Progress;
-import io.backstay.target.TargetRecord.WriteMode;
+import io.backstay.target.RestoreTargetRecord.Progress;
+import io.backstay.target.RestoreTargetRecord.WriteMode;
 import io.backstay.transfer.DeviceSink;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -41,7 +41,7 @@ import java.util.concurrent.ConcurrentHashMap;
  * interrupted restore resumes only on the same file or device.
  *
  * <p><b>Until the restore finishes</b>, the target does not look complete: see {@link
- * TargetRecord.WriteMode}.
+ * RestoreTargetRecord.WriteMode}.
  *
  * <p><b>A cancelled restore</b> leaves its data and its record behind. If the same restore is
  * started again, it resumes where it stopped. A different restore to that path starts over.
@@ -57,7 +57,7 @@ public final class RestoreTargetService {
   private final ServerContext context;
   private final DeviceProvider devices;
   private final List<String> roots;
-  private final TargetRecordStore records;
+  private final RestoreRecordStore records;
 
   /** Maps the path of each open target to the operation that opened it. */
   private final Map<String, String> open = new ConcurrentHashMap<>();
@@ -67,12 +67,12 @@ public final class RestoreTargetService {
     this.devices = context.devices();
     this.roots = context.config().restoreRoots();
     this.records =
-        new TargetRecordStore(
+        new RestoreRecordStore(
             context.directory().child("targets").withReserveAccess(), context.env());
     context.directory().sync();
   }
 
-  /** See {@link TargetRecordStore#pruneOld}. */
+  /** See {@link RestoreRecordStore#pruneOld}. */
   public void pruneOldRecords() throws IOException {
     records.pruneOld();
   }
@@ -82,7 +82,7 @@ public final class RestoreTargetService {
    * delete them. A file stays if it was modified or replaced, or is in use.
    */
   public void deleteExpired() throws IOException {
-    for (TargetRecord record : records.all()) {
+    for (RestoreTargetRecord record : records.all()) {
       boolean isExpired =
           record.progress() == Progress.COMPLETE
               && record.mode() == WriteMode.NEW_FILE
@@ -94,7 +94,7 @@ public final class RestoreTargetService {
     }
   }
 
-  private void deleteUnchanged(TargetRecord record) throws IOException {
+  private void deleteUnchanged(RestoreTargetRecord record) throws IOException {
     try (BlockDevice _ =
         devices.openExclusive(record.path(), record.identity(), CacheMode.CACHED)) {
       context
@@ -104,28 +104,29 @@ public final class RestoreTargetService {
           .lastModified(record.path())
           .filter(time -> !time.isAfter(record.changed()))
           .isPresent()) devices.delete(record.path());
-    } catch (InUseException | BackstayException e) {
+    } catch (DeviceInUseException | BackstayException e) {
       // The file is in use. It is deleted by a later check, once it has been released.
     }
   }
 
   /** Opens the target at the start, or where the last attempt stopped. The caller must close it. */
-  public TargetWriter open(TargetRequest request)
+  public RestoreTargetWriter open(RestoreTargetRequest request)
       throws BackstayException, IOException, InterruptedException {
-    MetadataFile<TargetRecord> file = records.fileOf(request.operation());
-    Optional<TargetRecord> known = records.find(request.operation());
+    MetadataFile<RestoreTargetRecord> file = records.fileOf(request.operation());
+    Optional<RestoreTargetRecord> known = records.find(request.operation());
     if (known.isPresent() && known.get().progress() == Progress.COMPLETE)
-      return new TargetWriter(
+      return new RestoreTargetWriter(
           file, known.get(), context.env(), Optional.empty(), new TargetFinisher(request));
     acquirePath(request);
     TargetFinisher finisher = new TargetFinisher(request);
     try {
       context.pathClaims().claim(finisher.use);
-      TargetRecord record = known.isPresent() ? known.get() : admit(request, file);
+      RestoreTargetRecord record = known.isPresent() ? known.get() : admit(request, file);
       if (record.mode() == WriteMode.IN_PLACE && !records.hasHeader(record.operation()))
         record = record.durable(0, context.env().now()); // the first MiB is missing, so start over
       if (record.progress() == Progress.CREATING) record = create(request, file, record);
-      return new TargetWriter(file, record, context.env(), openDevice(request, record), finisher);
+      return new RestoreTargetWriter(
+          file, record, context.env(), openDevice(request, record), finisher);
     } catch (IOException e) {
       finisher.onClosed();
       throw PathErrors.throwIfPermanent(e, request.description());
@@ -136,7 +137,7 @@ public final class RestoreTargetService {
   }
 
   /** After a lost connection, two attempts of an operation may overlap. The older one ends soon. */
-  private void acquirePath(TargetRequest request) throws BackstayException, IOException {
+  private void acquirePath(RestoreTargetRequest request) throws BackstayException, IOException {
     String other = open.putIfAbsent(request.path(), request.operation());
     if (other == null) return;
     if (other.equals(request.operation()))
@@ -149,17 +150,17 @@ public final class RestoreTargetService {
         "wait for that restore or cancel it; to find it: backstay run list");
   }
 
-  private final class TargetFinisher implements TargetWriter.Finisher {
+  private final class TargetFinisher implements RestoreTargetWriter.Finisher {
     private final String operation;
     private final PathClaim use;
 
-    TargetFinisher(TargetRequest request) {
+    TargetFinisher(RestoreTargetRequest request) {
       this.operation = request.operation();
       this.use = new PathClaim(PathClaim.Kind.TARGET, request.volume(), request.path());
     }
 
     @Override
-    public void complete(TargetRecord record, Optional<BlockDevice> device)
+    public void complete(RestoreTargetRecord record, Optional<BlockDevice> device)
         throws BackstayException, IOException {
       // If there is no device, the target was already renamed, and only the record needs updating.
       if (device.isPresent()) RestoreTargetService.this.complete(record, device.get());
@@ -182,7 +183,7 @@ public final class RestoreTargetService {
   /** The state of the path as {@link #open} would find it; see {@link Command.ExamineTarget}. */
   public Reply.DeviceFound examine(Command.ExamineTarget wanted)
       throws BackstayException, IOException {
-    TargetRequest request = TargetRequest.forDryRun(wanted);
+    RestoreTargetRequest request = RestoreTargetRequest.forDryRun(wanted);
     try {
       context
           .pathClaims()
@@ -229,17 +230,18 @@ public final class RestoreTargetService {
         .next("delete earlier restores, or choose another path with 'backstay restore'");
   }
 
-  private TargetRecord admit(TargetRequest request, MetadataFile<TargetRecord> file)
+  private RestoreTargetRecord admit(
+      RestoreTargetRequest request, MetadataFile<RestoreTargetRecord> file)
       throws BackstayException, IOException, InterruptedException {
-    Optional<TargetRecord> earlier = records.findUnfinished(request.path());
+    Optional<RestoreTargetRecord> earlier = records.findUnfinished(request.path());
     DeviceInfo info = devices.examine(request.path());
     boolean empty = isEmpty(info, earlier);
     requireSpace(request, info, empty);
     Optional<String> nonce = authorise(request, info, empty);
     boolean isNew = info.kind() == DeviceInfo.Kind.ABSENT;
     boolean zeroes = info.kind() != DeviceInfo.Kind.BLOCK_DEVICE && info.sizeBytes() == 0;
-    TargetRecord wanted =
-        new TargetRecord(
+    RestoreTargetRecord wanted =
+        new RestoreTargetRecord(
             request.operation(),
             request.volume(),
             request.gid(),
@@ -257,7 +259,8 @@ public final class RestoreTargetService {
             zeroes ? Progress.CREATING : Progress.WRITING,
             nonce,
             context.env().now());
-    TargetRecord record = earlier.isEmpty() ? wanted : takeOver(request, wanted, earlier.get());
+    RestoreTargetRecord record =
+        earlier.isEmpty() ? wanted : takeOver(request, wanted, earlier.get());
     if (isNew && record.progress() == Progress.CREATING) requireNoForeignFile(request, record);
     file.publish(record);
     if (earlier.isPresent()) records.delete(earlier.get().operation());
@@ -266,7 +269,7 @@ public final class RestoreTargetService {
   }
 
   /** A target that contains only data from an unfinished restore also counts as empty. */
-  private static boolean isEmpty(DeviceInfo info, Optional<TargetRecord> earlier) {
+  private static boolean isEmpty(DeviceInfo info, Optional<RestoreTargetRecord> earlier) {
     return info.empty()
         || earlier
             .filter(record -> record.mode() != WriteMode.NEW_FILE && record.wasEmpty())
@@ -275,13 +278,14 @@ public final class RestoreTargetService {
   }
 
   /** Resumes the earlier restore if it matches this request; otherwise deletes its partial file. */
-  private TargetRecord takeOver(TargetRequest request, TargetRecord wanted, TargetRecord earlier)
+  private RestoreTargetRecord takeOver(
+      RestoreTargetRequest request, RestoreTargetRecord wanted, RestoreTargetRecord earlier)
       throws IOException {
     DeviceInfo left = devices.examine(earlier.writtenPath());
     boolean exists =
         earlier.progress() == Progress.WRITING && left.identity().equals(earlier.identity());
     if (exists && earlier.isSameRestoreAs(wanted)) {
-      records.transferHeader(earlier.operation(), request.operation());
+      records.reassignHeader(earlier.operation(), request.operation());
       return wanted.resumedFrom(earlier);
     }
     boolean madeOnly = earlier.progress() == Progress.CREATING && isNewlyCreated(left, earlier);
@@ -291,7 +295,7 @@ public final class RestoreTargetService {
   }
 
   /** Whether a crash left the target created but not yet written. */
-  private static boolean isNewlyCreated(DeviceInfo info, TargetRecord record) {
+  private static boolean isNewlyCreated(DeviceInfo info, RestoreTargetRecord record) {
     return info.kind() == DeviceInfo.Kind.FILE
         && (info.sizeBytes() == 0 || info.sizeBytes() == record.sizeBytes());
   }
@@ -300,7 +304,7 @@ public final class RestoreTargetService {
    * Refuses a file that another user created under our temporary name, because that user could read
    * the restored data.
    */
-  private void requireNoForeignFile(TargetRequest request, TargetRecord record)
+  private void requireNoForeignFile(RestoreTargetRequest request, RestoreTargetRecord record)
       throws BackstayException, IOException {
     DeviceInfo info = devices.examine(record.writtenPath());
     if (info.kind() == DeviceInfo.Kind.ABSENT) return;
@@ -312,7 +316,7 @@ public final class RestoreTargetService {
         "move that file elsewhere, or restore to another path");
   }
 
-  private static void requireSpace(TargetRequest request, DeviceInfo info, boolean empty)
+  private static void requireSpace(RestoreTargetRequest request, DeviceInfo info, boolean empty)
       throws BackstayException {
     if (!empty && request.overwrite() == OverwriteMode.ONLY_EMPTY) {
       throw rejectionError(
@@ -337,7 +341,7 @@ public final class RestoreTargetService {
   }
 
   /** The nonce of the grant that allows overwriting; empty if no such grant is used. */
-  private Optional<String> authorise(TargetRequest request, DeviceInfo info, boolean empty)
+  private Optional<String> authorise(RestoreTargetRequest request, DeviceInfo info, boolean empty)
       throws BackstayException, IOException, InterruptedException {
     if (request.grant().isPresent() && request.overwrite() == OverwriteMode.ONLY_EMPTY) {
       context.grantVerifier().verifyPath(request.grant().get(), request.volume(), request.path());
@@ -367,9 +371,9 @@ public final class RestoreTargetService {
     return Optional.empty();
   }
 
-  private void rejectUsed(TargetRequest request, Grant grant)
+  private void rejectUsed(RestoreTargetRequest request, Grant grant)
       throws BackstayException, IOException {
-    for (TargetRecord other : records.all()) {
+    for (RestoreTargetRecord other : records.all()) {
       if (!other.nonce().equals(Optional.of(grant.nonce()))) continue;
       throw rejectionError(
           request,
@@ -383,8 +387,10 @@ public final class RestoreTargetService {
   // ---- opening the target
 
   /** Creates the file. An empty file may already exist if an earlier attempt crashed here. */
-  private TargetRecord create(
-      TargetRequest request, MetadataFile<TargetRecord> file, TargetRecord record)
+  private RestoreTargetRecord create(
+      RestoreTargetRequest request,
+      MetadataFile<RestoreTargetRecord> file,
+      RestoreTargetRecord record)
       throws BackstayException, IOException {
     String path = record.writtenPath();
     DeviceInfo info = devices.examine(path);
@@ -422,7 +428,8 @@ public final class RestoreTargetService {
           "%s at %s".formatted(info.description(), path),
           "delete that file, or choose another path");
     }
-    TargetRecord writing = record.asWriting(devices.examine(path).identity(), context.env().now());
+    RestoreTargetRecord writing =
+        record.asWriting(devices.examine(path).identity(), context.env().now());
     file.publish(writing);
     return writing;
   }
@@ -434,7 +441,7 @@ public final class RestoreTargetService {
   }
 
   /** Opens the device, ready to resume writing; empty if the target already has its final name. */
-  private Optional<BlockDevice> openDevice(TargetRequest request, TargetRecord record)
+  private Optional<BlockDevice> openDevice(RestoreTargetRequest request, RestoreTargetRecord record)
       throws BackstayException, IOException {
     DeviceInfo info = devices.examine(record.writtenPath());
     if (!info.identity().equals(record.identity())) {
@@ -458,14 +465,15 @@ public final class RestoreTargetService {
    * The last attempt may have left partial writes beyond the durable position. If the target was
    * initially all zeroes, everything beyond that position is zeroed again.
    */
-  private static BlockDevice cleared(TargetRecord record, BlockDevice device) throws IOException {
+  private static BlockDevice cleared(RestoreTargetRecord record, BlockDevice device)
+      throws IOException {
     long behind = record.sizeBytes() - record.durable();
     if (record.before() == DeviceSink.InitialContent.ZEROES && behind > 0)
       device.zero(record.durable(), behind);
     return device;
   }
 
-  private DeferredHeaderDevice deferHeader(TargetRecord record, BlockDevice device)
+  private DeferredHeaderDevice deferHeader(RestoreTargetRecord record, BlockDevice device)
       throws IOException {
     if (records.hasHeader(record.operation()))
       return new DeferredHeaderDevice(device, records.openHeader(record.operation()));
@@ -475,7 +483,7 @@ public final class RestoreTargetService {
         device, records.createHeader(record.operation(), DeferredHeaderDevice.HEADER_BYTES));
   }
 
-  private void complete(TargetRecord record, BlockDevice device)
+  private void complete(RestoreTargetRecord record, BlockDevice device)
       throws BackstayException, IOException {
     if (device instanceof DeferredHeaderDevice deferred) deferred.commitHeader();
     if (record.mode() != WriteMode.NEW_FILE) return;
@@ -491,7 +499,7 @@ public final class RestoreTargetService {
   }
 
   private static BackstayException changedError(
-      TargetRequest request, TargetRecord record, DeviceInfo info) {
+      RestoreTargetRequest request, RestoreTargetRecord record, DeviceInfo info) {
     return rejectionError(
         request,
         ErrorCode.TARGET_CHANGED,
@@ -501,7 +509,7 @@ public final class RestoreTargetService {
   }
 
   private static BackstayException rejectionError(
-      TargetRequest request, ErrorCode code, String message, String found, String next) {
+      RestoreTargetRequest request, ErrorCode code, String message, String found, String next) {
     return code.exception(message).attempted(request.description()).found(found).next(next);
   }
 }

@@ -26,7 +26,7 @@ public final class ChangedRangeSource implements RangeSource {
   }
 
   @Override
-  public long nextChange(long offset) {
+  public long nextChangedOffset(long offset) {
     long changed = Math.min(changes.nextChangedOffset(offset), offset + UNCHANGED_BYTES_MAX);
     return changed >= delegate.sizeBytes()
         ? delegate.sizeBytes()
@@ -34,8 +34,8 @@ public final class ChangedRangeSource implements RangeSource {
   }
 
   @Override
-  public long nextData(long offset) throws IOException {
-    return delegate.nextData(offset);
+  public long nextDataOffset(long offset) throws IOException {
+    return delegate.nextDataOffset(offset);
   }
 
   @Override

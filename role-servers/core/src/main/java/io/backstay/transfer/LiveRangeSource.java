@@ -33,7 +33,7 @@ public final class LiveRangeSource implements RangeSource {
   }
 
   @Override
-  public long nextData(long offset) throws IOException {
+  public long nextDataOffset(long offset) throws IOException {
     long data = Math.min(sizeBytes, device.nextDataOffset(offset));
     return data == sizeBytes
         ? sizeBytes

@@ -64,12 +64,12 @@ public final class RangePrefetcher implements AutoCloseable {
 
   /** Starts a read at {@code at}, or skips zero or unchanged data. Returns the next offset. */
   private long step(long at) throws IOException, InterruptedException {
-    long changed = source.nextChange(at);
+    long changed = source.nextChangedOffset(at);
     if (changed > at) {
       put(finished(() -> Optional.of(new ImageRange.Unchanged(at, changed - at))));
       return changed;
     }
-    long data = source.nextData(at);
+    long data = source.nextDataOffset(at);
     if (data > at) {
       put(finished(() -> Optional.of(new ImageRange.Zeroes(at, data - at))));
       return data;

@@ -11,7 +11,7 @@ public interface RangeSource {
    * The offset of the first range at or after {@code offset} that may differ from the receiver's
    * copy. Returns a multiple of 1 MiB, or {@link #sizeBytes()} if there is no such range.
    */
-  default long nextChange(long offset) {
+  default long nextChangedOffset(long offset) {
     return offset;
   }
 
@@ -19,7 +19,7 @@ public interface RangeSource {
    * The offset of the first range at or after {@code offset} that may contain data. Returns a
    * multiple of 1 MiB, or {@link #sizeBytes()} if there is no such range.
    */
-  long nextData(long offset) throws IOException;
+  long nextDataOffset(long offset) throws IOException;
 
   /**
    * Reads the range that begins at {@code offset}, a multiple of 1 MiB.

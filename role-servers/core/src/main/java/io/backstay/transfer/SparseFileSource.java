@@ -22,7 +22,7 @@ public final class SparseFileSource implements RangeSource {
   }
 
   @Override
-  public long nextData(long offset) throws IOException {
+  public long nextDataOffset(long offset) throws IOException {
     long data = device.nextDataOffset(offset);
     return data >= sizeBytes() ? sizeBytes() : data - data % RANGE_BYTES;
   }

@@ -140,7 +140,7 @@ class TlsTest {
   @Test
   void anNbdClientCertificateGrantsNoAccessToServers() throws Exception {
     NbdClientTlsFiles files = new NbdClientTlsFiles(directory.resolve("db1"));
-    group.ca().issueClient("db1", Map.of("vol0", 1L), Period.ofDays(1), files);
+    group.ca().issueNbdClient("db1", Map.of("vol0", 1L), Period.ofDays(1), files);
     TlsCredentials own = new TlsCredentials("home", files.certificate(), files.key(), files.ca());
     NettyNetwork client = group.network(own, NetworkLimits.DEFAULT);
     assertThatThrownBy(() -> client.connect(listener.address()).receive())
@@ -152,7 +152,7 @@ class TlsTest {
   @Test
   void anNbdClientCertificateCannotBeUsedByAServer() throws Exception {
     NbdClientTlsFiles files = new NbdClientTlsFiles(directory.resolve("db1"));
-    group.ca().issueClient("db1", Map.of("vol0", 1L), Period.ofDays(1), files);
+    group.ca().issueNbdClient("db1", Map.of("vol0", 1L), Period.ofDays(1), files);
     TlsCredentials own = new TlsCredentials("home", files.certificate(), files.key(), files.ca());
     Network.Listener impostor =
         group.network(own, NetworkLimits.DEFAULT).listen(TlsGroupFixture.ANY_PORT);

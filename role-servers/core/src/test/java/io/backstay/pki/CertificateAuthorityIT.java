@@ -40,7 +40,7 @@ class CertificateAuthorityIT {
     CertificateFiles files =
         ca(NOON).issue("a0", Role.ARCHIVE, directory, "backup.example", "10.0.0.7");
 
-    X509Certificate certificate = CertificateAuthority.read(files.certificate());
+    X509Certificate certificate = CertificateAuthority.readCertificate(files.certificate());
     assertThat(PeerUri.peer(certificate)).isEqualTo(new Peer("home", "a0", Role.ARCHIVE));
     assertThat(certificate.getSubjectAlternativeNames())
         .contains(
@@ -90,14 +90,14 @@ class CertificateAuthorityIT {
   @Test
   void aCertificateIsRenewedAtHalfItsLifetimeAndKeepsItsKeyAndNames() throws Exception {
     CertificateFiles files = ca(NOON).issue("a0", Role.ARCHIVE, directory, "backup.example");
-    X509Certificate old = CertificateAuthority.read(files.certificate());
+    X509Certificate old = CertificateAuthority.readCertificate(files.certificate());
 
     assertThat(at(NOON.plus(Duration.ofDays(182))).renewIfDue(files.certificate())).isFalse();
-    assertThat(CertificateAuthority.read(files.certificate())).isEqualTo(old);
+    assertThat(CertificateAuthority.readCertificate(files.certificate())).isEqualTo(old);
 
     Instant later = NOON.plus(Duration.ofDays(183));
     assertThat(at(later).renewIfDue(files.certificate())).isTrue();
-    X509Certificate renewed = CertificateAuthority.read(files.certificate());
+    X509Certificate renewed = CertificateAuthority.readCertificate(files.certificate());
     assertThat(renewed.getPublicKey()).isEqualTo(old.getPublicKey());
     assertThat(renewed.getSubjectAlternativeNames())
         .containsExactlyElementsOf(old.getSubjectAlternativeNames());
@@ -121,10 +121,10 @@ class CertificateAuthorityIT {
   void aCertificateIsRenewedToNameAnotherHost() throws Exception {
     CertificateAuthority ca = ca(NOON);
     CertificateFiles files = ca.issue("s0", Role.STORAGE, directory);
-    X509Certificate old = CertificateAuthority.read(files.certificate());
+    X509Certificate old = CertificateAuthority.readCertificate(files.certificate());
     assertThat(ca.renewIfDue(files.certificate(), "127.0.0.1", "localhost")).isFalse();
     assertThat(ca.renewIfDue(files.certificate(), "host.example", "10.0.0.7")).isTrue();
-    X509Certificate renewed = CertificateAuthority.read(files.certificate());
+    X509Certificate renewed = CertificateAuthority.readCertificate(files.certificate());
     assertThat(renewed.getSubjectAlternativeNames())
         .containsAll(old.getSubjectAlternativeNames())
         .contains(List.of(2, "host.example"), List.of(7, "10.0.0.7"));
@@ -137,7 +137,7 @@ class CertificateAuthorityIT {
     ca(NOON);
     Instant nineAndAHalfYears = NOON.plus(Duration.ofDays(3470));
     CertificateFiles files = at(nineAndAHalfYears).issue("a0", Role.ARCHIVE, directory);
-    assertThat(CertificateAuthority.read(files.certificate()).getNotAfter())
+    assertThat(CertificateAuthority.readCertificate(files.certificate()).getNotAfter())
         .isEqualTo(at(NOON).certificate().getNotAfter());
   }
 
@@ -162,9 +162,9 @@ class CertificateAuthorityIT {
   void anNbdClientCertificateNamesItsVolumesAndIsNotAServerCertificate() throws Exception {
     NbdClientTlsFiles files = new NbdClientTlsFiles(directory.resolve("db1"));
     X509Certificate issued =
-        ca(NOON).issueClient("db1", Map.of("vol1", 3L, "vol0", 1L), Period.ofDays(30), files);
+        ca(NOON).issueNbdClient("db1", Map.of("vol1", 3L, "vol0", 1L), Period.ofDays(30), files);
 
-    assertThat(CertificateAuthority.read(files.certificate())).isEqualTo(issued);
+    assertThat(CertificateAuthority.readCertificate(files.certificate())).isEqualTo(issued);
     assertThat(CertificateAuthority.daysLeft(issued, NOON)).isEqualTo(30);
     assertThat(issued.getSubjectAlternativeNames())
         .containsExactly(
@@ -199,19 +199,19 @@ class CertificateAuthorityIT {
     CertificateAuthority ca = ca(NOON);
     NbdClientTlsFiles files = new NbdClientTlsFiles(directory.resolve("db1"));
     Map<String, Long> volumes = Map.of("vol0", 1L);
-    X509Certificate first = ca.issueClient("db1", volumes, Period.ofDays(30), files);
-    assertThat(ca.issueClient("db1", volumes, Period.ofDays(30), files)).isNotEqualTo(first);
+    X509Certificate first = ca.issueNbdClient("db1", volumes, Period.ofDays(30), files);
+    assertThat(ca.issueNbdClient("db1", volumes, Period.ofDays(30), files)).isNotEqualTo(first);
 
-    assertThatThrownBy(() -> ca.issueClient("db2", volumes, Period.ofDays(30), files))
+    assertThatThrownBy(() -> ca.issueNbdClient("db2", volumes, Period.ofDays(30), files))
         .isInstanceOf(FileAlreadyExistsException.class)
         .hasMessageContaining("backstay://home/client/db1");
     CertificateAuthority other =
         CertificateAuthority.create(elsewhere, "home", new FixedClockEnv(NOON));
-    assertThatThrownBy(() -> other.issueClient("db1", volumes, Period.ofDays(30), files))
+    assertThatThrownBy(() -> other.issueNbdClient("db1", volumes, Period.ofDays(30), files))
         .isInstanceOf(FileAlreadyExistsException.class)
         .hasMessageContaining("a different CA");
     Files.delete(files.certificate());
-    assertThatThrownBy(() -> ca.issueClient("db1", volumes, Period.ofDays(30), files))
+    assertThatThrownBy(() -> ca.issueNbdClient("db1", volumes, Period.ofDays(30), files))
         .isInstanceOf(FileAlreadyExistsException.class)
         .hasMessageContaining("client-key.pem");
   }

@@ -55,7 +55,8 @@ class SignatureVerifierIT {
 
   @Test
   void aRecordSignedByTheCatalogIsAccepted() throws Exception {
-    assertThat(signatureVerifier.verifyRecord(signer(Role.CATALOG).sign(RECORD))).isEqualTo(RECORD);
+    assertThat(signatureVerifier.verifyVolumeRecord(signer(Role.CATALOG).sign(RECORD)))
+        .isEqualTo(RECORD);
   }
 
   @Test
@@ -65,7 +66,7 @@ class SignatureVerifierIT {
             directory.resolve("old"), "home", new FixedClockEnv(NOON.minus(Duration.ofDays(900))));
     SignedContent old = signer(longAgo, Role.CATALOG).sign(RECORD);
 
-    assertThat(longAgo.verifier().verifyRecord(old)).isEqualTo(RECORD);
+    assertThat(longAgo.verifier().verifyVolumeRecord(old)).isEqualTo(RECORD);
     assertThat(error(() -> longAgo.verifier().verify(old, Role.CATALOG, NOON)).code())
         .isEqualTo(ErrorCode.NOT_AUTHORISED);
   }
@@ -88,7 +89,7 @@ class SignatureVerifierIT {
 
     assertThat(error(() -> signatureVerifier.verifyGrant(grant, NOON)).found())
         .contains("expected role operator");
-    assertThat(error(() -> signatureVerifier.verifyRecord(record)).found())
+    assertThat(error(() -> signatureVerifier.verifyVolumeRecord(record)).found())
         .contains("expected role catalog");
   }
 
@@ -132,7 +133,7 @@ class SignatureVerifierIT {
     SignedContent foreign = signer(other, Role.CATALOG).sign(RECORD);
     SignedContent grant = signer(Role.OPERATOR).sign(grant("work"));
 
-    assertThat(error(() -> signatureVerifier.verifyRecord(foreign)).code())
+    assertThat(error(() -> signatureVerifier.verifyVolumeRecord(foreign)).code())
         .isEqualTo(ErrorCode.WRONG_GROUP);
     assertThat(error(() -> signatureVerifier.verifyGrant(grant, NOON)).code())
         .isEqualTo(ErrorCode.WRONG_GROUP);
@@ -144,7 +145,7 @@ class SignatureVerifierIT {
         CertificateAuthority.create(directory.resolve("twin"), "home", new FixedClockEnv(NOON));
     SignedContent foreign = signer(sameNameCa, Role.CATALOG).sign(RECORD);
 
-    assertThat(error(() -> signatureVerifier.verifyRecord(foreign)).message())
+    assertThat(error(() -> signatureVerifier.verifyVolumeRecord(foreign)).message())
         .contains("not valid under this group's CA");
   }
 
@@ -153,7 +154,7 @@ class SignatureVerifierIT {
     CertificateFiles tls = ca.issue("c0", Role.CATALOG, directory);
     SignedContent signed = Signer.load(tls.key(), tls.certificate()).sign(RECORD);
 
-    assertThat(error(() -> signatureVerifier.verifyRecord(signed)).message())
+    assertThat(error(() -> signatureVerifier.verifyVolumeRecord(signed)).message())
         .contains("not a signing certificate");
   }
 

@@ -16,12 +16,12 @@ import io.backstay.platform.Env;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Command;
+import io.backstay.wire.CrashStatus;
 import io.backstay.wire.Frame;
 import io.backstay.wire.ImageSource;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
-import io.backstay.wire.StabilityInfo;
 import io.backstay.wire.UnreachableException;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
@@ -53,7 +53,7 @@ class ConnectionAcceptorTest {
           Optional.empty(),
           Optional.empty(),
           List.of(),
-          StabilityInfo.UNKNOWN,
+          CrashStatus.UNKNOWN,
           Optional.empty());
   private static final Message.OpenImage OPENING =
       new Message.OpenImage(
@@ -144,7 +144,7 @@ class ConnectionAcceptorTest {
     HelloHandshake.GroupState group =
         new HelloHandshake.GroupState() {
           @Override
-          public Optional<String> history() {
+          public Optional<String> groupHistoryId() {
             return Optional.empty();
           }
 

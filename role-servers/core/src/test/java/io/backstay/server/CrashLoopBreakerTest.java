@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.fake.MemoryDisk;
 import io.backstay.platform.Env;
 import io.backstay.platform.ForwardingEnv;
-import io.backstay.wire.StabilityInfo;
+import io.backstay.wire.CrashStatus;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -39,20 +39,20 @@ class CrashLoopBreakerTest {
   }
 
   private CrashLoopBreaker.TrackedWork resume(String id, long position) {
-    return guard.trackResumed(id, new StabilityInfo.ResumedWork("restore", id, ""), position);
+    return guard.trackResumed(id, new CrashStatus.ResumedWork("restore", id, ""), position);
   }
 
   /** Restarts the server after these operations have crashed it three times in a row. */
   private void dieThreeTimes(String... ids) {
     for (int deaths = 1; deaths < 3; deaths++) {
       restart();
-      for (String id : ids) assertThat(resume(id, 0).tryToRun()).isEmpty();
+      for (String id : ids) assertThat(resume(id, 0).tryBeginAttempt()).isEmpty();
     }
     restart();
   }
 
   private static Duration waits(CrashLoopBreaker.TrackedWork work) {
-    return work.tryToRun().map(CrashLoopBreaker.RunDelay::duration).orElse(Duration.ZERO);
+    return work.tryBeginAttempt().map(CrashLoopBreaker.RunDelay::duration).orElse(Duration.ZERO);
   }
 
   @Test
@@ -62,7 +62,7 @@ class CrashLoopBreakerTest {
       CrashLoopBreaker.TrackedWork work = resume("a", 0);
       assertThat(waits(work)).hasSeconds(seconds);
       passed = passed.plusSeconds(seconds);
-      assertThat(work.tryToRun()).isEmpty();
+      assertThat(work.tryBeginAttempt()).isEmpty();
       restart();
     }
     assertThat(IntStream.of(11, 1000).mapToObj(CrashLoopBreaker::delay))
@@ -73,9 +73,9 @@ class CrashLoopBreakerTest {
   void workThatProgressesIsNeverDelayed() {
     for (int life = 1; life < 10; life++) {
       restart();
-      assertThat(resume("recorded", life).tryToRun()).isEmpty();
+      assertThat(resume("recorded", life).tryBeginAttempt()).isEmpty();
       CrashLoopBreaker.TrackedWork unrecorded = resume("unrecorded", 0);
-      assertThat(unrecorded.tryToRun()).isEmpty();
+      assertThat(unrecorded.tryBeginAttempt()).isEmpty();
       unrecorded.recordResumePosition(life);
     }
   }
@@ -85,12 +85,12 @@ class CrashLoopBreakerTest {
     for (int life = 1; life < 3; life++) {
       restart();
       CrashLoopBreaker.TrackedWork verify = resume("a", 100);
-      assertThat(verify.tryToRun()).isEmpty();
+      assertThat(verify.tryBeginAttempt()).isEmpty();
       verify.recordProgress(50);
       verify.recordProgress(100);
     }
     restart();
-    assertThat(resume("a", 100).tryToRun()).isPresent();
+    assertThat(resume("a", 100).tryBeginAttempt()).isPresent();
   }
 
   @Test
@@ -120,16 +120,17 @@ class CrashLoopBreakerTest {
     CrashLoopBreaker.TrackedWork d = resume("d", 0);
     passed = passed.plusSeconds(15);
 
-    assertThat(a.tryToRun()).isEmpty();
-    assertThat(b.tryToRun().orElseThrow().reason()).endsWith("the restore of a is tried first");
+    assertThat(a.tryBeginAttempt()).isEmpty();
+    assertThat(b.tryBeginAttempt().orElseThrow().reason())
+        .endsWith("the restore of a is tried first");
     a.recordProgress(1);
-    assertThat(b.tryToRun()).isEmpty();
-    assertThat(c.tryToRun()).isPresent();
+    assertThat(b.tryBeginAttempt()).isEmpty();
+    assertThat(c.tryBeginAttempt()).isPresent();
     b.endAttempt();
-    assertThat(c.tryToRun()).isEmpty();
-    assertThat(d.tryToRun()).isPresent();
+    assertThat(c.tryBeginAttempt()).isEmpty();
+    assertThat(d.tryBeginAttempt()).isPresent();
     passed = passed.plusMinutes(15);
-    assertThat(d.tryToRun()).isEmpty();
+    assertThat(d.tryBeginAttempt()).isEmpty();
   }
 
   @Test
@@ -138,12 +139,12 @@ class CrashLoopBreakerTest {
     CrashLoopBreaker.TrackedWork deadly = resume("deadly", 0);
     CrashLoopBreaker.TrackedWork harmless = resume("harmless", 0);
     passed = passed.plusSeconds(15);
-    assertThat(deadly.tryToRun()).isEmpty();
-    assertThat(harmless.tryToRun()).isPresent();
+    assertThat(deadly.tryBeginAttempt()).isEmpty();
+    assertThat(harmless.tryBeginAttempt()).isPresent();
     restart();
 
     assertThat(waits(resume("deadly", 0))).hasSeconds(30);
-    assertThat(resume("harmless", 0).tryToRun()).isEmpty();
+    assertThat(resume("harmless", 0).tryBeginAttempt()).isEmpty();
   }
 
   @Test
@@ -153,7 +154,7 @@ class CrashLoopBreakerTest {
     for (int stops = 0; stops < 5; stops++) {
       guard.stop();
       restart();
-      assertThat(resume("a", 0).tryToRun()).isEmpty();
+      assertThat(resume("a", 0).tryBeginAttempt()).isEmpty();
     }
   }
 
@@ -173,6 +174,6 @@ class CrashLoopBreakerTest {
     dieThreeTimes("a");
     disk.directory("/state").writeAtomically("resumed-work", new byte[] {1, 2, 3});
     restart();
-    assertThat(resume("a", 0).tryToRun()).isEmpty();
+    assertThat(resume("a", 0).tryBeginAttempt()).isEmpty();
   }
 }

@@ -72,7 +72,7 @@ public final class FixedGroupKeys {
     return signed -> {
       VolumeRecord known = checked.get(signed);
       if (known != null) return known;
-      VolumeRecord record = signatureVerifier.verifyRecord(signed);
+      VolumeRecord record = signatureVerifier.verifyVolumeRecord(signed);
       if (checked.size() >= CHECKED_MAX) checked.clear();
       checked.put(signed, record);
       return record;

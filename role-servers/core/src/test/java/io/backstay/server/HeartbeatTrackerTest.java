@@ -44,7 +44,7 @@ class HeartbeatTrackerTest {
     original(101);
     isRefused(90, ErrorCode.ALREADY_RUNNING);
     assertThat(living.detectedClones())
-        .extracting(Reply.StaleClone::server, Reply.StaleClone::address)
+        .extracting(Reply.DuplicateServerInfo::server, Reply.DuplicateServerInfo::address)
         .containsExactly(org.assertj.core.groups.Tuple.tuple("a1", "10.0.0.7:1"));
     advance(24 * 60 * 60 + 1);
     assertThat(living.detectedClones()).isEmpty();

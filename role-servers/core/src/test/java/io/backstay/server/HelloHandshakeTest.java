@@ -114,9 +114,9 @@ class HelloHandshakeTest {
     assertThat(meet(before, hello("g", "a0", 1, 1))).contains(agreed(1, 1));
   }
 
-  private record FakeGroupState(int protocol) implements HelloHandshake.GroupState {
+  private record FakeGroupState(int protocolVersion) implements HelloHandshake.GroupState {
     @Override
-    public Optional<String> history() {
+    public Optional<String> groupHistoryId() {
       return Optional.empty();
     }
   }

@@ -28,13 +28,13 @@ import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
+import io.backstay.wire.CrashStatus;
 import io.backstay.wire.Frame;
 import io.backstay.wire.FrameCodec;
 import io.backstay.wire.Message;
 import io.backstay.wire.Network;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
-import io.backstay.wire.StabilityInfo;
 import io.backstay.wire.UnreachableException;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
@@ -88,7 +88,7 @@ class RemoteServerClientTest {
           Optional.empty(),
           Optional.empty(),
           List.of(),
-          StabilityInfo.UNKNOWN,
+          CrashStatus.UNKNOWN,
           Optional.empty());
 
   private static final GroupHistory HISTORY = GroupHistory.initial(new Random(1));
@@ -446,7 +446,7 @@ class RemoteServerClientTest {
   }
 
   private RemoteServerClient servers() throws IOException {
-    return servers(new GroupVerifier(ca.verifier(), "s0", "n0", time));
+    return servers(new GroupSignatureVerifier(ca.verifier(), "s0", "n0", time));
   }
 
   private RemoteServerClient servers(RecordVerifier check) throws IOException {

@@ -108,15 +108,15 @@ class ServerProcessTest {
     mayStart.countDown();
     String address = serve().get();
     try (ServerProcess storage = open("s0", Role.STORAGE, address)) {
-      Reply reply = storage.servers().call("c0", new Command.DescribeServer());
+      Reply reply = storage.serverClient().call("c0", new Command.DescribeServer());
       assertThat(reply).isInstanceOf(Reply.ServerInfo.class);
       Reply.ServerInfo info = (Reply.ServerInfo) reply;
       assertThat(info.name()).isEqualTo("c0");
       assertThat(info.role()).isEqualTo(Role.CATALOG);
       assertThat(info.pid()).isEqualTo(ProcessHandle.current().pid());
       assertThat(info.software()).isEqualTo("backstay test");
-      assertThat(storage.servers().catalog().version().revision()).isEqualTo(1);
-      assertThat(storage.servers().call("c0", new Command.Unknown()))
+      assertThat(storage.serverClient().catalog().version().revision()).isEqualTo(1);
+      assertThat(storage.serverClient().call("c0", new Command.Unknown()))
           .isInstanceOf(Reply.Refused.class);
     }
   }
@@ -126,7 +126,7 @@ class ServerProcessTest {
     mayStart.countDown();
     String address = serve().get();
     try (ServerProcess storage = open("s0", Role.STORAGE, address)) {
-      storage.servers().catalog();
+      storage.serverClient().catalog();
       String metrics = get("/metrics").body();
       assertThat(metrics)
           .contains(
@@ -145,7 +145,7 @@ class ServerProcessTest {
     mayStart.countDown();
     String address = serve().get();
     try (ServerProcess storage = open("s0", Role.STORAGE, address)) {
-      storage.servers().catalog();
+      storage.serverClient().catalog();
       catalog.close();
       catalog.close();
       catalog.awaitStop();

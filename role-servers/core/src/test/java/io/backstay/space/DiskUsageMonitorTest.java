@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.fake.ManualEnv;
 import io.backstay.fake.MemoryDisk;
 import io.backstay.platform.Directory;
-import io.backstay.wire.DiskInfo;
+import io.backstay.wire.DiskSpaceInfo;
 import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
@@ -31,9 +31,10 @@ class DiskUsageMonitorTest {
       time.advance(Duration.ofHours(1));
       use.info();
     }
-    DiskInfo info = use.info().orElseThrow();
+    DiskSpaceInfo info = use.info().orElseThrow();
     assertThat(info.secondsToFull()).isEmpty();
-    assertThat(Duration.ofSeconds(info.secondsLeft().orElseThrow()).toHours()).isBetween(49L, 50L);
+    assertThat(Duration.ofSeconds(info.secondsUntilExhausted().orElseThrow()).toHours())
+        .isBetween(49L, 50L);
     assertThat(registry.get("backstay.disk.inodes.free").gauge().value()).isEqualTo(519);
     assertThat(registry.get("backstay.disk.time.to.full").gauge().value()).isFinite();
   }

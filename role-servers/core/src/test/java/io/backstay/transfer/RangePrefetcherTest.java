@@ -21,7 +21,7 @@ class RangePrefetcherTest {
     }
 
     @Override
-    public long nextData(long offset) throws IOException {
+    public long nextDataOffset(long offset) throws IOException {
       if (offset < 3L * ImageChunk.RANGE_BYTES) return offset;
       if (cause instanceof Error error) throw error;
       if (cause instanceof RuntimeException unexpected) throw unexpected;

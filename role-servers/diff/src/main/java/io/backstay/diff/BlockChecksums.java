@@ -27,14 +27,15 @@ final class BlockChecksums {
       from.position(from.position() + now);
       bytes += now;
       if (now == left) {
-        if (tableChecksums.isPresent()) tableChecksums.get().add(encoded((int) crc.getValue()));
+        if (tableChecksums.isPresent())
+          tableChecksums.get().add(encodeChecksum((int) crc.getValue()));
         else whole.addInt((int) crc.getValue());
         crc.reset();
       }
     }
   }
 
-  static ByteBuffer encoded(int checksum) {
+  static ByteBuffer encodeChecksum(int checksum) {
     return ByteBuffer.allocate(Integer.BYTES).order(ByteOrder.LITTLE_ENDIAN).putInt(0, checksum);
   }
 

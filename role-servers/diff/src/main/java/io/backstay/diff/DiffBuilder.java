@@ -85,7 +85,7 @@ public final class DiffBuilder {
   }
 
   /** Number of extents, before long ones are split into records. */
-  public int size() {
+  public int extentCount() {
     return extents.size();
   }
 

@@ -85,7 +85,7 @@ public final class DiffChecksums {
     public boolean verifyNext(int checksum) {
       int number = block++;
       if (number >= tabled) return checksum == listed.getInt(Integer.BYTES * (number - tabled));
-      table.update(BlockChecksums.encoded(checksum));
+      table.update(BlockChecksums.encodeChecksum(checksum));
       if (block < tabled && block % CHECKSUMS_PER_BLOCK != 0) return true;
       boolean isValid =
           (int) table.getValue() == listed.getInt(Integer.BYTES * (number / CHECKSUMS_PER_BLOCK));

@@ -85,13 +85,15 @@ public final class DiffDraft implements DiffOutput, Closeable {
     device.flush();
   }
 
-  /** Writes the buffered data; no more may follow. It is durable only after {@link #sync}. */
+  /**
+   * Writes the buffered data; no more may follow. It is durable only after {@link #finishAndFlush}.
+   */
   public void finish() throws IOException {
     output.finish();
   }
 
   /** Finishes the draft and makes all of its data durable. */
-  public void sync() throws IOException {
+  public void finishAndFlush() throws IOException {
     finish();
     device.flush();
   }

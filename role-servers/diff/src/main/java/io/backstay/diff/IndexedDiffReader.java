@@ -104,7 +104,7 @@ public final class IndexedDiffReader implements DiffSource {
   }
 
   /** Position and length of the index. */
-  public IndexFooter index() {
+  public IndexFooter indexFooter() {
     return end;
   }
 

@@ -47,7 +47,7 @@ public final class SortedDiffWriter implements DiffWriter {
   private PackedNumberList firstSectors = new PackedNumberList();
   private int packCount;
   private long listedBytesMax = Long.MAX_VALUE;
-  private Optional<DiffSidecar.ChecksumTable> table = Optional.empty();
+  private Optional<DiffSidecar.ChecksumTable> checksumTable = Optional.empty();
   private long endSectors;
   private boolean finished;
 
@@ -235,19 +235,19 @@ public final class SortedDiffWriter implements DiffWriter {
         file.read(
             at, window.clear().limit((int) Math.min(window.capacity(), checksums.bytes() - at)));
         for (int checksum : Payload.checksumsOf(window.flip().duplicate())) {
-          written.add(BlockChecksums.encoded(checksum));
-          out.write(BlockChecksums.encoded(checksum));
+          written.add(BlockChecksums.encodeChecksum(checksum));
+          out.write(BlockChecksums.encodeChecksum(checksum));
         }
       }
     }
     if (!written.checksums().equals(checksums()))
       throw new IOException("read-back verification of a new wdiff failed");
-    table = Optional.of(new DiffSidecar.ChecksumTable(checksums.bytes(), packCount));
+    checksumTable = Optional.of(new DiffSidecar.ChecksumTable(checksums.bytes(), packCount));
   }
 
   /** Present after {@link #finish(DiffDraft)}, if the wdiff is large. */
-  public Optional<DiffSidecar.ChecksumTable> table() {
-    return table;
+  public Optional<DiffSidecar.ChecksumTable> checksumTable() {
+    return checksumTable;
   }
 
   @Override
@@ -258,7 +258,7 @@ public final class SortedDiffWriter implements DiffWriter {
   @Override
   public long fileBytes() {
     return checksums.bytes()
-        + table.map(_ -> checksums.tableChecksums().orElseThrow().bytes()).orElse(0L);
+        + checksumTable.map(_ -> checksums.tableChecksums().orElseThrow().bytes()).orElse(0L);
   }
 
   /** First address of each written pack, in sectors, in sidecar format. */

@@ -35,7 +35,7 @@ class DiffDraftTest {
         assertThat(piece.hasRemaining()).isFalse();
         assertThat(draft.sizeBytes()).isEqualTo(expected.size());
       }
-      draft.sync();
+      draft.finishAndFlush();
       draft.rename("whole");
     }
     assertThat(directory.read("whole")).isEqualTo(expected.toByteArray());
@@ -59,7 +59,7 @@ class DiffDraftTest {
     byte[] expected = bytes(content);
     DiffDraft draft = draft();
     draft.write(content);
-    draft.sync();
+    draft.finishAndFlush();
     draft.rename("whole");
     directory.sync();
     disk.powerLoss(random);
@@ -81,7 +81,7 @@ class DiffDraftTest {
     }
     try (DiffDraft draft = draft()) {
       draft.write(piece(10));
-      draft.sync();
+      draft.finishAndFlush();
       draft.rename("whole");
     }
     assertThat(directory.read("whole")).hasSize(10);

@@ -58,7 +58,7 @@ class IndexedDiffWriterTest {
       assertThat(reader.rawData(codecs).get(512)).isEqualTo((byte) 3);
       assertThat(second.record().checksum()).isEqualTo(first.record().checksum());
       assertThat(reader.next()).isEmpty();
-      assertThat(reader.index().ios()).isOne();
+      assertThat(reader.indexFooter().ios()).isOne();
     }
   }
 

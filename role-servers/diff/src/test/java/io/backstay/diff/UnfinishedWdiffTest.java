@@ -32,13 +32,13 @@ class UnfinishedWdiffTest {
       writeFirst(alone, first);
       write(alone, first, WRITES);
       alone.finish();
-      draft.sync();
+      draft.finishAndFlush();
       long bytes = interrupted(first);
       try (DiffDraft left = draft("cut", bytes);
           SortedDiffWriter next = SortedDiffWriter.resume(left, left.open(), Compression.DEFAULT)) {
         write(next, first, WRITES);
         next.finish();
-        left.sync();
+        left.finishAndFlush();
         assertThat(next.fileBytes()).isEqualTo(alone.fileBytes()).isEqualTo(left.sizeBytes());
         assertThat(next.packAddresses()).isEqualTo(alone.packAddresses());
         assertThat(next.checksums()).isEqualTo(alone.checksums());

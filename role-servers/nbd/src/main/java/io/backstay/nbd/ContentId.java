@@ -33,13 +33,13 @@ public record ContentId(String value, Optional<String> lastChange) {
   }
 
   /** Removes the content id from an export name, if it has one. */
-  static String volumeOf(String exportName) {
+  static String volumeNameOf(String exportName) {
     int end = exportName.indexOf(SEPARATOR);
     return end < 0 ? exportName : exportName.substring(0, end);
   }
 
   /** The error message for an export name with a stale or missing content id; empty if valid. */
-  Optional<String> validateExportName(String volume, String requested) {
+  Optional<String> findExportNameError(String volume, String requested) {
     boolean omitsId = requested.indexOf(SEPARATOR) < 0;
     if (requested.equals(exportName(volume)) || omitsId && lastChange.isEmpty())
       return Optional.empty();

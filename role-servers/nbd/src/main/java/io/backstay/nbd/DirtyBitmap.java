@@ -23,9 +23,10 @@ public final class DirtyBitmap implements FrozenDisk.ChangedExtents {
    * @param granularityBytes that of the bitmap, at most 64 KiB
    */
   public static DirtyBitmap read(
-      NbdEndpoint server, String export, String bitmap, int granularityBytes) throws IOException {
+      NbdConnector server, String export, String bitmap, int granularityBytes) throws IOException {
     try (NbdClient reader = NbdClient.connect(server, export, "qemu:dirty-bitmap:" + bitmap)) {
-      if (!reader.hasContext()) throw new IOException("%s has no %s".formatted(export, bitmap));
+      if (!reader.supportsMetaContext())
+        throw new IOException("%s has no %s".formatted(export, bitmap));
       DirtyBitmap ranges = new DirtyBitmap(reader.sizeBytes());
       for (long at = 0; at < ranges.sizeBytes; ) {
         for (Extent extent : reader.extents(at, granularityBytes)) {

@@ -22,7 +22,7 @@ public interface Export {
   int DEFERRED = -1;
 
   /** Receives a deferred reply. Called once, from any thread. */
-  interface Callback {
+  interface ReplyCallback {
     /**
      * @param error 0 or an NBD errno
      */
@@ -60,20 +60,20 @@ public interface Export {
   int blockBytesMin();
 
   /** Fills the direct buffer from its position to its limit. */
-  int read(long offset, ByteBuffer into, Callback callback);
+  int read(long offset, ByteBuffer into, ReplyCallback callback);
 
   /**
    * Writes the remaining bytes of the buffers, in order. On completion, all later reads return the
    * data, and it survives a process crash. With {@code durable}, it also survives a power loss.
    */
   int write(
-      long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Callback callback);
+      long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, ReplyCallback callback);
 
   /** Makes all previously completed requests durable, on all connections. */
-  int flush(Callback callback);
+  int flush(ReplyCallback callback);
 
   /** From now on, the range reads as zeroes. Its space may be freed. */
-  int trim(long offset, long lengthBytes, boolean durable, Callback callback);
+  int trim(long offset, long lengthBytes, boolean durable, ReplyCallback callback);
 
   /**
    * From now on the range reads as zeroes.
@@ -88,7 +88,7 @@ public interface Export {
       boolean keepSpace,
       boolean onlyIfFast,
       boolean durable,
-      Callback callback);
+      ReplyCallback callback);
 
   /**
    * Called once per batch, after all received requests have been passed to the export, so that the
@@ -100,5 +100,5 @@ public interface Export {
    * Adds the range's known extents, then replies. The extents may cover only the start of the
    * range. If none is added, the range is reported as one data extent.
    */
-  int extents(long offset, long lengthBytes, ExtentConsumer into, Callback callback);
+  int extents(long offset, long lengthBytes, ExtentConsumer into, ReplyCallback callback);
 }

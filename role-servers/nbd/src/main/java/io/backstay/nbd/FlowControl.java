@@ -27,7 +27,7 @@ final class FlowControl {
   private final InFlightLimiter inFlight;
   private final EventLoopContext loop;
   private final Env env;
-  private final RequestBarrier barrier;
+  private final ReconnectBarrier barrier;
   private Channel socket;
   private TransmissionHandler connection;
   private long deferredBytes;
@@ -48,7 +48,7 @@ final class FlowControl {
       NbdLimits limits,
       InFlightLimiter inFlight,
       EventLoopContext loop,
-      RequestBarrier barrier,
+      ReconnectBarrier barrier,
       Env env) {
     this.limits = limits;
     this.inFlight = inFlight;
@@ -61,7 +61,7 @@ final class FlowControl {
     return inFlight;
   }
 
-  RequestBarrier barrier() {
+  ReconnectBarrier barrier() {
     return barrier;
   }
 

@@ -15,7 +15,7 @@ public final class NbdBlockDevice implements BlockDevice {
   /** Must fit into the protocol's 32-bit length field. */
   private static final long STATUS_BYTES_MAX = 1 << 30;
 
-  private final NbdEndpoint server;
+  private final NbdConnector server;
   private final String export;
   private final long sizeBytes;
   private final ConcurrentLinkedQueue<NbdClient> idle = new ConcurrentLinkedQueue<>();
@@ -23,7 +23,7 @@ public final class NbdBlockDevice implements BlockDevice {
   private Extent cachedExtent = new Extent(0, 0, 0);
   private volatile boolean closed;
 
-  private NbdBlockDevice(NbdEndpoint server, String export, NbdClient first) {
+  private NbdBlockDevice(NbdConnector server, String export, NbdClient first) {
     this.server = server;
     this.export = export;
     this.sizeBytes = first.sizeBytes();
@@ -33,20 +33,20 @@ public final class NbdBlockDevice implements BlockDevice {
   /**
    * @throws IOException on a connection error, or if there is no such export
    */
-  public static NbdBlockDevice connect(NbdEndpoint server, String export) throws IOException {
+  public static NbdBlockDevice connect(NbdConnector server, String export) throws IOException {
     return new NbdBlockDevice(server, export, reader(server, export));
   }
 
-  private static NbdClient reader(NbdEndpoint server, String export) throws IOException {
+  private static NbdClient reader(NbdConnector server, String export) throws IOException {
     return NbdClient.connect(server, export, NbdProtocol.BASE_ALLOCATION);
   }
 
-  private interface ReaderCall<T> {
+  private interface PooledConnectionCall<T> {
     T call(NbdClient reader) throws IOException;
   }
 
   /** Runs the request on a pooled connection. A connection that fails is discarded. */
-  private <T> T withReader(ReaderCall<T> readerCall) throws IOException {
+  private <T> T withReader(PooledConnectionCall<T> readerCall) throws IOException {
     if (closed) throw new IOException(this + " is closed");
     NbdClient free = idle.poll();
     NbdClient reader = free == null ? reader(server, export) : free;
@@ -97,7 +97,7 @@ public final class NbdBlockDevice implements BlockDevice {
     if (at < cachedExtent.offset() || at >= cachedExtent.end())
       cachedExtent =
           withReader(reader ->
-              reader.hasContext()
+              reader.supportsMetaContext()
                   ? reader.extent(at, Math.min(sizeBytes - at, STATUS_BYTES_MAX))
                   : new Extent(at, sizeBytes - at, 0));
     return cachedExtent;

@@ -35,40 +35,40 @@ public final class NbdClient implements AutoCloseable {
   }
 
   private final NbdSocket socket;
-  private final boolean hasContext;
+  private final boolean supportsMetaContext;
   private final long sizeBytes;
   private long cookie;
 
-  private NbdClient(NbdSocket socket, boolean hasContext, long sizeBytes) {
+  private NbdClient(NbdSocket socket, boolean supportsMetaContext, long sizeBytes) {
     this.socket = socket;
-    this.hasContext = hasContext;
+    this.supportsMetaContext = supportsMetaContext;
     this.sizeBytes = sizeBytes;
   }
 
   /** Extracts the Unix socket from a URI printed by {@code volume show}. */
-  public static UnixDomainSocketAddress address(String nbdUri) {
+  public static UnixDomainSocketAddress parseSocketAddress(String nbdUri) {
     return UnixDomainSocketAddress.of(URI.create(nbdUri).getQuery().substring("socket=".length()));
   }
 
   /** Extracts the export name from such a URI. */
-  public static String exportName(String nbdUri) {
+  public static String parseExportName(String nbdUri) {
     return URI.create(nbdUri).getPath().substring(1);
   }
 
   /** Connects to the volume at such a URI, without a metadata context. */
   public static NbdClient connect(String nbdUri) throws IOException {
-    NbdSocket socket = NbdSocket.connect(address(nbdUri));
+    NbdSocket socket = NbdSocket.connect(parseSocketAddress(nbdUri));
     try {
       handshake(socket);
       return new NbdClient(
-          socket, false, NegotiatedExport.open(socket, exportName(nbdUri)).sizeBytes());
+          socket, false, NegotiatedExport.open(socket, parseExportName(nbdUri)).sizeBytes());
     } catch (IOException e) {
       socket.close();
       throw e;
     }
   }
 
-  static NbdClient connect(NbdEndpoint server, String export, String context) throws IOException {
+  static NbdClient connect(NbdConnector server, String export, String context) throws IOException {
     return server.connect(socket -> negotiate(new NbdSocket(socket), export, context));
   }
 
@@ -77,11 +77,12 @@ public final class NbdClient implements AutoCloseable {
     handshake(socket);
     socket.send(NbdSocket.encodeOption(NbdProtocol.OPT_SET_META_CONTEXT, query(export, context)));
     int answer = reply(socket);
-    boolean hasContext = answer == NbdProtocol.REP_META_CONTEXT;
-    if (hasContext) answer = reply(socket);
+    boolean supportsMetaContext = answer == NbdProtocol.REP_META_CONTEXT;
+    if (supportsMetaContext) answer = reply(socket);
     if (answer != NbdProtocol.REP_ACK)
       throw new IOException("there is no export '%s'".formatted(export));
-    return new NbdClient(socket, hasContext, NegotiatedExport.open(socket, export).sizeBytes());
+    return new NbdClient(
+        socket, supportsMetaContext, NegotiatedExport.open(socket, export).sizeBytes());
   }
 
   private static void handshake(NbdSocket socket) throws IOException {
@@ -122,8 +123,8 @@ public final class NbdClient implements AutoCloseable {
   }
 
   /** Whether the server supports the metadata context. If not, status cannot be requested. */
-  boolean hasContext() {
-    return hasContext;
+  boolean supportsMetaContext() {
+    return supportsMetaContext;
   }
 
   /** Fills the buffer from its position to its limit. */
@@ -136,7 +137,7 @@ public final class NbdClient implements AutoCloseable {
     int start = into.position();
     sendRequest(NbdProtocol.READ, 0, offset, length);
     for (boolean more = true; more; ) {
-      Chunk chunk = chunk();
+      ReplyChunk chunk = chunk();
       more = !chunk.isLast();
       if (chunk.type() == 0) continue;
       long at = socket.receive(Long.BYTES).getLong() - offset;
@@ -171,7 +172,7 @@ public final class NbdClient implements AutoCloseable {
   private List<Extent> receiveExtents(long offset) throws IOException {
     List<Extent> extents = new ArrayList<>();
     for (boolean more = true; more; ) {
-      Chunk chunk = chunk();
+      ReplyChunk chunk = chunk();
       more = !chunk.isLast();
       if (chunk.type() != NbdProtocol.CHUNK_BLOCK_STATUS) continue;
       ByteBuffer status = socket.receive(limited(chunk.bytes())).position(Integer.BYTES);
@@ -215,7 +216,7 @@ public final class NbdClient implements AutoCloseable {
       ByteBuffer head = socket.receive(NbdProtocol.SIMPLE_BYTES);
       if (head.getInt(0) == NbdProtocol.SIMPLE_MAGIC && head.getInt(4) == 0) pending--;
       else {
-        Chunk chunk = chunk(head);
+        ReplyChunk chunk = chunk(head);
         socket.receive(limited(chunk.bytes()));
         if (chunk.isLast()) pending--;
       }
@@ -233,17 +234,17 @@ public final class NbdClient implements AutoCloseable {
             length));
   }
 
-  private record Chunk(boolean isLast, int type, int bytes) {}
+  private record ReplyChunk(boolean isLast, int type, int bytes) {}
 
   /** The next chunk of the reply to the only outstanding request. */
-  private Chunk chunk() throws IOException {
+  private ReplyChunk chunk() throws IOException {
     ByteBuffer head = socket.receive(NbdProtocol.SIMPLE_BYTES);
     if (head.getInt(0) == NbdProtocol.CHUNK_MAGIC && head.getLong(8) != cookie)
       throw new IOException("the NBD server replied to a different request");
     return chunk(head);
   }
 
-  private Chunk chunk(ByteBuffer head) throws IOException {
+  private ReplyChunk chunk(ByteBuffer head) throws IOException {
     if (head.getInt(0) == NbdProtocol.SIMPLE_MAGIC)
       throw new IOException("the NBD server returned error " + head.getInt(4));
     if (head.getInt(0) != NbdProtocol.CHUNK_MAGIC)
@@ -253,7 +254,7 @@ public final class NbdClient implements AutoCloseable {
     if (type >= 1 << 15)
       throw new IOException(
           "the NBD server returned error " + socket.receive(limited(bytes)).getInt());
-    return new Chunk((head.getShort(4) & NbdProtocol.CHUNK_DONE) != 0, type, bytes);
+    return new ReplyChunk((head.getShort(4) & NbdProtocol.CHUNK_DONE) != 0, type, bytes);
   }
 
   @Override

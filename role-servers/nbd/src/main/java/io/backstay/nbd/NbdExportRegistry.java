@@ -30,7 +30,7 @@ final class NbdExportRegistry {
   /** Ignores any content id. If the server has exactly one export, an empty name selects it. */
   Optional<ServedExport> find(String name, Predicate<Export> visible) {
     if (!name.isEmpty()) {
-      return Optional.ofNullable(byName.get(ContentId.volumeOf(name)))
+      return Optional.ofNullable(byName.get(ContentId.volumeNameOf(name)))
           .filter(found -> found.contentId().isPresent())
           .or(() -> Optional.ofNullable(byName.get(name)))
           .filter(found -> visible.test(found.export()));

@@ -11,7 +11,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * call only {@link #complete}. The object is reused after an immediate reply, but not after a
  * deferred reply, so that a duplicate reply can be detected.
  */
-final class NbdRequest implements Export.Callback {
+final class NbdRequest implements Export.ReplyCallback {
   /** If a write arrives in more parts than this, the rest is collected in one buffer. */
   private static final int PIECES_MAX = 256;
 

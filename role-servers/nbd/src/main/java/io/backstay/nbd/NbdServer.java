@@ -1,10 +1,10 @@
 package io.backstay.nbd;
 
-import io.backstay.net.DisconnectReason;
+import io.backstay.net.DisconnectFormatter;
 import io.backstay.net.HostPort;
-import io.backstay.net.PendingConnections;
 import io.backstay.net.TlsCredentials;
 import io.backstay.net.TlsHandlerFactory;
+import io.backstay.net.UnauthenticatedConnections;
 import io.backstay.platform.Env;
 import io.backstay.platform.PeriodicTask;
 import io.micrometer.core.instrument.Gauge;
@@ -77,7 +77,7 @@ public final class NbdServer implements AutoCloseable {
   private final NbdExportRegistry exports = new NbdExportRegistry();
   private final InFlightLimiter inFlight;
   private final Set<Channel> sockets = ConcurrentHashMap.newKeySet();
-  private final PendingConnections<NegotiationHandler> negotiations;
+  private final UnauthenticatedConnections<NegotiationHandler> negotiations;
   private final Set<NbdListener> listeners = ConcurrentHashMap.newKeySet();
   private final PeriodicTask watcher;
 
@@ -129,7 +129,7 @@ public final class NbdServer implements AutoCloseable {
     this.registry = registry;
     this.tls = tls;
     this.negotiations =
-        new PendingConnections<>(limits.connections(), NegotiationHandler::evict, LOG, env);
+        new UnauthenticatedConnections<>(limits.connections(), NegotiationHandler::evict, LOG, env);
     this.inFlight = new InFlightLimiter(limits.totalBytes());
     Gauge.builder("backstay.nbd.in.flight", inFlight, InFlightLimiter::bytes)
         .description("total size of the requests that are waiting for a response")
@@ -143,7 +143,7 @@ public final class NbdServer implements AutoCloseable {
     for (EventExecutor events : group) {
       loops.add(
           new EventLoopContext(
-              (EventLoop) events, new ReadBuffers(allocator), new ReplyBuffers(allocator)));
+              (EventLoop) events, new ReceiveBuffers(allocator), new ReplyBuffers(allocator)));
     }
     this.watcher =
         new PeriodicTask(env, "check the NBD clients", WATCH_INTERVAL, this::checkConnections)
@@ -176,7 +176,7 @@ public final class NbdServer implements AutoCloseable {
   }
 
   /** Human-readable descriptions of the export's clients, except for its attached device. */
-  public List<String> clients(String export) {
+  public List<String> clientDescriptions(String export) {
     return find(export).stream()
         .flatMap(served -> served.clients().stream())
         .filter(nbdPeer -> !nbdPeer.equals(NbdPeer.ATTACHED_DEVICE))
@@ -228,7 +228,7 @@ public final class NbdServer implements AutoCloseable {
     try {
       file.delete();
     } catch (IOException e) {
-      LOG.warn("could not delete the socket {}: {}", file.path(), DisconnectReason.describe(e));
+      LOG.warn("could not delete the socket {}: {}", file.path(), DisconnectFormatter.describe(e));
     }
   }
 
@@ -294,7 +294,10 @@ public final class NbdServer implements AutoCloseable {
     }
     BindException failure =
         new BindException(
-            "cannot serve NBD at " + visible + ": " + DisconnectReason.describe(binding.cause()));
+            "cannot serve NBD at "
+                + visible
+                + ": "
+                + DisconnectFormatter.describe(binding.cause()));
     failure.initCause(binding.cause());
     throw failure;
   }
@@ -318,7 +321,7 @@ public final class NbdServer implements AutoCloseable {
       NbdPeer nbdPeer = identify.apply(socket);
       sockets.add(socket);
       socket.closeFuture().addListener(gone -> sockets.remove(socket));
-      ReadBufferAllocator reads = new ReadBufferAllocator();
+      ReceiveBufferAllocator reads = new ReceiveBufferAllocator();
       socket.config().setRecvByteBufAllocator(reads);
       NegotiationHandler negotiation =
           new NegotiationHandler(settings, nbdPeer, limits, inFlight, reads, negotiations, env);

@@ -3,9 +3,9 @@ package io.backstay.nbd;
 import io.backstay.authority.CertificateSubject;
 import io.backstay.authority.PeerUri;
 import io.backstay.model.Role;
-import io.backstay.net.DisconnectReason;
-import io.backstay.net.PendingConnections;
+import io.backstay.net.DisconnectFormatter;
 import io.backstay.net.TlsHandlerFactory;
+import io.backstay.net.UnauthenticatedConnections;
 import io.backstay.platform.Env;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
@@ -46,8 +46,8 @@ final class NegotiationHandler extends ChannelInboundHandlerAdapter {
   private final NbdLimits limits;
   private final InFlightLimiter inFlight;
   private final Env env;
-  private final ReadBufferAllocator reads;
-  private final PendingConnections<NegotiationHandler> pending;
+  private final ReceiveBufferAllocator reads;
+  private final UnauthenticatedConnections<NegotiationHandler> pending;
   private final OptionHandler options;
   private final long deadlineNanos;
   private NbdPeer nbdPeer;
@@ -75,8 +75,8 @@ final class NegotiationHandler extends ChannelInboundHandlerAdapter {
       NbdPeer nbdPeer,
       NbdLimits limits,
       InFlightLimiter inFlight,
-      ReadBufferAllocator reads,
-      PendingConnections<NegotiationHandler> pending,
+      ReceiveBufferAllocator reads,
+      UnauthenticatedConnections<NegotiationHandler> pending,
       Env env) {
     this.listener = listener;
     this.nbdPeer = nbdPeer;
@@ -236,7 +236,7 @@ final class NegotiationHandler extends ChannelInboundHandlerAdapter {
       return;
     }
     if (!handshake.isSuccess()) {
-      close(DisconnectReason.describe(handshake.cause()));
+      close(DisconnectFormatter.describe(handshake.cause()));
       return;
     }
     nbdPeer = nbdPeer.withSubject(subject());
@@ -246,7 +246,7 @@ final class NegotiationHandler extends ChannelInboundHandlerAdapter {
   private CertificateSubject subject() throws CertificateException, SSLPeerUnverifiedException {
     SslHandler tls = context.pipeline().get(SslHandler.class);
     ListenerSettings.Tls settings = listener.tls().orElseThrow();
-    CertificateSubject subject = TlsHandlerFactory.subject(tls, settings.group());
+    CertificateSubject subject = TlsHandlerFactory.peerSubject(tls, settings.group());
     if (subject.peer().role() != Role.OPERATOR) return subject;
     String key = PeerUri.keyHash(TlsHandlerFactory.peerCertificate(tls));
     if (!settings.operators().test(key))
@@ -342,7 +342,7 @@ final class NegotiationHandler extends ChannelInboundHandlerAdapter {
       else options.writeExportNameReply(out, nbdPeer, served, zeroes);
       context.writeAndFlush(out);
       FlowControl flowControl =
-          new FlowControl(limits, inFlight, served.loop(), new RequestBarrier(reads), env);
+          new FlowControl(limits, inFlight, served.loop(), new ReconnectBarrier(reads), env);
       TransmissionHandler transmission =
           new TransmissionHandler(served, nbdPeer, options.settingsFor(served), flowControl);
       if (nbdPeer.subject().isEmpty()) reads.useSharedBuffers(served.loop().reads());
@@ -396,7 +396,7 @@ final class NegotiationHandler extends ChannelInboundHandlerAdapter {
   public void exceptionCaught(ChannelHandlerContext from, Throwable cause) {
     boolean ours = cause instanceof RuntimeException && !(cause instanceof DecoderException);
     if (ours) LOG.error("while negotiating", cause);
-    close(DisconnectReason.describe(cause));
+    close(DisconnectFormatter.describe(cause));
   }
 
   @Override

@@ -99,7 +99,7 @@ final class OptionHandler {
     if (found.isPresent()) {
       String volume = found.get().export().name();
       Optional<String> outdated =
-          found.get().contentId().flatMap(id -> id.validateExportName(volume, name));
+          found.get().contentId().flatMap(id -> id.findExportNameError(volume, name));
       if (outdated.isEmpty()) return found;
       writeError(out, option, NbdProtocol.REP_ERR_UNKNOWN, outdated.get());
       LOG.warn("NBD: {} was refused: {}", nbdPeer.name(), outdated.get());

@@ -1,6 +1,6 @@
 package io.backstay.nbd;
 
-import io.backstay.net.DisconnectReason;
+import io.backstay.net.DisconnectFormatter;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelFutureListener;
@@ -51,7 +51,7 @@ final class TransmissionHandler extends ChannelInboundHandlerAdapter {
   /** The first part of a request header that was split between two reads of the socket. */
   private final ByteBuf partialHeader = Unpooled.buffer(NbdProtocol.REQUEST_BYTES);
 
-  private final RejectedWrite rejectedWrite = new RejectedWrite();
+  private final RejectedWriteSkipper rejectedWrite = new RejectedWriteSkipper();
 
   private ChannelHandlerContext context;
 
@@ -397,7 +397,7 @@ final class TransmissionHandler extends ChannelInboundHandlerAdapter {
   public void exceptionCaught(ChannelHandlerContext from, Throwable cause) {
     boolean ours = cause instanceof RuntimeException && !(cause instanceof DecoderException);
     if (ours) LOG.error("error while serving {} to {}", export.name(), client.name(), cause);
-    abort(DisconnectReason.describe(cause));
+    abort(DisconnectFormatter.describe(cause));
   }
 
   private void markClosed() {

@@ -23,7 +23,7 @@ final class AsyncExport extends MemoryExport implements AutoCloseable {
     }
   }
 
-  private int atOnceOrLater(IntSupplier request, Callback callback) {
+  private int atOnceOrLater(IntSupplier request, ReplyCallback callback) {
     // Queue behind waiting requests to keep the order: one client's requests may overlap.
     if (requests++ % 2 == 0 && work.isEmpty()) return request.getAsInt();
     work.add(() -> callback.complete(request.getAsInt()));
@@ -31,18 +31,22 @@ final class AsyncExport extends MemoryExport implements AutoCloseable {
   }
 
   @Override
-  public int read(long offset, ByteBuffer into, Callback callback) {
+  public int read(long offset, ByteBuffer into, ReplyCallback callback) {
     return atOnceOrLater(() -> super.read(offset, into, callback), callback);
   }
 
   @Override
   public int write(
-      long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Callback callback) {
+      long offset,
+      List<ByteBuffer> data,
+      int lengthBytes,
+      boolean durable,
+      ReplyCallback callback) {
     return atOnceOrLater(() -> super.write(offset, data, lengthBytes, durable, callback), callback);
   }
 
   @Override
-  public int flush(Callback callback) {
+  public int flush(ReplyCallback callback) {
     return atOnceOrLater(() -> DONE, callback);
   }
 
@@ -53,14 +57,14 @@ final class AsyncExport extends MemoryExport implements AutoCloseable {
       boolean keepSpace,
       boolean onlyIfFast,
       boolean durable,
-      Callback callback) {
+      ReplyCallback callback) {
     return atOnceOrLater(
         () -> super.writeZeroes(offset, lengthBytes, keepSpace, onlyIfFast, durable, callback),
         callback);
   }
 
   @Override
-  public int extents(long offset, long lengthBytes, ExtentConsumer into, Callback callback) {
+  public int extents(long offset, long lengthBytes, ExtentConsumer into, ReplyCallback callback) {
     return atOnceOrLater(() -> super.extents(offset, lengthBytes, into, callback), callback);
   }
 

@@ -42,7 +42,7 @@ public final class BlockingExportClient {
     return bytes;
   }
 
-  private static int call(ToIntFunction<Export.Callback> request) {
+  private static int call(ToIntFunction<Export.ReplyCallback> request) {
     CompletableFuture<Integer> later = new CompletableFuture<>();
     int now = request.applyAsInt(later::complete);
     return now == Export.DEFERRED ? later.join() : now;

@@ -14,16 +14,16 @@ class ContentIdTest {
   @Test
   void theIdMayBeOmittedOnlyUntilTheFirstChange() {
     for (String name : List.of("db", "")) {
-      assertThat(ORIGINAL.validateExportName("db", name)).isEmpty();
-      assertThat(RESTORED.validateExportName("db", name).orElseThrow())
+      assertThat(ORIGINAL.findExportNameError("db", name)).isEmpty();
+      assertThat(RESTORED.findExportNameError("db", name).orElseThrow())
           .contains("replaced by a restore");
     }
   }
 
   @Test
   void onlyTheCurrentIdIsAccepted() {
-    assertThat(RESTORED.validateExportName("db", RESTORED.exportName("db"))).isEmpty();
-    assertThat(RESTORED.validateExportName("db", ORIGINAL.exportName("db"))).isPresent();
-    assertThat(ORIGINAL.validateExportName("db", RESTORED.exportName("db"))).isPresent();
+    assertThat(RESTORED.findExportNameError("db", RESTORED.exportName("db"))).isEmpty();
+    assertThat(RESTORED.findExportNameError("db", ORIGINAL.exportName("db"))).isPresent();
+    assertThat(ORIGINAL.findExportNameError("db", RESTORED.exportName("db"))).isPresent();
   }
 }

@@ -15,7 +15,7 @@ final class GatedExport extends MemoryExport {
   private final CloseableLock lock = new CloseableLock();
   private final Condition changed = lock.newCondition();
   private final List<String> calls = new ArrayList<>();
-  private final ArrayDeque<Callback> pending = new ArrayDeque<>();
+  private final ArrayDeque<ReplyCallback> pending = new ArrayDeque<>();
   private boolean open = true;
   private int errno;
   private int pendingMax;
@@ -48,7 +48,7 @@ final class GatedExport extends MemoryExport {
   }
 
   void completeOldest(int error) {
-    Callback callback;
+    ReplyCallback callback;
     try (var _ = lock.acquire()) {
       callback = pending.remove();
     }
@@ -56,8 +56,8 @@ final class GatedExport extends MemoryExport {
   }
 
   /** Answers the newest waiting request. */
-  Callback completeNewest() {
-    Callback callback;
+  ReplyCallback completeNewest() {
+    ReplyCallback callback;
     try (var _ = lock.acquire()) {
       callback = pending.removeLast();
     }
@@ -91,7 +91,7 @@ final class GatedExport extends MemoryExport {
 
   // ---- for the server
 
-  private int note(String call, Callback callback) {
+  private int note(String call, ReplyCallback callback) {
     try (var _ = lock.acquire()) {
       calls.add(call);
       if (open) return errno;
@@ -107,7 +107,7 @@ final class GatedExport extends MemoryExport {
   }
 
   @Override
-  public int read(long offset, ByteBuffer into, Callback callback) {
+  public int read(long offset, ByteBuffer into, ReplyCallback callback) {
     try (var _ = lock.acquire()) {
       calls.add("read " + offset + " " + into.remaining());
     }
@@ -116,24 +116,28 @@ final class GatedExport extends MemoryExport {
 
   @Override
   public int write(
-      long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Callback callback) {
+      long offset,
+      List<ByteBuffer> data,
+      int lengthBytes,
+      boolean durable,
+      ReplyCallback callback) {
     super.write(offset, data, lengthBytes, durable, callback);
     return note("write " + offset + " " + lengthBytes + how(durable), callback);
   }
 
   @Override
-  public int flush(Callback callback) {
+  public int flush(ReplyCallback callback) {
     return note("flush", callback);
   }
 
   @Override
-  public int trim(long offset, long lengthBytes, boolean durable, Callback callback) {
+  public int trim(long offset, long lengthBytes, boolean durable, ReplyCallback callback) {
     super.trim(offset, lengthBytes, durable, callback);
     return note("trim " + offset + " " + lengthBytes + how(durable), callback);
   }
 
   @Override
-  public int extents(long offset, long lengthBytes, ExtentConsumer into, Callback callback) {
+  public int extents(long offset, long lengthBytes, ExtentConsumer into, ReplyCallback callback) {
     super.extents(offset, lengthBytes, into, callback);
     return note("extents " + offset + " " + lengthBytes, callback);
   }
@@ -145,7 +149,7 @@ final class GatedExport extends MemoryExport {
       boolean keepSpace,
       boolean onlyIfFast,
       boolean durable,
-      Callback callback) {
+      ReplyCallback callback) {
     super.writeZeroes(offset, lengthBytes, keepSpace, onlyIfFast, durable, callback);
     String flags = (keepSpace ? " keep" : "") + (onlyIfFast ? " fast" : "");
     return note("zeroes " + offset + " " + lengthBytes + flags + how(durable), callback);

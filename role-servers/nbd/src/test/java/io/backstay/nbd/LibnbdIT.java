@@ -299,7 +299,7 @@ class LibnbdIT {
       Path files = directory.resolve("client");
       group
           .ca()
-          .issueClient(
+          .issueNbdClient(
               "host1",
               Map.of(NbdServerFixture.NAME, 1L),
               Period.ofDays(1),

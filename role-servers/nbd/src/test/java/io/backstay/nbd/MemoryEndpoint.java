@@ -7,9 +7,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /** Volumes that are served to the owner of this object. */
-public final class MemoryEndpoint implements ExportEndpoint {
+public final class MemoryEndpoint implements ExportPublisher {
   private final Map<String, Export> exports = new ConcurrentHashMap<>();
-  private final Map<String, List<String>> clients = new ConcurrentHashMap<>();
+  private final Map<String, List<String>> clientDescriptions = new ConcurrentHashMap<>();
 
   @Override
   public String open(Export export, Optional<ContentId> contentId) {
@@ -19,18 +19,18 @@ public final class MemoryEndpoint implements ExportEndpoint {
 
   @Override
   public void close(String volume) {
-    clients.remove(volume);
+    clientDescriptions.remove(volume);
     exports.remove(volume);
   }
 
   /** Adds a client to the list of connected clients. */
   public void connect(String volume, String client) {
-    clients.computeIfAbsent(volume, _ -> new CopyOnWriteArrayList<>()).add(client);
+    clientDescriptions.computeIfAbsent(volume, _ -> new CopyOnWriteArrayList<>()).add(client);
   }
 
   @Override
-  public List<String> clients(String volume) {
-    return clients.getOrDefault(volume, List.of());
+  public List<String> clientDescriptions(String volume) {
+    return clientDescriptions.getOrDefault(volume, List.of());
   }
 
   public Export export(String volume) {

@@ -53,14 +53,18 @@ class MemoryExport implements Export {
   }
 
   @Override
-  public int read(long offset, ByteBuffer into, Callback callback) {
+  public int read(long offset, ByteBuffer into, ReplyCallback callback) {
     into.put(into.position(), bytes, (int) offset, into.remaining());
     return DONE;
   }
 
   @Override
   public int write(
-      long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Callback callback) {
+      long offset,
+      List<ByteBuffer> data,
+      int lengthBytes,
+      boolean durable,
+      ReplyCallback callback) {
     int at = (int) offset;
     for (int i = 0; i < data.size(); i++) {
       ByteBuffer piece = data.get(i);
@@ -71,12 +75,12 @@ class MemoryExport implements Export {
   }
 
   @Override
-  public int flush(Callback callback) {
+  public int flush(ReplyCallback callback) {
     return DONE;
   }
 
   @Override
-  public int trim(long offset, long lengthBytes, boolean durable, Callback callback) {
+  public int trim(long offset, long lengthBytes, boolean durable, ReplyCallback callback) {
     return clear(offset, lengthBytes);
   }
 
@@ -87,7 +91,7 @@ class MemoryExport implements Export {
       boolean keepSpace,
       boolean onlyIfFast,
       boolean durable,
-      Callback callback) {
+      ReplyCallback callback) {
     return clear(offset, lengthBytes);
   }
 
@@ -98,7 +102,7 @@ class MemoryExport implements Export {
   }
 
   @Override
-  public int extents(long offset, long lengthBytes, ExtentConsumer into, Callback callback) {
+  public int extents(long offset, long lengthBytes, ExtentConsumer into, ReplyCallback callback) {
     for (long at = offset; at < offset + lengthBytes; at += 512) {
       boolean zero = isZero((int) at);
       into.add(512, zero, zero);

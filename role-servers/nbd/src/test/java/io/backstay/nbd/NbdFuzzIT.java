@@ -2,7 +2,7 @@ package io.backstay.nbd;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.net.PendingConnections;
+import io.backstay.net.UnauthenticatedConnections;
 import io.backstay.platform.Env;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.netty.buffer.ByteBuf;
@@ -61,14 +61,18 @@ class NbdFuzzIT {
     }
 
     @Override
-    public int read(long offset, ByteBuffer into, Callback callback) {
+    public int read(long offset, ByteBuffer into, ReplyCallback callback) {
       check("read", offset, into.remaining());
       return super.read(offset, into, callback);
     }
 
     @Override
     public int write(
-        long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Callback callback) {
+        long offset,
+        List<ByteBuffer> data,
+        int lengthBytes,
+        boolean durable,
+        ReplyCallback callback) {
       check("write", offset, lengthBytes);
       int there = data.stream().mapToInt(ByteBuffer::remaining).sum();
       if (there != lengthBytes) wrong = "write of " + lengthBytes + " with " + there;
@@ -81,7 +85,7 @@ class NbdFuzzIT {
     }
 
     @Override
-    public int trim(long offset, long lengthBytes, boolean durable, Callback callback) {
+    public int trim(long offset, long lengthBytes, boolean durable, ReplyCallback callback) {
       check("trim", offset, lengthBytes);
       Arrays.fill(model, (int) offset, (int) (offset + lengthBytes), (byte) 0);
       return super.trim(offset, lengthBytes, durable, callback);
@@ -94,7 +98,7 @@ class NbdFuzzIT {
         boolean keepSpace,
         boolean onlyIfFast,
         boolean durable,
-        Callback callback) {
+        ReplyCallback callback) {
       check("zeroes", offset, lengthBytes);
       int result = super.writeZeroes(offset, lengthBytes, keepSpace, onlyIfFast, durable, callback);
       if (result == DONE) Arrays.fill(model, (int) offset, (int) (offset + lengthBytes), (byte) 0);
@@ -102,13 +106,13 @@ class NbdFuzzIT {
     }
 
     @Override
-    public int flush(Callback callback) {
+    public int flush(ReplyCallback callback) {
       kinds.merge("flush", 1, Integer::sum);
       return super.flush(callback);
     }
 
     @Override
-    public int extents(long offset, long lengthBytes, ExtentConsumer into, Callback callback) {
+    public int extents(long offset, long lengthBytes, ExtentConsumer into, ReplyCallback callback) {
       check("extents", offset, lengthBytes);
       return super.extents(offset, lengthBytes, into, callback);
     }
@@ -250,7 +254,7 @@ class NbdFuzzIT {
   private EmbeddedChannel embedded(Export export, InFlightLimiter inFlight) {
     EmbeddedChannel channel = new EmbeddedChannel();
     channel.config().setAllocator(allocator);
-    ReadBuffers reads = new ReadBuffers(channel.alloc());
+    ReceiveBuffers reads = new ReceiveBuffers(channel.alloc());
     ReplyBuffers replies = new ReplyBuffers(channel.alloc());
     channel
         .closeFuture()
@@ -277,8 +281,8 @@ class NbdFuzzIT {
                 nbdPeer,
                 NbdLimits.DEFAULT,
                 inFlight,
-                new ReadBufferAllocator(),
-                new PendingConnections<>(
+                new ReceiveBufferAllocator(),
+                new UnauthenticatedConnections<>(
                     1,
                     NegotiationHandler::evict,
                     LoggerFactory.getLogger("strangers"),

@@ -79,7 +79,7 @@ class NbdTlsIT {
         directory.resolve("pki-%d-%s".formatted(createdVersion, String.join("-", volumes)));
     Map<String, Long> all = new HashMap<>();
     for (String volume : volumes) all.put(volume, createdVersion);
-    of.ca().issueClient("host1", all, Period.ofDays(1), new NbdClientTlsFiles(files));
+    of.ca().issueNbdClient("host1", all, Period.ofDays(1), new NbdClientTlsFiles(files));
     return files;
   }
 
@@ -177,9 +177,11 @@ class NbdTlsIT {
     String uri = uri("secret", certificates(Role.OPERATOR));
     Process writer = new ProcessBuilder("nbdcopy", "-", uri).start(); // waits for its input
     try {
-      while (server.clients("secret").isEmpty()) Env.system().sleep(Duration.ofMillis(20));
+      while (server.clientDescriptions("secret").isEmpty())
+        Env.system().sleep(Duration.ofMillis(20));
       isOperator = false;
-      while (!server.clients("secret").isEmpty()) Env.system().sleep(Duration.ofMillis(20));
+      while (!server.clientDescriptions("secret").isEmpty())
+        Env.system().sleep(Duration.ofMillis(20));
     } finally {
       writer.destroyForcibly();
     }
@@ -192,7 +194,7 @@ class NbdTlsIT {
     Env past = new FixedClockEnv(Instant.now().minus(Duration.ofDays(2)));
     Path files = directory.resolve("pki-past");
     CertificateAuthority.open(group.ca().certificateFile().getParent(), "group", past)
-        .issueClient(
+        .issueNbdClient(
             "host1",
             Map.of(NbdServerFixture.NAME, 1L),
             Period.ofDays(1),

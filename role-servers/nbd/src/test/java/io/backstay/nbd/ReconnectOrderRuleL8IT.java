@@ -226,7 +226,7 @@ class ReconnectOrderRuleL8IT {
     MemoryExport noting =
         new MemoryExport("noting", 1 << 20) {
           @Override
-          public int flush(Callback callback) {
+          public int flush(ReplyCallback callback) {
             threads.add(Thread.currentThread());
             return DONE;
           }

@@ -217,7 +217,7 @@ class TransmissionHandlerTest {
       RawClient.Response first = client.readResponse(0);
       assertThat(first.cookie()).isZero();
       assertThat(first.error()).isEqualTo(Errno.ENOSPC);
-      Export.Callback last = export.completeNewest();
+      Export.ReplyCallback last = export.completeNewest();
       assertThat(client.readResponse(0).cookie()).isEqualTo(1);
       assertThatThrownBy(() -> last.complete(0)).isInstanceOf(IllegalStateException.class);
     }

@@ -43,18 +43,18 @@ final class DiskAdmin {
   }
 
   /** See {@link Pool#create}. */
-  void create(Pool.Settings settings) throws BackstayException, IOException {
-    List<String> paths = settings.paths();
-    if (Set.copyOf(paths).size() < Math.max(paths.size(), settings.scheme().shardCount()))
+  void create(Pool.Definition definition) throws BackstayException, IOException {
+    List<String> paths = definition.paths();
+    if (Set.copyOf(paths).size() < Math.max(paths.size(), definition.scheme().shardCount()))
       throw ErrorCode.BAD_INPUT
           .exception(
               "the erasure code %s needs at least %d different disks"
-                  .formatted(settings.scheme(), settings.scheme().shardCount()))
-          .attempted("create a pool for " + settings.owner())
+                  .formatted(definition.scheme(), definition.scheme().shardCount()))
+          .attempted("create a pool for " + definition.owner())
           .found(String.join(", ", paths))
           .next("name each disk once, and add disks or choose a smaller code");
     List<MountPointRegistry.MountProbe> sightings = mountPoints.probe(paths);
-    Predicate<DiskLabel> isOurs = label -> label.owner().equals(settings.owner());
+    Predicate<DiskLabel> isOurs = label -> label.owner().equals(definition.owner());
     if (sightings.stream()
         .flatMap(seen -> seen.label().stream())
         .anyMatch(isOurs.and(label -> label.epoch() > DiskLabel.FIRST_EPOCH))) return;
@@ -68,9 +68,9 @@ final class DiskAdmin {
               members.size() + 1, path, DiskLabel.Status.ACTIVE, true, 0, 0, Optional.empty()));
     DiskLabel label =
         new DiskLabel(
-            settings.owner(),
+            definition.owner(),
             env.random().nextLong(1, Long.MAX_VALUE),
-            settings.scheme(),
+            definition.scheme(),
             PoolDisk.NONE,
             DiskLabel.FIRST_EPOCH,
             members,
@@ -110,7 +110,7 @@ final class DiskAdmin {
           "mount a new, empty file system there; nothing was changed");
     List<String> others =
         new ArrayList<>(pool.disks().present().stream().map(disk -> disk.path).toList());
-    others.addAll(pool.initializedPaths());
+    others.addAll(pool.pathsAwaitingAdd());
     others.remove(path);
     requireBlank(seen, others);
     int id = env.random().nextInt(1 << 16, Integer.MAX_VALUE);

@@ -96,7 +96,7 @@ record DiskLabel(
   }
 
   /** Whether the directory holds only what an interrupted first {@link #write} leaves behind. */
-  static boolean isUnfinished(Directory directory) throws IOException {
+  static boolean isFirstWriteInterrupted(Directory directory) throws IOException {
     List<String> names = directory.list();
     return !names.isEmpty() && names.stream().allMatch(name -> name.matches("label.*\\.tmp"));
   }

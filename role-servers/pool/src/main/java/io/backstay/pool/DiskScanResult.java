@@ -64,7 +64,7 @@ record DiskScanResult(List<MountPointRegistry.MountProbe> probes, Optional<DiskL
   }
 
   /** Why the pool cannot be opened; empty if it can. */
-  Optional<String> openBlocker() {
+  Optional<String> cannotOpenReason() {
     if (newest.isEmpty()) return Optional.of("none of the pool's disks was found");
     ErasureScheme scheme = newest.get().scheme();
     List<DiskLabel.Member> unseen = missingMembers();
@@ -80,7 +80,7 @@ record DiskScanResult(List<MountPointRegistry.MountProbe> probes, Optional<DiskL
   }
 
   /** The facts of a pool that is not open. */
-  PoolInfo info(ErasureScheme configured, String reason) {
+  PoolInfo toPoolInfo(ErasureScheme configured, String reason) {
     List<PoolInfo.Disk> disks = new ArrayList<>();
     for (DiskLabel.Member member : members()) {
       Optional<MountPointRegistry.MountProbe> seen = locate(member);

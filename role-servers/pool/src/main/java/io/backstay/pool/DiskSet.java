@@ -65,7 +65,7 @@ final class DiskSet {
     return nextLabel(last.epoch(), last.tables(), last.journal());
   }
 
-  boolean isLabelledWithItsErrors(PoolDisk disk) {
+  boolean isErrorCountSaved(PoolDisk disk) {
     return label.member(disk.id).filter(member -> member.errors() == disk.errors()).isPresent();
   }
 
@@ -131,27 +131,27 @@ final class DiskSet {
 
   private void haltIfTooFew() {
     if (missing().size() > scheme().parity() || present().size() < scheme().data())
-      halt("too many disks are missing: " + paths(missing()));
+      halt("too many disks are missing: " + formatPaths(missing()));
   }
 
-  void requireEnough() throws IOException {
+  void requireEnoughDisks() throws IOException {
     haltIfTooFew();
     requireRunning();
   }
 
-  static String paths(List<PoolDisk> disks) {
+  static String formatPaths(List<PoolDisk> disks) {
     return disks.stream().map(disk -> disk.path).sorted().collect(Collectors.joining(", "));
   }
 
   /** From now on, every operation fails. */
   void halt(String reason) {
-    if (!stop(reason)) return;
+    if (!haltQuietly(reason)) return;
     LOG.error("the pool has stopped, because {}", reason);
     onHalt.run();
   }
 
   /** Like {@link #halt}, but quietly. Returns false if the pool had already stopped. */
-  boolean stop(String reason) {
+  boolean haltQuietly(String reason) {
     try (var _ = membershipLock.acquire()) {
       if (haltReason.isPresent()) return false;
       haltReason = Optional.of(reason);
@@ -185,17 +185,17 @@ final class DiskSet {
   /** Writes a label with a new epoch to all present disks. */
   void publishLabel() throws IOException {
     labelIsOutdated = true;
-    publishChanges();
+    publishLabelIfChanged();
   }
 
   /** Returns when the label on every present disk is up to date. */
-  void publishChanges() throws IOException {
+  void publishLabelIfChanged() throws IOException {
     try (var _ = labelLock.acquire()) {
       while (labelIsOutdated) {
         labelIsOutdated = false;
         DiskLabel next = nextLabel(completeEpoch + 1, label.tables(), label.journal());
         label = next;
-        IoBatch io = newIo();
+        IoBatch io = newIoBatch();
         for (PoolDisk disk : present())
           io.write(
               disk,
@@ -216,14 +216,14 @@ final class DiskSet {
 
   /** Runs a write on every present disk; see {@link IoBatch#await}. */
   void writeAll(DiskTask diskTask) throws IOException {
-    IoBatch io = newIo();
+    IoBatch io = newIoBatch();
     for (PoolDisk disk : present()) io.write(disk, diskTask);
     io.await();
   }
 
   /** Measures the present disks, and leaves out those that are no longer mounted. */
   void probe() throws IOException {
-    IoBatch io = newIo();
+    IoBatch io = newIoBatch();
     for (PoolDisk disk : present())
       io.add(
           disk,
@@ -240,7 +240,7 @@ final class DiskSet {
       throw new IOException("it is no longer mounted");
   }
 
-  IoBatch newIo() {
+  IoBatch newIoBatch() {
     return new IoBatch();
   }
 

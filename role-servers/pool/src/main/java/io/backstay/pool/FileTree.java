@@ -74,7 +74,7 @@ final class FileTree {
   private final PoolContext context;
   private final NameStore names;
   private final LongSupplier ids;
-  private final ShardCounts shardCounts = new ShardCounts();
+  private final FileCountsByLayout shardCounts = new FileCountsByLayout();
   private final CloseableLock lock = new CloseableLock();
   private final CloseableLock collectLock = new CloseableLock();
   private final Map<Long, OpenFile> opened = new ConcurrentHashMap<>();
@@ -90,7 +90,7 @@ final class FileTree {
         INODES, value -> shardCounts.replace(Optional.empty(), Optional.of(Inode.decode(value))));
   }
 
-  ShardCounts shardCounts() {
+  FileCountsByLayout shardCounts() {
     return shardCounts;
   }
 
@@ -135,10 +135,10 @@ final class FileTree {
   }
 
   private DirEntry require(List<String> path, String name) throws IOException {
-    return find(path, name).orElseThrow(() -> new NoSuchFileException(describe(path, name)));
+    return find(path, name).orElseThrow(() -> new NoSuchFileException(formatPath(path, name)));
   }
 
-  static String describe(List<String> path, String name) {
+  static String formatPath(List<String> path, String name) {
     return Stream.concat(path.stream(), Stream.of(name)).collect(Collectors.joining("/"));
   }
 
@@ -196,7 +196,8 @@ final class FileTree {
       if (dirEntry.isEmpty())
         names.apply(
             Map.of(nameKey(directory(path), name), new DirEntry(ids.getAsLong(), true).encode()));
-      else if (!dirEntry.get().isDirectory()) throw new NotDirectoryException(describe(path, name));
+      else if (!dirEntry.get().isDirectory())
+        throw new NotDirectoryException(formatPath(path, name));
     }
   }
 
@@ -216,7 +217,7 @@ final class FileTree {
   PoolFile open(List<String> path, String name) throws IOException {
     try (var _ = lock.acquire()) {
       DirEntry dirEntry = require(path, name);
-      if (dirEntry.isDirectory()) throw new IOException(describe(path, name) + " is a directory");
+      if (dirEntry.isDirectory()) throw new IOException(formatPath(path, name) + " is a directory");
       return open(dirEntry.id()).orElseThrow();
     }
   }
@@ -285,7 +286,7 @@ final class FileTree {
       throws IOException {
     Optional<DirEntry> former = find(path, name);
     if (former.filter(DirEntry::isDirectory).isPresent())
-      throw new FileAlreadyExistsException(describe(path, name), null, "it is a directory");
+      throw new FileAlreadyExistsException(formatPath(path, name), null, "it is a directory");
     Map<String, byte[]> changes = new TreeMap<>(others);
     changes.put(nameKey(directory(path), name), dirEntry.encode());
     if (former.isPresent()) deleteFile(former.get().id(), changes);
@@ -331,7 +332,7 @@ final class FileTree {
   }
 
   /** Records an open file's new inode, unless the file has been deleted. */
-  void save(long file, Inode inode) throws IOException {
+  void saveInode(long file, Inode inode) throws IOException {
     try (var _ = lock.acquire()) {
       if (opened.get(file).deleted) return;
       Optional<Inode> before = inode(file);
@@ -383,7 +384,7 @@ final class FileTree {
   }
 
   /** The striped files that are open. */
-  List<ShardSet> openShards() {
+  List<ShardSet> openedShardSets() {
     return opened.values().stream().flatMap(entry -> entry.file.shards().stream()).toList();
   }
 
@@ -404,7 +405,7 @@ final class FileTree {
   }
 
   /** Whether no file has, or will ever have, a shard in the folder of this id. */
-  boolean isFolderUnused(long first) throws IOException {
+  boolean isShardFolderUnused(long first) throws IOException {
     try (var _ = lock.acquire()) {
       return Stream.of(List.of(ids.getAsLong()), opened.keySet(), inodesFrom(first).keySet())
           .flatMap(Collection::stream)

@@ -152,7 +152,8 @@ final class MountPointRegistry {
         seen.executor(),
         env,
         scratch -> {
-          if (seen.directory().isEmpty() || !DiskLabel.isUnfinished(seen.directory().get()))
+          if (seen.directory().isEmpty()
+              || !DiskLabel.isFirstWriteInterrupted(seen.directory().get()))
             mounts.requireBlank(seen.path(), others);
         });
   }
@@ -170,7 +171,7 @@ final class MountPointRegistry {
   }
 
   /** See {@link PoolMounts#smartWarning}. */
-  Optional<String> warning(String path) throws IOException {
+  Optional<String> smartWarning(String path) throws IOException {
     AtomicReference<Optional<String>> warning = new AtomicReference<>(Optional.empty());
     DiskFanOut.run(executor(path), env, scratch -> warning.set(mounts.smartWarning(path)));
     return warning.get();

@@ -87,7 +87,7 @@ final class NameStore {
   private Optional<byte[]> journalOn(PoolDisk disk) throws IOException {
     AtomicReference<byte[]> bytes = new AtomicReference<>();
     String name = journalName();
-    DiskSet.IoBatch io = disks.newIo();
+    DiskSet.IoBatch io = disks.newIoBatch();
     DiskSet.IoCall call =
         io.read(disk, (handle, scratch) -> bytes.set(handle.directory().read(name)));
     io.await();
@@ -216,7 +216,7 @@ final class NameStore {
       int end = journalBytes;
       boolean changed = end > committedBytes;
       if (changed) disks.writeAll(completeJournal(end));
-      disks.publishChanges();
+      disks.publishLabelIfChanged();
       committedBytes = end;
       return changed;
     }
@@ -280,7 +280,7 @@ final class NameStore {
       tables = List.copyOf(next);
     }
     disks.setNameStoreFiles(tables.stream().map(SortedTable::ref).toList(), journalId);
-    disks.publishChanges();
+    disks.publishLabelIfChanged();
   }
 
   /**
@@ -324,7 +324,7 @@ final class NameStore {
   void deleteUnused() throws IOException {
     try (var _ = maintenanceLock.acquire();
         var _ = writeLock.acquire()) {
-      disks.publishChanges();
+      disks.publishLabelIfChanged();
       Set<String> used = new HashSet<>(Set.of(journalName()));
       for (SortedTable table : tables) used.add(table.ref().name());
       disks.writeAll((handle, scratch) -> {
@@ -350,7 +350,7 @@ final class NameStore {
           bytes = Arrays.copyOf(journal, journalBytes);
         }
         String name = journalName();
-        DiskSet.IoBatch io = disks.newIo();
+        DiskSet.IoBatch io = disks.newIoBatch();
         DiskSet.IoCall call =
             io.write(disk, (handle, scratch) -> handle.directory().writeAtomically(name, bytes));
         io.await();
@@ -384,7 +384,7 @@ final class NameStore {
     Optional<byte[]> bytes = journalOn(disk);
     if (bytes.isEmpty()) return !disk.isPresent();
     boolean isComplete = walk(bytes.get(), entry -> {}) >= committedBytes;
-    DiskSet.IoBatch io = disks.newIo();
+    DiskSet.IoBatch io = disks.newIoBatch();
     DiskSet.IoCall call =
         io.read(
             disk,

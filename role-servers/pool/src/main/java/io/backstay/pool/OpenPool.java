@@ -46,7 +46,7 @@ final class OpenPool {
   private final Set<PoolDisk> unswept = new CopyOnWriteArraySet<>();
   private final Map<Integer, RejoinAttempt> attempts = new HashMap<>();
   private final Set<PoolDisk> refused = new HashSet<>();
-  private volatile List<String> initializedPaths = List.of();
+  private volatile List<String> pathsAwaitingAdd = List.of();
   private long labelledNanos;
   private boolean changedSinceLabel;
 
@@ -86,7 +86,7 @@ final class OpenPool {
     for (DiskLabel.Member member : scanResult.members())
       if (!member.current() && scanResult.locate(member).isPresent())
         tryToAdmit(disks.get(member.id()), scanResult.locate(member).get());
-    disks.requireEnough();
+    disks.requireEnoughDisks();
 
     disks.publishLabel();
     names.checkpoint();
@@ -114,10 +114,10 @@ final class OpenPool {
           headers.values().iterator().next().file(),
           file -> {
             if (file.shards().isPresent())
-              context.overwrites().replay(headers, file.shards().get(), file::commitMarks);
+              context.overwrites().replay(headers, file.shards().get(), file::commitStaleMarks);
             return file;
           });
-    disks.writeAll(context.overwrites()::prepare);
+    disks.writeAll(context.overwrites()::createOnDisk);
   }
 
   PoolContext context() {
@@ -137,8 +137,8 @@ final class OpenPool {
   }
 
   /** The mount points of the disks that wait to be added. */
-  List<String> initializedPaths() {
-    return initializedPaths;
+  List<String> pathsAwaitingAdd() {
+    return pathsAwaitingAdd;
   }
 
   PoolCapacity capacity() {
@@ -150,7 +150,7 @@ final class OpenPool {
     DiskHandle handle = mountPoints.connect(seen);
     try {
       DiskFanOut.run(
-          seen.executor(), env, scratch -> context.overwrites().prepare(handle, scratch));
+          seen.executor(), env, scratch -> context.overwrites().createOnDisk(handle, scratch));
       disk.connect(handle);
       context.names().admitDisk(disk);
     } catch (IOException e) {
@@ -175,19 +175,19 @@ final class OpenPool {
 
   /** After a disk has joined or left: makes that durable, and lets the repair reconsider. */
   void onDisksChanged() throws IOException {
-    disks.publishChanges();
+    disks.publishLabelIfChanged();
     disks.probe();
-    tree.openShards().forEach(ShardSet::closeAbsent);
+    tree.openedShardSets().forEach(ShardSet::closeAbsent);
     repairer.recheckDamaged();
   }
 
   /** Notices disks that have gone, and frees the space of deleted files. Called every second. */
-  void probeAndCollect() throws IOException {
+  void probeAndCollectGarbage() throws IOException {
     disks.probe();
-    tree.openShards().forEach(ShardSet::closeAbsent);
+    tree.openedShardSets().forEach(ShardSet::closeAbsent);
     changedSinceLabel |= tree.collectGarbage();
     // A new epoch exposes a disk that is rolled back later. It also stores the error counts.
-    boolean counted = disks.present().stream().allMatch(disks::isLabelledWithItsErrors);
+    boolean counted = disks.present().stream().allMatch(disks::isErrorCountSaved);
     if (counted
         && (!changedSinceLabel || env.nanoTime() - labelledNanos < LABEL_INTERVAL.toNanos()))
       return;
@@ -213,14 +213,14 @@ final class OpenPool {
   }
 
   private void retire(PoolDisk disk) throws IOException {
-    if (tree.openShards().stream()
+    if (tree.openedShardSets().stream()
         .anyMatch(shards -> shards.diskIds().contains(disk.id) && disk.isPresent())) return;
     if (disk.isPresent() && disks.present().size() <= disks.scheme().shardCount()) return;
     // The disk goes only when it is durable that no file needs it.
     context.names().commit();
     disks.markFailed(disk, "it was drained");
     disks.remove(disk);
-    disks.publishChanges();
+    disks.publishLabelIfChanged();
     LOG.info("{} has left the pool", disk.path);
   }
 
@@ -241,7 +241,7 @@ final class OpenPool {
   }
 
   private void describeAbsent(List<MountPointRegistry.MountProbe> probes) {
-    initializedPaths =
+    pathsAwaitingAdd =
         probes.stream()
             .filter(seen -> seen.isInitializedFor(disks.label().pool()))
             .map(MountPointRegistry.MountProbe::path)
@@ -288,7 +288,7 @@ final class OpenPool {
     Optional<String> degraded = Optional.empty();
     if (repair.lostFiles() > 0) degraded = Optional.of("some files have too few shards");
     else if (!missing.isEmpty())
-      degraded = Optional.of("disks are missing: " + DiskSet.paths(missing));
+      degraded = Optional.of("disks are missing: " + DiskSet.formatPaths(missing));
     else if (tolerance < disks.scheme().parity())
       degraded =
           Optional.of(
@@ -310,7 +310,7 @@ final class OpenPool {
   private List<PoolInfo.Disk> diskInfo() {
     List<PoolInfo.Disk> lines = new ArrayList<>();
     List<String> used = disks.present().stream().map(disk -> disk.path).toList();
-    List<String> ready = initializedPaths.stream().filter(path -> !used.contains(path)).toList();
+    List<String> ready = pathsAwaitingAdd.stream().filter(path -> !used.contains(path)).toList();
     for (PoolDisk disk : disks.all()) {
       if (disk.status == DiskLabel.Status.FAILED
           && (used.contains(disk.path) || ready.contains(disk.path))) continue;

@@ -68,7 +68,7 @@ final class OverwriteJournal {
       page.putInt(position).putInt(stripes.size()).putLong(from).putLong(to);
       for (int i = 0; i < stripes.size(); i++)
         page.putLong(stripes.get(i)).putInt(checksums.get(i));
-      UnitBuffer.zero(page);
+      StripeUnitBuffer.zero(page);
       return page.putInt(0, checksum(page)).clear();
     }
 
@@ -111,14 +111,15 @@ final class OverwriteJournal {
   }
 
   /** The largest number of stripes in one {@link #overwrite}. */
-  int slots() {
+  int maxStripesPerBatch() {
     return batch.stripes.length;
   }
 
   /** Gives a disk an empty journal, whose space is allocated. Call this in the disk's lane. */
-  void prepare(DiskHandle handle, ByteBuffer scratch) throws IOException {
+  void createOnDisk(DiskHandle handle, ByteBuffer scratch) throws IOException {
     try (AppendFile file = handle.directory().openForAppend(FILE)) {
-      long lacking = HEADER_BYTES + (long) slots() * UnitBuffer.BYTES - file.sizeBytes();
+      long lacking =
+          HEADER_BYTES + (long) maxStripesPerBatch() * StripeUnitBuffer.BYTES - file.sizeBytes();
       if (lacking > 0) file.allocate(lacking);
     }
     try (BlockDevice file = handle.directory().openDevice(FILE)) {
@@ -129,7 +130,7 @@ final class OverwriteJournal {
   }
 
   private static void clear(BlockDevice file, ByteBuffer scratch) throws IOException {
-    UnitBuffer.zero(scratch.slice(0, HEADER_BYTES));
+    StripeUnitBuffer.zero(scratch.slice(0, HEADER_BYTES));
     file.write(0, scratch.slice(0, HEADER_BYTES));
   }
 
@@ -168,9 +169,9 @@ final class OverwriteJournal {
 
   /** Every present disk gets a header, so that none keeps an older batch. */
   private void append(ShardSet shards, IntFunction<Header> headers) throws IOException {
-    shards.requireEnough(shards.presentMask());
+    shards.requireEnoughShards(shards.presentMask());
     List<Integer> placement = shards.diskIds();
-    DiskSet.IoBatch io = disks.newIo();
+    DiskSet.IoBatch io = disks.newIoBatch();
     Map<Integer, DiskSet.IoCall> calls = new HashMap<>();
     for (PoolDisk disk : disks.present()) {
       Header header = headers.apply(placement.indexOf(disk.id));
@@ -189,14 +190,14 @@ final class OverwriteJournal {
         if (call.getValue().succeeded()) journaled |= 1 << call.getKey();
       }
     }
-    shards.requireEnough(journaled);
+    shards.requireEnoughShards(journaled);
   }
 
   private static void write(DiskHandle handle, ByteBuffer scratch, Header header, ByteBuffer units)
       throws IOException {
     // Once a stripe is half overwritten, there is no way back. So a full disk must refuse now.
     // The stripes may be holes, and each may need a new page of tags.
-    long needed = header.stripes().size() * (long) (UnitBuffer.BYTES + HEADER_BYTES);
+    long needed = header.stripes().size() * (long) (StripeUnitBuffer.BYTES + HEADER_BYTES);
     Directory directory = handle.directory();
     long usable = directory.usableBytes();
     if (usable < needed && usable + (directory.usableMetadataBytes() - usable) / 4 < needed)
@@ -218,7 +219,7 @@ final class OverwriteJournal {
     try {
       ShardSet.WriteOutcome outcome = change.run();
       shards.markStale(outcome.full());
-      shards.requireEnough(outcome.done());
+      shards.requireEnoughShards(outcome.done());
       shards.flush();
       marks.commit();
     } catch (IOException | RuntimeException e) {
@@ -236,7 +237,7 @@ final class OverwriteJournal {
   Map<PoolDisk, Header> unfinishedBatch() throws IOException {
     Map<PoolDisk, Header> found =
         new ConcurrentSkipListMap<>(Comparator.comparing(disk -> disk.id));
-    DiskSet.IoBatch io = disks.newIo();
+    DiskSet.IoBatch io = disks.newIoBatch();
     for (PoolDisk disk : disks.present())
       io.read(
           disk,
@@ -281,9 +282,9 @@ final class OverwriteJournal {
 
   private void load(PoolDisk disk, Header header) throws IOException {
     if (header.position() == NO_POSITION) return;
-    UnitBuffer units = batch.units(header.position());
+    StripeUnitBuffer units = batch.units(header.position());
     int count = header.stripes().size();
-    DiskSet.IoBatch io = disks.newIo();
+    DiskSet.IoBatch io = disks.newIoBatch();
     DiskSet.IoCall call =
         io.read(
             disk,

@@ -3,7 +3,7 @@ package io.backstay.pool;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErasureScheme;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.ObjectCheckReport;
+import io.backstay.model.PoolFileCheckReport;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
@@ -56,13 +56,13 @@ public final class Pool implements Closeable {
    * @param owner names the archive, such as {@code GROUP/a0}; disks of another owner are refused
    * @param paths the mount points that the pool was created with; later ones are remembered
    */
-  public record Settings(String owner, ErasureScheme scheme, List<String> paths) {
-    public static Settings of(ServerConfig.PoolDisks disks, String group, String archive) {
-      return new Settings(group + "/" + archive, disks.scheme(), disks.paths());
+  public record Definition(String owner, ErasureScheme scheme, List<String> paths) {
+    public static Definition of(ServerConfig.PoolDisks disks, String group, String archive) {
+      return new Definition(group + "/" + archive, disks.scheme(), disks.paths());
     }
   }
 
-  private final Settings settings;
+  private final Definition definition;
   private final Directory serverDirectory;
   private final ErasureCode code;
   private final Env env;
@@ -74,7 +74,7 @@ public final class Pool implements Closeable {
   private final CountDownLatch decided = new CountDownLatch(1);
 
   /** By the name of the chore. An entry stays until an attempt succeeds. */
-  private final Map<String, Failure> failures = new ConcurrentSkipListMap<>();
+  private final Map<String, BackgroundTaskFailure> failures = new ConcurrentSkipListMap<>();
 
   /** Held while the pool is opened, and while its members change. */
   private final CloseableLock membershipLock = new CloseableLock();
@@ -84,37 +84,37 @@ public final class Pool implements Closeable {
   private volatile boolean closed;
 
   private Pool(
-      Settings settings,
+      Definition definition,
       Directory serverDirectory,
       PoolMounts mounts,
       ErasureCode code,
       Env env,
       Runnable onHalt)
       throws IOException {
-    this.settings = settings;
+    this.definition = definition;
     this.serverDirectory = serverDirectory;
     this.code = code;
     this.env = env;
     this.onHalt = onHalt;
-    this.mountPoints = new MountPointRegistry(mounts, env, settings.paths());
+    this.mountPoints = new MountPointRegistry(mounts, env, definition.paths());
     Optional<MountPointRegistry.SavedState> note = MountPointRegistry.readState(serverDirectory);
     note.ifPresent(known -> known.paths().forEach(mountPoints::executor));
     this.id = note.map(MountPointRegistry.SavedState::pool);
     this.changes = new DiskAdmin(mountPoints, env);
     this.whileClosed =
         new DiskScanResult(List.of(), Optional.empty())
-            .info(settings.scheme(), "the pool is being opened");
+            .toPoolInfo(definition.scheme(), "the pool is being opened");
   }
 
   /**
    * Creates a pool on blank disks. Changes nothing unless all of them are acceptable. Can be
    * repeated after a crash. Does nothing if the disks already hold this owner's pool.
    */
-  public static void create(Settings settings, PoolMounts mounts, Env env)
+  public static void create(Definition definition, PoolMounts mounts, Env env)
       throws BackstayException, IOException {
-    MountPointRegistry mountPoints = new MountPointRegistry(mounts, env, settings.paths());
+    MountPointRegistry mountPoints = new MountPointRegistry(mounts, env, definition.paths());
     try {
-      new DiskAdmin(mountPoints, env).create(settings);
+      new DiskAdmin(mountPoints, env).create(definition);
     } finally {
       mountPoints.close();
     }
@@ -128,26 +128,26 @@ public final class Pool implements Closeable {
    *     fails, and the process must stop.
    */
   public static Pool start(
-      Settings settings,
+      Definition definition,
       Directory serverDirectory,
       PoolMounts mounts,
       ErasureCode code,
       Env env,
       Runnable onHalt)
       throws IOException {
-    Pool pool = new Pool(settings, serverDirectory, mounts, code, env, onHalt);
+    Pool pool = new Pool(definition, serverDirectory, mounts, code, env, onHalt);
     pool.schedule("watch disks", pool::watch);
     return pool;
   }
 
   /** A single failure is not reported: it is normal while a disk leaves. */
-  private record Failure(String text, boolean isRepeated) {}
+  private record BackgroundTaskFailure(String text, boolean isRepeated) {}
 
   private void schedule(String name, PeriodicTask.Body body) {
     tasks.add(
         new PeriodicTask(env, name, POLL_INTERVAL, () -> attempt(name, body))
             .withRetryDelay(RETRY_AFTER)
-            .longRunning()
+            .withoutHangDetection()
             .startNow());
   }
 
@@ -164,7 +164,7 @@ public final class Pool implements Closeable {
 
   private void recordFailure(String name, String reason) {
     String text = "the pool keeps failing to %s: %s".formatted(name, reason);
-    failures.put(name, new Failure(text, failures.containsKey(name)));
+    failures.put(name, new BackgroundTaskFailure(text, failures.containsKey(name)));
   }
 
   private void watch() throws IOException, InterruptedException {
@@ -176,34 +176,35 @@ public final class Pool implements Closeable {
   }
 
   private void tryToOpen() throws IOException {
-    DiskScanResult scanResult = DiskScanResult.scan(mountPoints, settings.owner(), id);
+    DiskScanResult scanResult = DiskScanResult.scan(mountPoints, definition.owner(), id);
     Optional<String> obstacle =
         scanResult
-            .openBlocker()
+            .cannotOpenReason()
             .or(() ->
                 scanResult
                     .newest()
-                    .filter(label -> !label.scheme().equals(settings.scheme()))
+                    .filter(label -> !label.scheme().equals(definition.scheme()))
                     .map(label ->
                         "the disks have the erasure code %s, but the archive is configured for %s"
-                            .formatted(label.scheme(), settings.scheme())));
+                            .formatted(label.scheme(), definition.scheme())));
     if (obstacle.isPresent()) {
       if (!obstacle.get().equals(whileClosed.reason()))
         LOG.error("the pool waits: {}", obstacle.get());
-      whileClosed = scanResult.info(settings.scheme(), obstacle.get());
+      whileClosed = scanResult.toPoolInfo(definition.scheme(), obstacle.get());
       return;
     }
     try {
       mountPoints.writeState(serverDirectory, scanResult.newest().orElseThrow().pool());
       OpenPool pool = new OpenPool(scanResult, mountPoints, code, env, onHalt);
       open = Optional.of(pool);
-      schedule("free space and check disks", pool::probeAndCollect);
+      schedule("free space and check disks", pool::probeAndCollectGarbage);
       schedule("merge its tables", pool::runMaintenance);
       schedule("repair", pool::repair);
       decided.countDown();
     } catch (IOException e) {
       whileClosed =
-          scanResult.info(settings.scheme(), "the pool cannot be opened: " + e.getMessage());
+          scanResult.toPoolInfo(
+              definition.scheme(), "the pool cannot be opened: " + e.getMessage());
       throw e;
     }
   }
@@ -223,7 +224,10 @@ public final class Pool implements Closeable {
   /** The current state. Never waits for a disk. Works while the pool is unavailable. */
   public PoolInfo info() {
     List<String> repeated =
-        failures.values().stream().filter(Failure::isRepeated).map(Failure::text).toList();
+        failures.values().stream()
+            .filter(BackgroundTaskFailure::isRepeated)
+            .map(BackgroundTaskFailure::text)
+            .toList();
     return open.map(pool -> pool.info().withFailures(repeated)).orElse(whileClosed);
   }
 
@@ -235,12 +239,12 @@ public final class Pool implements Closeable {
             .next("bring the missing disks back; see: backstay disk status"));
   }
 
-  private interface Change {
+  private interface DiskChange {
     void apply(OpenPool pool, String path) throws BackstayException, IOException;
   }
 
   /** Makes a change at a mount point, which the pool watches from then on if the change is made. */
-  private void change(String path, Change change) throws BackstayException, IOException {
+  private void change(String path, DiskChange change) throws BackstayException, IOException {
     try (var _ = membershipLock.acquire()) {
       OpenPool pool = requireOpen();
       boolean isNew = !mountPoints.paths().contains(path);
@@ -282,7 +286,7 @@ public final class Pool implements Closeable {
       throws BackstayException, IOException {
     try (var _ = membershipLock.acquire()) {
       if (open.isPresent()) changes.fail(open.get(), path, lossPolicy);
-      else changes.fail(DiskScanResult.scan(mountPoints, settings.owner(), id), path, lossPolicy);
+      else changes.fail(DiskScanResult.scan(mountPoints, definition.owner(), id), path, lossPolicy);
     }
   }
 
@@ -304,7 +308,7 @@ public final class Pool implements Closeable {
   }
 
   /** Repairs without throttling or waiting for missing disks, until the queue is empty. */
-  public void repairNow() throws BackstayException {
+  public void expediteRepair() throws BackstayException {
     requireOpen().repairer().expedite();
   }
 
@@ -357,7 +361,7 @@ public final class Pool implements Closeable {
   }
 
   /** Reads every shard of a file and checks the parity. Changes no shard. */
-  public ObjectCheckReport verify(String path, CheckListener listener)
+  public PoolFileCheckReport verify(String path, CheckListener listener)
       throws BackstayException, IOException, InterruptedException {
     PoolContext context = requireOpen().context();
     return report(
@@ -372,13 +376,13 @@ public final class Pool implements Closeable {
   }
 
   /** Like {@link #verify}, but rewrites bad units, and moves missing shards to spare disks. */
-  public ObjectCheckReport repair(String path, CheckListener listener)
+  public PoolFileCheckReport repair(String path, CheckListener listener)
       throws BackstayException, IOException, InterruptedException {
     ShardRepairer repairer = requireOpen().repairer();
     return report(path, listener, file -> repairer.repair(file, listener));
   }
 
-  private ObjectCheckReport report(
+  private PoolFileCheckReport report(
       String path,
       CheckListener listener,
       FileTree.FileAction<ShardChecker, InterruptedException> check)
@@ -390,7 +394,7 @@ public final class Pool implements Closeable {
             file -> {
               if (file.shards().isPresent()) return check.apply(file).report(path);
               listener.onProgress(0, file.sizeBytes());
-              return new ObjectCheckReport(path, file.sizeBytes(), List.of(), 0);
+              return new PoolFileCheckReport(path, file.sizeBytes(), List.of(), 0);
             })
         .orElseThrow(() -> fileNotFound(path));
   }
@@ -470,8 +474,8 @@ public final class Pool implements Closeable {
       if (open.isPresent() && open.get().disks().haltReason().isEmpty())
         open.get().tree().collectGarbage();
     } finally {
-      open.ifPresent(pool -> pool.disks().stop("the archive is stopping"));
-      open.ifPresent(pool -> pool.tree().openShards().forEach(ShardSet::close));
+      open.ifPresent(pool -> pool.disks().haltQuietly("the archive is stopping"));
+      open.ifPresent(pool -> pool.tree().openedShardSets().forEach(ShardSet::close));
       decided.countDown();
       mountPoints.close();
     }

@@ -55,7 +55,7 @@ final class PoolCapacity {
         .min(Comparator.comparing(InodeCounts::free));
   }
 
-  void onFull(BooleanSupplier delete) {
+  void setSpaceReclaimer(BooleanSupplier delete) {
     deleteUnneeded = delete;
   }
 
@@ -68,7 +68,7 @@ final class PoolCapacity {
       return Optional.empty();
     return Optional.of(
         "the pool has no redundancy without %s; backups and applies wait until a disk returns, or until 'backstay disk fail' gives the missing disks up"
-            .formatted(DiskSet.paths(missing)));
+            .formatted(DiskSet.formatPaths(missing)));
   }
 
   /**
@@ -80,7 +80,7 @@ final class PoolCapacity {
     Optional<String> obstacle = noRedundancyReason();
     if (obstacle.isPresent()) throw new NoRedundancyException(obstacle.get());
     long bytesPerDisk = bytes / disks.scheme().data();
-    if (spaces().allMatch(space -> space.bulkBytes() - bytesPerDisk > PLENTY_BYTES)) return;
+    if (spaces().allMatch(space -> space.freeBulkBytes() - bytesPerDisk > PLENTY_BYTES)) return;
     if (shortage(bytesPerDisk).isEmpty()) return;
     do {
       tree.collectGarbage();
@@ -92,7 +92,7 @@ final class PoolCapacity {
   }
 
   private Optional<NoSpaceException> shortage(long bytesOnEach) throws IOException {
-    DiskSet.IoBatch io = disks.newIo();
+    DiskSet.IoBatch io = disks.newIoBatch();
     for (PoolDisk disk : targetDisks())
       io.write(disk, (handle, scratch) -> handle.directory().requireSpace(bytesOnEach));
     try {

@@ -130,7 +130,7 @@ final class PoolDirectory implements Directory {
 
   @Override
   public void onDiskFull(BooleanSupplier delete) {
-    pool.capacity().onFull(delete);
+    pool.capacity().setSpaceReclaimer(delete);
   }
 
   @Override
@@ -158,7 +158,7 @@ final class PoolDirectory implements Directory {
 
     private void use(FileAction fileAction) throws IOException {
       if (closed.get() || !tree.retain(file)) throw new IOException(this + " is closed");
-      pool.repairer().recordActivity();
+      pool.repairer().recordForegroundIo();
       try {
         fileAction.run();
       } catch (NoSpaceException e) {
@@ -277,7 +277,7 @@ final class PoolDirectory implements Directory {
 
     @Override
     public String toString() {
-      return "pool:/" + FileTree.describe(path, name);
+      return "pool:/" + FileTree.formatPath(path, name);
     }
   }
 }

@@ -3,7 +3,7 @@ package io.backstay.pool;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
 import io.backstay.platform.InodeCounts;
-import io.backstay.wire.DiskInfo;
+import io.backstay.wire.DiskSpaceInfo;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -32,9 +32,9 @@ final class PoolDisk {
     }
 
     /** What images and diffs may still use. */
-    long bulkBytes() {
+    long freeBulkBytes() {
       if (inodes.filter(counts -> counts.usable() == 0).isPresent()) return 0;
-      return usableBytes - DiskInfo.freeBytesMin(totalBytes);
+      return usableBytes - DiskSpaceInfo.freeBytesMin(totalBytes);
     }
   }
 
@@ -148,7 +148,7 @@ final class PoolDisk {
         .isPresent()) return;
     smartNanos = Optional.of(env.nanoTime());
     try {
-      warning = mountPoints.warning(path);
+      warning = mountPoints.smartWarning(path);
       smartUnknownReason = Optional.empty();
     } catch (IOException e) {
       smartUnknownReason = Optional.of(String.valueOf(e.getMessage()));

@@ -150,7 +150,7 @@ final class PoolFile {
                 into.position(into.position() + length);
                 if (pending.containsKey(first + slot))
                   part.put(pending.get(first + slot), start, length);
-                else if (slot >= stored) UnitBuffer.zero(part);
+                else if (slot >= stored) StripeUnitBuffer.zero(part);
                 else if (chosen[slot] == 0) return ReadOutcome.LOST;
                 else batch.get(slot, start, part);
                 if (slot < stored)
@@ -173,7 +173,7 @@ final class PoolFile {
     ReadOutcome reading = readBatch(offset, into);
     if (reading != ReadOutcome.LOST) return reading;
     ShardSet shards = striped.orElseThrow();
-    shards.requireEnough(shards.presentMask());
+    shards.requireEnoughShards(shards.presentMask());
     throw new IOException(
         "too few intact shards are left for the data at offset %d; see: backstay disk status"
             .formatted(offset));
@@ -227,7 +227,7 @@ final class PoolFile {
 
   private boolean writeUncommitted(StripeBatch batch, int count) throws IOException {
     ShardSet shards = striped.orElseThrow();
-    shards.requireEnough(shards.presentMask());
+    shards.requireEnoughShards(shards.presentMask());
     batch.encode(count, id, context.writeNumbers().getAsLong());
     ShardSet.WriteOutcome outcome = shards.write(batch, count);
     if (outcome.full() != 0) {
@@ -236,14 +236,14 @@ final class PoolFile {
         shards.clear(batch.stripes[slot], batch.stripes[slot] + 1);
       throw outcome.noSpace().orElseThrow();
     }
-    shards.requireEnough(outcome.done());
+    shards.requireEnoughShards(outcome.done());
     return true;
   }
 
   /** A part of a stripe in memory, which the caller is about to change. */
   private ByteBuffer pendingStripe(long stripe, int start, int length) throws IOException {
     if (!pending.containsKey(stripe)) {
-      if (pending.size() >= context.overwrites().slots()
+      if (pending.size() >= context.overwrites().maxStripesPerBatch()
           || context.pendingBytes().get() >= PENDING_BYTES_MAX) writePending();
       byte[] bytes = new byte[stripeBytes];
       if (length < stripeBytes && stripe < striped.orElseThrow().stripeCount())
@@ -261,10 +261,14 @@ final class PoolFile {
       List<Map.Entry<Long, byte[]>> next =
           (committed ? pending.headMap(committedStripes) : pending)
               .entrySet().stream()
-                  .limit(committed ? context.overwrites().slots() : context.batches().slots())
+                  .limit(
+                      committed
+                          ? context.overwrites().maxStripesPerBatch()
+                          : context.batches().slots())
                   .map(Map.Entry::copyOf)
                   .toList();
-      if (committed) context.overwrites().overwrite(striped.orElseThrow(), next, this::commitMarks);
+      if (committed)
+        context.overwrites().overwrite(striped.orElseThrow(), next, this::commitStaleMarks);
       else
         context
             .batches()
@@ -308,9 +312,9 @@ final class PoolFile {
       if (from >= to) return shards;
       dropPending(from, to);
       long stored = Math.min(to, shards.stripeCount());
-      if (shards.nextStripe(from) >= stored) return shards;
+      if (shards.nextDataStripe(from) >= stored) return shards;
       if (from < committedStripes)
-        context.overwrites().zero(shards, from, stored, this::commitMarks);
+        context.overwrites().zero(shards, from, stored, this::commitStaleMarks);
       else shards.markStale(shards.clear(from, stored).full());
       recordOverwrite();
       return shards;
@@ -320,7 +324,7 @@ final class PoolFile {
   private void zeroInStripe(long from, long to) throws IOException {
     long stripe = from / stripeBytes;
     if (from < to && (stripe < striped.orElseThrow().stripeCount() || pending.containsKey(stripe)))
-      UnitBuffer.zero(pendingStripe(stripe, (int) (from % stripeBytes), (int) (to - from)));
+      StripeUnitBuffer.zero(pendingStripe(stripe, (int) (from % stripeBytes), (int) (to - from)));
   }
 
   /**
@@ -331,7 +335,7 @@ final class PoolFile {
     return withReadLock(() -> {
       if (striped.isEmpty()) return offset;
       long first = offset / stripeBytes;
-      long stored = striped.get().nextStripe(first);
+      long stored = striped.get().nextDataStripe(first);
       long next = Objects.requireNonNullElse(pending.ceilingKey(first), Long.MAX_VALUE);
       if (stored < striped.get().stripeCount()) next = Math.min(next, stored);
       return next == Long.MAX_VALUE ? sizeBytes : Math.clamp(next * stripeBytes, offset, sizeBytes);
@@ -381,7 +385,7 @@ final class PoolFile {
   /** Returns whether anything has changed. */
   private boolean save(Inode inode) throws IOException {
     if (inode.equals(saved)) return false;
-    tree.save(id, inode);
+    tree.saveInode(id, inode);
     saved = inode;
     return true;
   }
@@ -391,7 +395,7 @@ final class PoolFile {
     return withWriteLock(() -> !saved.isSmall() && save(inode(saved.sizeBytes(), saved.stripes())));
   }
 
-  void commitMarks() throws IOException {
+  void commitStaleMarks() throws IOException {
     // Also without a change: an earlier one may have been saved but not committed.
     saveShardState();
     if (saved.stale() != 0) context.names().commit();

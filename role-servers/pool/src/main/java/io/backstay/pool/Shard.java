@@ -33,7 +33,7 @@ final class Shard {
 
   private static final int PAGE_BYTES = BufferPool.ALIGNMENT_BYTES;
   private static final int TAG_BYTES = 16;
-  private static final long GROUP_BYTES = PAGE_BYTES + (long) GROUP_UNITS * UnitBuffer.BYTES;
+  private static final long GROUP_BYTES = PAGE_BYTES + (long) GROUP_UNITS * StripeUnitBuffer.BYTES;
   private static final byte[] MAGIC = "BKSTSHRD".getBytes(StandardCharsets.US_ASCII);
 
   /** Files with neighbouring ids share a folder: 1024 at most. */
@@ -80,7 +80,7 @@ final class Shard {
   private static long offset(long stripe) {
     return stripe / GROUP_UNITS * GROUP_BYTES
         + PAGE_BYTES
-        + stripe % GROUP_UNITS * UnitBuffer.BYTES;
+        + stripe % GROUP_UNITS * StripeUnitBuffer.BYTES;
   }
 
   /** Whether, since the last call, the shard was found to lack more than single units. */
@@ -158,7 +158,7 @@ final class Shard {
     byte[] owner = label.owner().getBytes(StandardCharsets.UTF_8);
     ByteBuffer page = scratch.slice(0, PAGE_BYTES).put(tags.array()).put(MAGIC);
     page.putLong(label.pool()).putLong(file).putInt(position);
-    UnitBuffer.zero(page.putShort((short) owner.length).put(owner));
+    StripeUnitBuffer.zero(page.putShort((short) owner.length).put(owner));
     open.write(group * GROUP_BYTES, page.clear());
     tagsGroup = group;
   }
@@ -171,14 +171,14 @@ final class Shard {
       throws IOException {
     int stored = Math.clamp(alignedSize(open) - offset, 0, into.limit());
     if (stored > 0) open.read(offset, into.slice(0, stored));
-    UnitBuffer.zero(into.position(stored));
+    StripeUnitBuffer.zero(into.position(stored));
   }
 
   /**
    * Reads units of one group into the first slots, and checks them. What cannot be read is marked
    * as not intact. A missing file reads as holes.
    */
-  void read(DiskHandle now, ByteBuffer scratch, long stripe, int count, UnitBuffer into)
+  void read(DiskHandle now, ByteBuffer scratch, long stripe, int count, StripeUnitBuffer into)
       throws IOException {
     Optional<BlockDevice> open;
     try (var _ = lock.acquire()) {
@@ -187,24 +187,26 @@ final class Shard {
       else loadTags(open.get(), stripe / GROUP_UNITS, scratch);
       for (int slot = 0; slot < count; slot++) {
         int at = (int) (stripe % GROUP_UNITS + slot) * TAG_BYTES;
-        into.writeNumbers[slot] = open.isEmpty() ? UnitBuffer.HOLE : tags.getLong(at);
+        into.writeNumbers[slot] = open.isEmpty() ? StripeUnitBuffer.HOLE : tags.getLong(at);
         into.checksums[slot] = open.isEmpty() ? 0 : tags.getInt(at + Long.BYTES);
       }
     }
-    if (Arrays.stream(into.writeNumbers, 0, count).anyMatch(number -> number != UnitBuffer.HOLE))
+    if (Arrays.stream(into.writeNumbers, 0, count)
+        .anyMatch(number -> number != StripeUnitBuffer.HOLE))
       readUnits(open.orElseThrow(), stripe, 0, count, into);
     for (int slot = 0; slot < count; slot++) {
-      if (into.writeNumbers[slot] == UnitBuffer.HOLE) UnitBuffer.zero(into.slice(slot, 1));
+      if (into.writeNumbers[slot] == StripeUnitBuffer.HOLE)
+        StripeUnitBuffer.zero(into.slice(slot, 1));
       into.verify(slot, file, position, stripe + slot);
     }
   }
 
   private static void readUnits(
-      BlockDevice open, long stripe, int slot, int count, UnitBuffer into) {
+      BlockDevice open, long stripe, int slot, int count, StripeUnitBuffer into) {
     try {
       readPadded(open, offset(stripe + slot), into.slice(slot, count));
     } catch (IOException e) {
-      if (count == 1) into.writeNumbers[slot] = UnitBuffer.INVALID;
+      if (count == 1) into.writeNumbers[slot] = StripeUnitBuffer.INVALID;
       else for (int unit = 0; unit < count; unit++) readUnits(open, stripe, unit, 1, into);
     }
   }
@@ -235,11 +237,11 @@ final class Shard {
 
   /** Writes units to consecutive stripes of one group, after {@link #openForWrite}. */
   void write(
-      BlockDevice open, ByteBuffer scratch, long stripe, UnitBuffer from, int slot, int count)
+      BlockDevice open, ByteBuffer scratch, long stripe, StripeUnitBuffer from, int slot, int count)
       throws IOException {
     long group = stripe / GROUP_UNITS;
     ByteBuffer bytes = from.slice(slot, count);
-    int used = UnitBuffer.usedBytes(bytes);
+    int used = StripeUnitBuffer.usedBytes(bytes);
     try (var _ = lock.acquire()) {
       long needed = used > 0 ? offset(stripe) + used : group * GROUP_BYTES + PAGE_BYTES;
       long size = Math.ceilDiv(open.refreshSize(), PAGE_BYTES) * PAGE_BYTES;
@@ -278,7 +280,7 @@ final class Shard {
     int at = (int) (from % GROUP_UNITS) * TAG_BYTES;
     Arrays.fill(tags.array(), at, at + (int) (to - from) * TAG_BYTES, (byte) 0);
     if (!Arrays.equals(before, tags.array())) storeTags(open, from / GROUP_UNITS, scratch);
-    punch(open, offset(from), offset(to - 1) + UnitBuffer.BYTES);
+    punch(open, offset(from), offset(to - 1) + StripeUnitBuffer.BYTES);
   }
 
   private static void punch(BlockDevice open, long from, long to) throws IOException {
@@ -289,7 +291,7 @@ final class Shard {
   /**
    * The first stripe from this one on that may have a unit here; {@code Long.MAX_VALUE} if none.
    */
-  long nextUnit(DiskHandle now, long stripe) throws IOException {
+  long nextDataStripe(DiskHandle now, long stripe) throws IOException {
     try (var _ = lock.acquire()) {
       Optional<BlockDevice> open = open(now);
       long page = stripe / GROUP_UNITS * GROUP_BYTES;

@@ -1,6 +1,6 @@
 package io.backstay.pool;
 
-import io.backstay.model.ObjectCheckReport;
+import io.backstay.model.PoolFileCheckReport;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -98,9 +98,9 @@ final class ShardChecker {
   /** Checks one batch, skipping holes first. Returns the next stripe; empty at the end. */
   OptionalLong checkNextBatch(long from) throws IOException {
     return file.withWriteLock(() -> {
-      if (from == 0) shards.reopen();
+      if (from == 0) shards.closeForReopen();
       // The first batch is read even if it is a hole, to see that every shard exists.
-      long stripe = from > 0 && from % Shard.GROUP_UNITS == 0 ? shards.nextStripe(from) : from;
+      long stripe = from > 0 && from % Shard.GROUP_UNITS == 0 ? shards.nextDataStripe(from) : from;
       long next = stripe + context.batches().stripesInNextBatch(stripe, Long.MAX_VALUE);
       checkStripes(stripe, next);
       return next < shards.stripeCount() ? OptionalLong.of(next) : OptionalLong.empty();
@@ -117,17 +117,18 @@ final class ShardChecker {
   private StripeBatch check(StripeBatch batch, int count) throws IOException {
     shards.loadUncached(batch, count, shards.shardsAt(shards.presentMask()));
     int present = shards.presentMask();
-    int[] chosen = shards.choose(batch, count);
+    int[] chosen = shards.choosePositions(batch, count);
     batch.decode(chosen, shards.allMask());
     BitSet[] bad = Stream.generate(BitSet::new).limit(tallies.size()).toArray(BitSet[]::new);
     BitSet written = new BitSet();
     for (int slot = 0; slot < count; slot++) {
       if (chosen[slot] == 0) markLost(batch, slot, bad);
       else compare(batch, slot, chosen[slot], present, bad);
-      if (chosen[slot] == 0 || batch.writeNumber(slot, chosen[slot]) != UnitBuffer.HOLE)
+      if (chosen[slot] == 0 || batch.writeNumber(slot, chosen[slot]) != StripeUnitBuffer.HOLE)
         written.set(slot);
     }
-    readBytes += (long) written.cardinality() * Integer.bitCount(batch.loaded) * UnitBuffer.BYTES;
+    readBytes +=
+        (long) written.cardinality() * Integer.bitCount(batch.loaded) * StripeUnitBuffer.BYTES;
     unseen |= shards.allMask() & ~present;
     if (mode == Mode.VERIFY) return batch;
     List<Shard> faulty =
@@ -146,7 +147,7 @@ final class ShardChecker {
     long number = batch.writeNumber(slot, chosen);
     int sources = StripeBatch.lowestPositions(chosen, context.disks().scheme().data());
     for (int position = 0; position < bad.length; position++) {
-      UnitBuffer units = batch.units(position);
+      StripeUnitBuffer units = batch.units(position);
       long foundNumber = units.writeNumbers[slot];
       int foundChecksum = units.checksums[slot];
       int actual = units.actualChecksums[slot];
@@ -157,7 +158,7 @@ final class ShardChecker {
       tallies.get(position).checksums.update(ByteBuffer.allocate(4).putInt(0, checksum));
       if ((chosen >> position & 1) != 0 && foundChecksum == checksum) continue;
       bad[position].set(slot);
-      if ((batch.loaded >> position & 1) == 0 || foundNumber == UnitBuffer.INVALID)
+      if ((batch.loaded >> position & 1) == 0 || foundNumber == StripeUnitBuffer.INVALID)
         recordFault(position, batch.stripes[slot], "cannot be read");
       else if (foundNumber != number)
         recordFault(position, batch.stripes[slot], "is missing or outdated");
@@ -177,19 +178,19 @@ final class ShardChecker {
   private void markLost(StripeBatch batch, int slot, BitSet[] bad) {
     lostStripes++;
     for (int position : StripeBatch.positions(batch.loaded)) {
-      UnitBuffer units = batch.units(position);
-      if (units.writeNumbers[slot] == UnitBuffer.INVALID)
+      StripeUnitBuffer units = batch.units(position);
+      if (units.writeNumbers[slot] == StripeUnitBuffer.INVALID)
         recordFault(position, batch.stripes[slot], "cannot be read");
       else if (!units.intact[slot])
         recordFault(
             position,
             batch.stripes[slot],
             mismatch(units.checksums[slot], units.actualChecksums[slot]));
-      else if (units.writeNumbers[slot] == UnitBuffer.HOLE
+      else if (units.writeNumbers[slot] == StripeUnitBuffer.HOLE
           && (shards.staleMask() >> position & 1) != 0) {
         recordFault(position, batch.stripes[slot], "is missing or outdated");
-        units.writeNumbers[slot] = UnitBuffer.INVALID;
-        UnitBuffer.zero(units.slice(slot, 1));
+        units.writeNumbers[slot] = StripeUnitBuffer.INVALID;
+        StripeUnitBuffer.zero(units.slice(slot, 1));
         bad[position].set(slot);
       }
     }
@@ -220,12 +221,12 @@ final class ShardChecker {
     shards.loadUncached(batch, count, targets);
     List<Shard> verified = new ArrayList<>();
     for (Shard shard : targets) {
-      UnitBuffer units = batch.units(shard.position);
+      StripeUnitBuffer units = batch.units(shard.position);
       IntPredicate isValid =
           slot ->
               units.checksums[slot] == expected.get(shard)[slot]
                   && (units.intact[slot]
-                      || (lostStripes > 0 && units.writeNumbers[slot] == UnitBuffer.INVALID));
+                      || (lostStripes > 0 && units.writeNumbers[slot] == StripeUnitBuffer.INVALID));
       if ((batch.loaded >> shard.position & 1) != 0
           && slots.apply(shard).stream().allMatch(isValid)) verified.add(shard);
       else {
@@ -276,26 +277,26 @@ final class ShardChecker {
     return file.overwriteCount() == overwritesBefore ? Inode.Health.DAMAGED : Inode.Health.RECHECK;
   }
 
-  ObjectCheckReport report(String path) {
-    List<ObjectCheckReport.Shard> lines = new ArrayList<>();
+  PoolFileCheckReport report(String path) {
+    List<PoolFileCheckReport.Shard> lines = new ArrayList<>();
     for (Shard shard : shards.shards()) {
       ShardStats shardStats = tallies.get(shard.position);
       boolean isMissing = (unseen >> shard.position & 1) != 0;
-      ObjectCheckReport.State state =
+      PoolFileCheckReport.ShardState state =
           shardStats.bad == 0
-              ? ObjectCheckReport.State.OK
+              ? PoolFileCheckReport.ShardState.OK
               : shardStats.repaired == shardStats.bad
-                  ? ObjectCheckReport.State.REPAIRED
-                  : ObjectCheckReport.State.CORRUPT;
+                  ? PoolFileCheckReport.ShardState.REPAIRED
+                  : PoolFileCheckReport.ShardState.CORRUPT;
       lines.add(
-          new ObjectCheckReport.Shard(
+          new PoolFileCheckReport.Shard(
               shard.position,
               shard.disk.path,
-              isMissing ? ObjectCheckReport.State.MISSING : state,
+              isMissing ? PoolFileCheckReport.ShardState.MISSING : state,
               shardStats.bad,
               (int) shardStats.checksums.getValue(),
               isMissing ? shard.disk.detail : shardStats.firstFault));
     }
-    return new ObjectCheckReport(path, file.sizeBytes(), lines, lostStripes);
+    return new PoolFileCheckReport(path, file.sizeBytes(), lines, lostStripes);
   }
 }

@@ -27,8 +27,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Rebuilds stale shards, and moves shards off disks that have failed, are draining, or have been
- * missing for a while. It keeps no queue: what is to be done follows from the {@link ShardCounts},
- * so a restart loses at most the progress within one file.
+ * missing for a while. It keeps no queue: what is to be done follows from the {@link
+ * FileCountsByLayout}, so a restart loses at most the progress within one file.
  */
 final class ShardRepairer {
   /** A missing disk gets this long to return before its shards are rebuilt on spare disks. */
@@ -74,7 +74,7 @@ final class ShardRepairer {
   private volatile boolean running;
   private volatile Optional<Progress> progress = Optional.empty();
   private volatile List<String> lostPaths = List.of();
-  private ShardCounts.Count lostWhenListed = ShardCounts.Count.NONE;
+  private FileCountsByLayout.Count lostWhenListed = FileCountsByLayout.Count.NONE;
 
   ShardRepairer(PoolContext context, FileTree tree) {
     this.context = context;
@@ -85,7 +85,7 @@ final class ShardRepairer {
   }
 
   /** Notes that the archive is using the pool. */
-  void recordActivity() {
+  void recordForegroundIo() {
     lastUseNanos = env.nanoTime();
   }
 
@@ -105,11 +105,11 @@ final class ShardRepairer {
   }
 
   /** How many more current shards a file could lose. */
-  private int margin(ShardCounts.Layout layout) {
+  private int margin(FileCountsByLayout.Layout layout) {
     return (int) present(layout.current()) - disks.scheme().data();
   }
 
-  private boolean isLost(ShardCounts.Layout layout) {
+  private boolean isLost(FileCountsByLayout.Layout layout) {
     return layout.health() != Inode.Health.FINE || present(layout.disks()) < disks.scheme().data();
   }
 
@@ -121,11 +121,12 @@ final class ShardRepairer {
 
   private Optional<PoolDisk> spare(Collection<Integer> taken) {
     return disks.present().stream()
-        .filter(disk -> disk.isWritable() && !taken.contains(disk.id) && disk.space.bulkBytes() > 0)
+        .filter(
+            disk -> disk.isWritable() && !taken.contains(disk.id) && disk.space.freeBulkBytes() > 0)
         .max(Comparator.comparing(disk -> disk.space.usableBytes()));
   }
 
-  private RepairNeed need(ShardCounts.Layout layout) {
+  private RepairNeed need(FileCountsByLayout.Layout layout) {
     if (layout.health() == Inode.Health.DAMAGED || present(layout.disks()) < disks.scheme().data())
       return RepairNeed.NOTHING;
     if (layout.health() == Inode.Health.RECHECK || present(layout.stale()) > 0)
@@ -149,7 +150,7 @@ final class ShardRepairer {
 
   /** Whether the repair is filling this disk. */
   boolean isRebuilding(PoolDisk disk) {
-    Predicate<ShardCounts.Layout> fills =
+    Predicate<FileCountsByLayout.Layout> fills =
         layout ->
             layout.stale().contains(disk.id)
                 || (present(layout.stale()) == 0
@@ -162,10 +163,12 @@ final class ShardRepairer {
   }
 
   PoolInfo.RepairProgress info() {
-    Map<ShardCounts.Layout, ShardCounts.Count> layouts = tree.shardCounts().all();
-    Map<RepairNeed, ShardCounts.Count> needs = new EnumMap<>(RepairNeed.class);
-    layouts.forEach((layout, count) -> needs.merge(need(layout), count, ShardCounts.Count::plus));
-    ShardCounts.Count queued = needs.getOrDefault(RepairNeed.REPAIR, ShardCounts.Count.NONE);
+    Map<FileCountsByLayout.Layout, FileCountsByLayout.Count> layouts = tree.shardCounts().all();
+    Map<RepairNeed, FileCountsByLayout.Count> needs = new EnumMap<>(RepairNeed.class);
+    layouts.forEach(
+        (layout, count) -> needs.merge(need(layout), count, FileCountsByLayout.Count::plus));
+    FileCountsByLayout.Count queued =
+        needs.getOrDefault(RepairNeed.REPAIR, FileCountsByLayout.Count.NONE);
     Optional<Progress> shown = progress.filter(_ -> running || queued.files() == 0);
     long inFlightBytes = shown.map(Progress::inFlightBytes).orElse(0L);
     long doneBytes = shown.map(Progress::bytes).orElse(0L) + inFlightBytes;
@@ -175,7 +178,7 @@ final class ShardRepairer {
         lost == 0 || !recheck.get(),
         queued.files(),
         leftBytes,
-        needs.getOrDefault(RepairNeed.SPARE_DISK, ShardCounts.Count.NONE).files(),
+        needs.getOrDefault(RepairNeed.SPARE_DISK, FileCountsByLayout.Count.NONE).files(),
         shown.map(Progress::files).orElse(0L),
         doneBytes,
         shown.flatMap(Progress::inFlight),
@@ -237,13 +240,13 @@ final class ShardRepairer {
         .isPresent();
   }
 
-  private Optional<ShardCounts.Layout> layoutOf(long file) throws IOException {
+  private Optional<FileCountsByLayout.Layout> layoutOf(long file) throws IOException {
     return tree.inode(file).flatMap(ShardRepairer::layoutOf);
   }
 
   /** Empty for a file that is stored in its inode, and so has no shards. */
-  private static Optional<ShardCounts.Layout> layoutOf(Inode inode) {
-    return inode.isSmall() ? Optional.empty() : Optional.of(ShardCounts.Layout.of(inode));
+  private static Optional<FileCountsByLayout.Layout> layoutOf(Inode inode) {
+    return inode.isSmall() ? Optional.empty() : Optional.of(FileCountsByLayout.Layout.of(inode));
   }
 
   private void markForRecheck() throws IOException {
@@ -263,7 +266,7 @@ final class ShardRepairer {
   }
 
   private void listLost() throws IOException {
-    ShardCounts.Count lost = tree.shardCounts().count(this::isLost);
+    FileCountsByLayout.Count lost = tree.shardCounts().count(this::isLost);
     if (lost.equals(lostWhenListed)) return;
     List<String> paths = new ArrayList<>();
     if (lost.files() > 0)
@@ -367,7 +370,7 @@ final class ShardRepairer {
         if (Thread.interrupted()) throw new InterruptedException();
         // Stop moving a shard when its new disk runs short of space. The old shard stays valid.
         for (Shard copy : shards.copies())
-          if (copy.disk.space.bulkBytes() <= 0) shards.dropCopy(copy);
+          if (copy.disk.space.freeBulkBytes() <= 0) shards.dropCopy(copy);
         throttle.onProgress(readBytes, fileBytes);
       });
       List<Shard> replaced = check.finishRebuild();
@@ -391,16 +394,16 @@ final class ShardRepairer {
       taken.add(spare.get().id);
       if (shard.disk.status == DiskLabel.Status.FAILED)
         shards.reassign(shard.position, spare.get());
-      else shards.beginCopy(shard.position, spare.get());
+      else shards.beginShardMove(shard.position, spare.get());
     }
-    shards.reopen();
-    shards.prepare(shards.shardsAt(shards.presentMask() & shards.staleMask()));
+    shards.closeForReopen();
+    shards.createMissingFiles(shards.shardsAt(shards.presentMask() & shards.staleMask()));
     shards.beginRebuild();
     return file.saveShardState();
   }
 
   private void delete(PoolDisk disk, long file) throws IOException {
-    DiskSet.IoBatch io = disks.newIo();
+    DiskSet.IoBatch io = disks.newIoBatch();
     if (disk.isPresent()) io.write(disk, (handle, scratch) -> Shard.delete(handle, file));
     io.await();
   }
@@ -418,11 +421,11 @@ final class ShardRepairer {
         for (String name : names)
           if (name.matches(Shard.NAME) && tree.isOrphan(HexFormat.fromHexDigitsToLong(name), disk))
             orphans.add(HexFormat.fromHexDigitsToLong(name));
-        boolean isUnused = tree.isFolderUnused(HexFormat.fromHexDigitsToLong(folder));
+        boolean isUnused = tree.isShardFolderUnused(HexFormat.fromHexDigitsToLong(folder));
         if (isUnused || !orphans.isEmpty()) context.names().commit();
         for (long file : orphans) delete(disk, file);
         if (!isUnused || orphans.size() < names.size()) continue;
-        DiskSet.IoBatch io = disks.newIo();
+        DiskSet.IoBatch io = disks.newIoBatch();
         io.write(disk, (handle, scratch) -> handle.shardDirectory().delete(folder));
         io.await();
       }
@@ -435,7 +438,7 @@ final class ShardRepairer {
 
   private List<String> list(PoolDisk disk, FolderOpener folder) throws IOException {
     AtomicReference<List<String>> names = new AtomicReference<>();
-    DiskSet.IoBatch io = disks.newIo();
+    DiskSet.IoBatch io = disks.newIoBatch();
     DiskSet.IoCall call = io.read(disk, (handle, scratch) -> names.set(folder.open(handle).list()));
     io.await();
     return call.succeeded() && disk.isPresent() ? names.get() : List.of();

@@ -104,7 +104,7 @@ final class ShardSet {
     staleMask.updateAndGet(before -> before & ~(rebuilt & ~missed.get()));
   }
 
-  void requireEnough(int positions) throws IOException {
+  void requireEnoughShards(int positions) throws IOException {
     if (Integer.bitCount(positions) < disks.scheme().data())
       throw new IOException(
           "only %d of the file's %d shards are available, but %d are needed; see: backstay disk status"
@@ -121,17 +121,17 @@ final class ShardSet {
     int needed = Math.max(disks.scheme().data(), disks.scheme().parity() + 1);
     int wanted = StripeBatch.lowestPositions(presentMask() & ~staleMask(), needed);
     load(batch, count, wanted);
-    int[] chosen = choose(batch, count);
+    int[] chosen = choosePositions(batch, count);
     boolean complete = batch.loaded == wanted && (wanted & staleMask()) == 0;
     if (!complete || Arrays.stream(chosen).anyMatch(units -> units == 0 || units != wanted)) {
       load(batch, count, presentMask() & ~wanted);
-      chosen = choose(batch, count);
+      chosen = choosePositions(batch, count);
     }
     batch.decode(chosen, StripeBatch.maskOfFirst(disks.scheme().data()));
     return chosen;
   }
 
-  int[] choose(StripeBatch batch, int count) {
+  int[] choosePositions(StripeBatch batch, int count) {
     int[] chosen = new int[count];
     Arrays.setAll(chosen, slot -> batch.choosePositions(slot, staleMask()));
     return chosen;
@@ -149,10 +149,10 @@ final class ShardSet {
   private void load(StripeBatch batch, int count, List<Shard> from, Consumer<Shard> before)
       throws IOException {
     long stripe = batch.stripes[0];
-    DiskSet.IoBatch io = disks.newIo();
+    DiskSet.IoBatch io = disks.newIoBatch();
     List<ShardCall> calls = new ArrayList<>();
     for (Shard shard : from) {
-      UnitBuffer units = batch.units(shard.position);
+      StripeUnitBuffer units = batch.units(shard.position);
       DiskSet.DiskTask diskTask =
           (handle, scratch) -> {
             before.accept(shard);
@@ -212,7 +212,7 @@ final class ShardSet {
         targets,
         batch::abandonBuffers,
         shard -> {
-          UnitBuffer units = batch.units(shard.position);
+          StripeUnitBuffer units = batch.units(shard.position);
           IntPredicate selected = selection.apply(shard);
           return (open, scratch) -> {
             for (int slot = 0, end; slot < at.length; slot = end) {
@@ -239,7 +239,7 @@ final class ShardSet {
   }
 
   /** Creates the files of these shards if they are missing. */
-  WriteOutcome prepare(List<Shard> targets) throws IOException {
+  WriteOutcome createMissingFiles(List<Shard> targets) throws IOException {
     return change(targets, position -> {}, shard -> (open, scratch) -> {});
   }
 
@@ -263,14 +263,14 @@ final class ShardSet {
     if (written.isEmpty()) return;
     markStale(
         run(written, position -> {}, shard -> (handle, scratch) -> shard.flush(handle)).full());
-    requireEnough(presentMask());
+    requireEnoughShards(presentMask());
   }
 
   /** A shard that fails becomes stale, unless its disk is merely full. A copy is dropped. */
   private WriteOutcome run(
       List<Shard> targets, IntConsumer abandon, Function<Shard, DiskSet.DiskTask> work)
       throws IOException {
-    DiskSet.IoBatch io = disks.newIo();
+    DiskSet.IoBatch io = disks.newIoBatch();
     List<ShardCall> calls = new ArrayList<>();
     for (Shard shard : targets)
       calls.add(
@@ -302,17 +302,17 @@ final class ShardSet {
    * The first stripe from this one on that may not be a hole; {@link #stripeCount} if there is
    * none.
    */
-  long nextStripe(long stripe) throws IOException {
+  long nextDataStripe(long stripe) throws IOException {
     if (stripe >= stripeCount()) return stripeCount();
     AtomicLong next = new AtomicLong(stripeCount());
-    DiskSet.IoBatch io = disks.newIo();
+    DiskSet.IoBatch io = disks.newIoBatch();
     List<DiskSet.IoCall> calls = new ArrayList<>();
     for (Shard shard : shardsAt(presentMask()))
       calls.add(
           io.read(
               shard.disk,
               (handle, scratch) ->
-                  next.accumulateAndGet(shard.nextUnit(handle, stripe), Math::min)));
+                  next.accumulateAndGet(shard.nextDataStripe(handle, stripe), Math::min)));
     io.await();
     boolean known =
         (presentMask() & ~staleMask()) != 0 && calls.stream().allMatch(DiskSet.IoCall::succeeded);
@@ -326,7 +326,7 @@ final class ShardSet {
   }
 
   /** Starts a copy of a position on another disk. It begins empty. */
-  void beginCopy(int position, PoolDisk disk) throws IOException {
+  void beginShardMove(int position, PoolDisk disk) throws IOException {
     Shard copy = shard(position, disk);
     copies.add(copy);
     run(
@@ -355,8 +355,8 @@ final class ShardSet {
   }
 
   /** Closes the shards, and waits, so that the next read sees whether they still exist. */
-  void reopen() throws IOException {
-    DiskSet.IoBatch io = disks.newIo();
+  void closeForReopen() throws IOException {
+    DiskSet.IoBatch io = disks.newIoBatch();
     for (Shard shard : shardsAt(presentMask()))
       io.read(shard.disk, (handle, scratch) -> shard.close());
     io.await();

@@ -150,7 +150,7 @@ final class SortedTable {
 
   private Map<Long, ByteBuffer> pages(PoolDisk disk, long offset, int bytes) throws IOException {
     AtomicReference<Map<Long, ByteBuffer>> pages = new AtomicReference<>();
-    DiskSet.IoBatch io = disks.newIo();
+    DiskSet.IoBatch io = disks.newIoBatch();
     DiskSet.IoCall call =
         io.read(disk, (handle, scratch) -> pages.set(read(handle, offset, bytes, scratch)));
     io.await();
@@ -220,7 +220,7 @@ final class SortedTable {
     PageSource pages = readAheadPages();
     for (long offset : pageOffsets.values()) pageWriter.add(pages.get(this, offset).array());
     pageWriter.flush();
-    DiskSet.IoBatch io = disks.newIo();
+    DiskSet.IoBatch io = disks.newIoBatch();
     io.write(disk, (handle, scratch) -> handle.directory().rename(pageWriter.name, ref.name()));
     io.await();
   }
@@ -253,7 +253,7 @@ final class SortedTable {
       byte[] bytes = buffer.toByteArray();
       long offset = sizeBytes - bytes.length;
       buffer.reset();
-      DiskSet.IoBatch io = disks.newIo();
+      DiskSet.IoBatch io = disks.newIoBatch();
       for (PoolDisk disk : targets)
         io.write(
             disk,

@@ -15,7 +15,7 @@ import java.util.stream.IntStream;
 final class StripeBatch {
   private final ErasureScheme scheme;
   private final ErasureCode code;
-  private final UnitBuffer[] units;
+  private final StripeUnitBuffer[] units;
 
   /** The stripe in each slot. */
   final long[] stripes;
@@ -29,9 +29,9 @@ final class StripeBatch {
   StripeBatch(ErasureScheme scheme, ErasureCode code, int slots) {
     this.scheme = scheme;
     this.code = code;
-    this.units = new UnitBuffer[scheme.shardCount()];
+    this.units = new StripeUnitBuffer[scheme.shardCount()];
     this.stripes = new long[slots];
-    Arrays.setAll(units, position -> new UnitBuffer(slots));
+    Arrays.setAll(units, position -> new StripeUnitBuffer(slots));
   }
 
   static int[] positions(int mask) {
@@ -56,7 +56,7 @@ final class StripeBatch {
     loaded = 0;
   }
 
-  UnitBuffer units(int position) {
+  StripeUnitBuffer units(int position) {
     return units[position];
   }
 
@@ -69,8 +69,8 @@ final class StripeBatch {
   void put(int slot, ByteBuffer stripe) {
     for (int position = 0; position < scheme.data(); position++) {
       units[position].bytes.put(
-          slot * UnitBuffer.BYTES, stripe, stripe.position(), UnitBuffer.BYTES);
-      stripe.position(stripe.position() + UnitBuffer.BYTES);
+          slot * StripeUnitBuffer.BYTES, stripe, stripe.position(), StripeUnitBuffer.BYTES);
+      stripe.position(stripe.position() + StripeUnitBuffer.BYTES);
     }
   }
 
@@ -85,10 +85,10 @@ final class StripeBatch {
   /** Copies a slot's data out, from an offset in the stripe until the buffer is full. */
   void get(int slot, int offset, ByteBuffer into) {
     for (int at = offset; into.hasRemaining(); ) {
-      int length = Math.min(into.remaining(), UnitBuffer.BYTES - at % UnitBuffer.BYTES);
+      int length = Math.min(into.remaining(), StripeUnitBuffer.BYTES - at % StripeUnitBuffer.BYTES);
       into.put(
-          units[at / UnitBuffer.BYTES].bytes.slice(
-              slot * UnitBuffer.BYTES + at % UnitBuffer.BYTES, length));
+          units[at / StripeUnitBuffer.BYTES].bytes.slice(
+              slot * StripeUnitBuffer.BYTES + at % StripeUnitBuffer.BYTES, length));
       at += length;
     }
   }
@@ -119,12 +119,12 @@ final class StripeBatch {
    */
   int choosePositions(int slot, int stale) {
     int chosen = 0;
-    long newest = UnitBuffer.INVALID;
+    long newest = StripeUnitBuffer.INVALID;
     int written = 0;
     for (int position = 0; position < units.length; position++) {
       if (((loaded & ~stale) >> position & 1) == 0) continue;
       long number = units[position].writeNumbers[slot];
-      if (number != UnitBuffer.HOLE) written++;
+      if (number != StripeUnitBuffer.HOLE) written++;
       if (number <= newest || !units[position].intact[slot]) continue;
       int agreeing = intactPositions(slot, number);
       if (Integer.bitCount(agreeing) < scheme.data()) continue;
@@ -132,7 +132,7 @@ final class StripeBatch {
       newest = number;
     }
     // A lost tag looks like a hole. So a hole counts only if at most one shard disagrees.
-    return newest == UnitBuffer.HOLE && written > 1 ? 0 : chosen;
+    return newest == StripeUnitBuffer.HOLE && written > 1 ? 0 : chosen;
   }
 
   /** The write number of the units that {@link #choosePositions} has returned. */
@@ -157,11 +157,11 @@ final class StripeBatch {
     if (targets == 0) return;
     ByteBuffer[] shards =
         Arrays.stream(units).map(buffer -> buffer.bytes).toArray(ByteBuffer[]::new);
-    code.compute(
+    code.computeShards(
         shards,
         positions(sources),
         positions(targets),
-        slot * UnitBuffer.BYTES,
-        count * UnitBuffer.BYTES);
+        slot * StripeUnitBuffer.BYTES,
+        count * StripeUnitBuffer.BYTES);
   }
 }

@@ -29,7 +29,7 @@ final class StripeBatchPool {
   }
 
   int stripeBytes() {
-    return scheme.data() * UnitBuffer.BYTES;
+    return scheme.data() * StripeUnitBuffer.BYTES;
   }
 
   /** How many of the stripes from {@code from} to {@code to} fit into the next aligned batch. */

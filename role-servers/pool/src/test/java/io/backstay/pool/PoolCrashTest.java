@@ -59,7 +59,7 @@ class PoolCrashTest {
       publishNote(pool.root);
       for (int block = 0; block < BLOCKS; block++) possible.add(new HashSet<>(Set.of(0L)));
       for (int life = 0; life < LIVES; life++) {
-        List<String> paths = new ArrayList<>(pool.settings.paths());
+        List<String> paths = new ArrayList<>(pool.definition.paths());
         Collections.shuffle(paths, random);
         List<String> victims = paths.subList(0, random.nextInt(scheme.parity() + 1));
         Map<String, MemoryDisk> unreachable = new ConcurrentHashMap<>();
@@ -120,7 +120,7 @@ class PoolCrashTest {
   private void workUntilThePowerFails(
       TestPool pool, Random random, List<String> victims, Map<String, MemoryDisk> unreachable)
       throws Exception {
-    int operations = 1500 * pool.settings.scheme().shardCount();
+    int operations = 1500 * pool.definition.scheme().shardCount();
     Map<Integer, String> unplugs = new HashMap<>();
     for (String path : victims) unplugs.put(1 + random.nextInt(operations), path);
     crashWithin(

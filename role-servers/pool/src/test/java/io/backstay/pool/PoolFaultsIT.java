@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.backstay.fake.MemoryDisk;
 import io.backstay.fake.MemoryPoolMounts;
 import io.backstay.model.BackstayException;
-import io.backstay.model.ObjectCheckReport;
+import io.backstay.model.PoolFileCheckReport;
 import io.backstay.platform.AppendFile;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.Directory;
@@ -272,16 +272,16 @@ class PoolFaultsIT {
     byte[] image = pool.write("image", MIB);
     String shard = pool.shards("/d0").getFirst();
     for (int disk = 0; disk < 6; disk++)
-      pool.corrupt("/d" + disk, shard, 4096 + disk / 2 * UnitBuffer.BYTES);
+      pool.corrupt("/d" + disk, shard, 4096 + disk / 2 * StripeUnitBuffer.BYTES);
     assertThat(pool.pool.verify("image", FAST).shards())
         .allMatch(checked ->
-            checked.state() == ObjectCheckReport.State.CORRUPT
+            checked.state() == PoolFileCheckReport.ShardState.CORRUPT
                 && checked.detail().contains("expected"));
 
     assertContent("image", image);
 
     assertThat(pool.pool.verify("image", FAST).shards())
-        .allMatch(checked -> checked.state() == ObjectCheckReport.State.OK);
+        .allMatch(checked -> checked.state() == PoolFileCheckReport.ShardState.OK);
     assertThat(pool.pool.info().disks())
         .allMatch(disk -> disk.state() == PoolInfo.DiskState.SUSPECT);
   }
@@ -291,14 +291,15 @@ class PoolFaultsIT {
     pool.write("image", MIB);
     List<Integer> before =
         pool.pool.verify("image", FAST).shards().stream()
-            .map(ObjectCheckReport.Shard::crc32c)
+            .map(PoolFileCheckReport.Shard::crc32c)
             .toList();
     pool.corrupt("/d0", pool.shards("/d0").getFirst(), 4096);
 
-    List<ObjectCheckReport.Shard> repaired = pool.pool.repair("image", FAST).shards();
+    List<PoolFileCheckReport.Shard> repaired = pool.pool.repair("image", FAST).shards();
 
-    assertThat(repaired).anyMatch(shard -> shard.state() == ObjectCheckReport.State.REPAIRED);
-    assertThat(repaired).map(ObjectCheckReport.Shard::crc32c).isEqualTo(before);
+    assertThat(repaired)
+        .anyMatch(shard -> shard.state() == PoolFileCheckReport.ShardState.REPAIRED);
+    assertThat(repaired).map(PoolFileCheckReport.Shard::crc32c).isEqualTo(before);
   }
 
   @Test
@@ -372,7 +373,7 @@ class PoolFaultsIT {
     assertThatThrownBy(() -> pool.root.read("image")).hasMessageContaining("pool:/image");
     pool.restart().await("the report", info -> info.repair().lostPaths().equals(List.of("image")));
 
-    overwrite("image", image, 0, 4 * UnitBuffer.BYTES);
+    overwrite("image", image, 0, 4 * StripeUnitBuffer.BYTES);
     pool.awaitHealthy();
     assertContent("image", image);
   }
@@ -404,7 +405,7 @@ class PoolFaultsIT {
     addDisk("/spare");
     pool.unplug("/d4");
     assertThat(pool.pool.info().repair().waitingFiles()).isEqualTo(1);
-    pool.pool.repairNow();
+    pool.pool.expediteRepair();
     pool.await("the rebuild", info -> pool.disk("/d4").shards() == 0);
     pool.pool.failDisk("/d4", Pool.DataLossPolicy.REFUSED);
     pool.awaitHealthy();
@@ -529,7 +530,7 @@ class PoolFaultsIT {
     pool.pool.failDisk("/d0", Pool.DataLossPolicy.REFUSED);
     addDisk("/d0");
     pool.awaitHealthy();
-    assertThat(pool.scrub().readBytes()).isEqualTo(6 * UnitBuffer.BYTES);
+    assertThat(pool.scrub().readBytes()).isEqualTo(6 * StripeUnitBuffer.BYTES);
   }
 
   @Test

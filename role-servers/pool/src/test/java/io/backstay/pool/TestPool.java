@@ -39,7 +39,7 @@ public final class TestPool implements AutoCloseable {
 
   public final MemoryPoolMounts mounts = new MemoryPoolMounts();
   final AtomicInteger halts = new AtomicInteger();
-  public final Pool.Settings settings;
+  public final Pool.Definition definition;
 
   MemoryDisk own = new MemoryDisk();
   Pool pool;
@@ -54,13 +54,13 @@ public final class TestPool implements AutoCloseable {
     List<String> paths = IntStream.range(0, disks).mapToObj(i -> "/d" + i).toList();
     // A small disk has a small reserve, which takes little memory.
     for (String path : paths) mounts.mount(path).capacity(256 * MIB);
-    this.settings = new Pool.Settings("group/a0", ErasureScheme.parse(scheme), paths);
+    this.definition = new Pool.Definition("group/a0", ErasureScheme.parse(scheme), paths);
   }
 
   public static TestPool create(String scheme, int disks) {
     TestPool pool = new TestPool(scheme, disks);
     try {
-      Pool.create(pool.settings, pool.mounts, Env.system());
+      Pool.create(pool.definition, pool.mounts, Env.system());
       return pool.open();
     } catch (IOException | BackstayException e) {
       throw new AssertionError(e);
@@ -69,8 +69,8 @@ public final class TestPool implements AutoCloseable {
 
   /** Opens the pool on copies of some of its disks, as on another host. */
   public TestPool openOnCopies(Map<String, MemoryDisk> copies) throws IOException {
-    TestPool other = new TestPool(settings.scheme().toString(), settings.paths().size());
-    settings.paths().forEach(other.mounts::unplug);
+    TestPool other = new TestPool(definition.scheme().toString(), definition.paths().size());
+    definition.paths().forEach(other.mounts::unplug);
     copies.forEach(other.mounts::mount);
     return other.open();
   }
@@ -78,8 +78,8 @@ public final class TestPool implements AutoCloseable {
   /** Starts the pool without waiting for its disks. */
   TestPool start() throws IOException {
     time = new KillableEnv(new FastEnv());
-    JavaErasureCode code = new JavaErasureCode(settings.scheme());
-    pool = Pool.start(settings, own.directory("/a0"), mounts, code, time, halts::incrementAndGet);
+    JavaErasureCode code = new JavaErasureCode(definition.scheme());
+    pool = Pool.start(definition, own.directory("/a0"), mounts, code, time, halts::incrementAndGet);
     return this;
   }
 

@@ -16,8 +16,8 @@ import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.LogRecord;
 import io.backstay.wlog.MalformedLogException;
 import io.backstay.wlog.PackHeader;
+import io.backstay.wlog.PackHeaderReader;
 import io.backstay.wlog.PackReadResult;
-import io.backstay.wlog.PackReader;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -72,14 +72,15 @@ final class IntervalConverter {
   ConvertedDiff convert(LogInterval interval, ConversionBuffers memory) throws IOException {
     try (SpillFiles runs = new SpillFiles()) {
       DiffBuilder builder = new DiffBuilder();
-      PackReader packs =
-          new PackReader(LogLayout.LOG_BLOCK, interval.salt(), PackReader.PaddingMode.FILLED);
+      PackHeaderReader packs =
+          new PackHeaderReader(
+              LogLayout.LOG_BLOCK, interval.salt(), PackHeaderReader.PaddingMode.FILLED);
       for (long lsid = interval.begin().lsid(); lsid < interval.end().lsid(); ) {
         PackHeader pack = pack(interval, packs, lsid);
         ByteBuffer data = blocks(interval, lsid + 1, pack.dataBlocks());
         for (LogRecord log : pack.records()) verifyChecksums(interval, pack, log, data);
         builder.add(pack, data);
-        if (builder.size() > extentsMax) spill(interval, memory, builder, runs);
+        if (builder.extentCount() > extentsMax) spill(interval, memory, builder, runs);
         lsid = pack.nextLsid();
       }
       if (runs.isEmpty()) return write(interval, memory, builder::writeTo);
@@ -142,7 +143,7 @@ final class IntervalConverter {
         writer.checksums());
   }
 
-  private static PackHeader pack(LogInterval interval, PackReader packs, long lsid)
+  private static PackHeader pack(LogInterval interval, PackHeaderReader packs, long lsid)
       throws MalformedLogException {
     PackReadResult reading = packs.read(blocks(interval, lsid, 1), lsid);
     if (!(reading instanceof PackReadResult.Pack(PackHeader pack)))

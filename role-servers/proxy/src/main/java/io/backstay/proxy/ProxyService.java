@@ -12,12 +12,12 @@ import io.backstay.server.RoleService;
 import io.backstay.server.ServerContext;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
+import io.backstay.wire.CrashStatus;
 import io.backstay.wire.FindNewestCut;
 import io.backstay.wire.Message;
 import io.backstay.wire.NewestCut;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
-import io.backstay.wire.StabilityInfo;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.util.List;
@@ -50,7 +50,7 @@ public final class ProxyService implements RoleService {
     this.context = context;
     this.store =
         new VolumeMetadataStore<>(
-            context.directory(), ProxyVolumeMetadata.class, ProxyVolumeMetadata::unknown);
+            context.directory(), ProxyVolumeMetadata.class, ProxyVolumeMetadata::empty);
     this.authoriser =
         new CommandAuthoriser(context.servers(), volume -> store.get(volume).record());
     this.volumes = new ProxyVolumeRegistry(context, store);
@@ -79,7 +79,7 @@ public final class ProxyService implements RoleService {
   }
 
   @Override
-  public List<StabilityInfo.DelayedWork> delayedWork() {
+  public List<CrashStatus.DelayedWork> delayedWork() {
     return context.crashLoopBreaker().delayedWork();
   }
 
@@ -130,7 +130,7 @@ public final class ProxyService implements RoleService {
         operations.runningKinds(volume.volume()).stream().map(kind -> kind.externalName()).toList(),
         List.of(),
         Optional.empty(),
-        volumes.find(volume.volume()).map(VolumeForwarder::info),
+        volumes.find(volume.volume()).map(VolumeForwarder::spoolInfo),
         Optional.empty());
   }
 

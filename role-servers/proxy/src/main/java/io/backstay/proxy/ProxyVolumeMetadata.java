@@ -47,7 +47,7 @@ public record ProxyVolumeMetadata(
           "volume %s is in state %s with record %s".formatted(volume, state, record));
   }
 
-  static ProxyVolumeMetadata unknown(String volume) {
+  static ProxyVolumeMetadata empty(String volume) {
     return new ProxyVolumeMetadata(
         volume, State.CLEAR, Optional.empty(), Optional.empty(), OperationLedger.EMPTY);
   }

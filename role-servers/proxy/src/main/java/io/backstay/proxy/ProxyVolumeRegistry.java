@@ -99,7 +99,7 @@ final class ProxyVolumeRegistry {
         directory.sync();
         known =
             new VolumeForwarder(
-                name, context, store, Spool.open(name, spool, context.env()), disk());
+                name, context, store, Spool.open(name, spool, context.env()), spoolDisk());
         open.put(name, known);
       }
       known.refreshSenders();
@@ -122,8 +122,8 @@ final class ProxyVolumeRegistry {
   }
 
   /** The disk that holds the spools of all volumes, including volumes added later. */
-  SpoolDisk disk() {
-    return new SpoolDisk(context.directory(), open.values());
+  SpoolDiskUsage spoolDisk() {
+    return new SpoolDiskUsage(context.directory(), open.values());
   }
 
   List<VolumeForwarder> all() {

@@ -53,14 +53,14 @@ final class Spool {
 
   private final DiffIdSet diffs;
   private final DiffIdSet unwanted = new DiffIdSet();
-  private final Map<String, Recipient> recipients = new TreeMap<>();
+  private final Map<String, ArchiveQueue> recipients = new TreeMap<>();
   private final Set<String> laggingArchives = new TreeSet<>();
   private final LinkedHashMap<DiffId, SpooledDiff> recent = new LinkedHashMap<>(16, 0.75f, true);
   private final AtomicInteger lostCount = new AtomicInteger();
   private long bytes;
   private long removedBytes;
 
-  private final class Recipient {
+  private final class ArchiveQueue {
     final WakeSignal arrivalSignal = time.newSignal();
 
     /** The diffs that the archive no longer needs from this proxy. */
@@ -106,8 +106,8 @@ final class Spool {
     return spool;
   }
 
-  private Recipient recipient(String archive) {
-    return recipients.computeIfAbsent(archive, _ -> new Recipient());
+  private ArchiveQueue recipient(String archive) {
+    return recipients.computeIfAbsent(archive, _ -> new ArchiveQueue());
   }
 
   SpoolFiles files() {
@@ -116,7 +116,7 @@ final class Spool {
 
   /** Stores a diff. Syncs the data first, then the sidecar, then the wdiff's name. */
   void add(ConvertedDiff converted) throws IOException {
-    converted.draft().sync();
+    converted.draft().finishAndFlush();
     try (var _ = changeLock.acquire()) {
       files.publish(converted);
       signalArrival(SpooledDiff.of(converted.sidecar()));
@@ -127,7 +127,7 @@ final class Spool {
     try (var _ = lock.acquire()) {
       if (diffs.add(diff.id())) bytes += diff.fileBytes();
       cache(diff);
-      recipients.values().forEach(recipient -> recipient.arrivalSignal.signal());
+      recipients.values().forEach(archiveQueue -> archiveQueue.arrivalSignal.signal());
     }
   }
 
@@ -180,8 +180,8 @@ final class Spool {
 
   Optional<DiffId> nextToSend(String archive) {
     try (var _ = lock.acquire()) {
-      Recipient recipient = recipient(archive);
-      return recipient.oldestMissing().or(() -> recipient.pending().first());
+      ArchiveQueue archiveQueue = recipient(archive);
+      return archiveQueue.oldestMissing().or(() -> archiveQueue.pending().first());
     }
   }
 
@@ -190,7 +190,7 @@ final class Spool {
    * bookmark, the archive may lack other diffs too, for example because its disk was rolled back.
    * In that case, diffs before the bookmark are no longer deferred.
    */
-  void markMissing(String archive, DiffId id) {
+  void markMissingAtArchive(String archive, DiffId id) {
     try (var _ = lock.acquire()) {
       DiffIdSet bookmarked = recipient(archive).bookmarked;
       if (bookmarked.contains(id)) bookmarked.clear();
@@ -208,11 +208,11 @@ final class Spool {
   Backlog backlog(String archive) {
     Optional<Instant> oldest = locked(() -> recipient(archive).oldestMissing()).flatMap(this::time);
     try (var _ = lock.acquire()) {
-      Recipient recipient = recipient(archive);
-      int wanted = recipient.pending().size();
+      ArchiveQueue archiveQueue = recipient(archive);
+      int wanted = archiveQueue.pending().size();
       return wanted == 0
           ? new Backlog(0, 0, Optional.empty())
-          : new Backlog(wanted, Math.max(0, bytes - recipient.settledBytes), oldest);
+          : new Backlog(wanted, Math.max(0, bytes - archiveQueue.settledBytes), oldest);
     }
   }
 
@@ -279,8 +279,8 @@ final class Spool {
     try (var _ = lock.acquire()) {
       DiffId id = diff.id();
       if (!diffs.contains(id)) return Disposition.KEEP;
-      Recipient recipient = recipient(archive);
-      if (recipient.settled.add(id)) recipient.settledBytes += diff.fileBytes();
+      ArchiveQueue archiveQueue = recipient(archive);
+      if (archiveQueue.settled.add(id)) archiveQueue.settledBytes += diff.fileBytes();
       Set<String> missing = new TreeSet<>(archives);
       missing.addAll(diff.archives());
       missing.removeIf(candidate -> recipient(candidate).settled.contains(id));
@@ -293,11 +293,11 @@ final class Spool {
   /** The archive's new bookmark, if it is time to write one. */
   private Optional<DiffId> dueBookmark(String archive, DiffId acknowledged) {
     try (var _ = lock.acquire()) {
-      Recipient recipient = recipient(archive);
-      if (recipient.bookmarked.contains(acknowledged)
-          || ++recipient.sinceBookmark < BOOKMARK_INTERVAL) return Optional.empty();
-      recipient.sinceBookmark = 0;
-      return recipient.oldestMissing().or(() -> Optional.of(acknowledged));
+      ArchiveQueue archiveQueue = recipient(archive);
+      if (archiveQueue.bookmarked.contains(acknowledged)
+          || ++archiveQueue.sinceBookmark < BOOKMARK_INTERVAL) return Optional.empty();
+      archiveQueue.sinceBookmark = 0;
+      return archiveQueue.oldestMissing().or(() -> Optional.of(acknowledged));
     }
   }
 
@@ -324,9 +324,9 @@ final class Spool {
       diffs.remove(id);
       recent.remove(id);
       unwanted.remove(id);
-      for (Recipient recipient : recipients.values()) {
-        recipient.requeue(id, fileBytes);
-        recipient.bookmarked.remove(id);
+      for (ArchiveQueue archiveQueue : recipients.values()) {
+        archiveQueue.requeue(id, fileBytes);
+        archiveQueue.bookmarked.remove(id);
       }
       // A damaged file's size may be wrong, so reset the total when the spool is empty.
       long gone = diffs.isEmpty() ? bytes : Math.min(bytes, fileBytes);
@@ -334,7 +334,7 @@ final class Spool {
       removedBytes += gone;
       if (!diffs.isEmpty()) return;
       laggingArchives.clear();
-      recipients.values().forEach(recipient -> recipient.sinceBookmark = 0);
+      recipients.values().forEach(archiveQueue -> archiveQueue.sinceBookmark = 0);
     }
     files.deleteBookmarks();
   }

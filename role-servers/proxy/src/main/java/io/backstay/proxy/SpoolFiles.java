@@ -204,7 +204,8 @@ final class SpoolFiles {
       for (long at = 0; at < sidecar.fileBytes(); at += Payload.CHECKSUM_BLOCK) {
         int length = (int) Math.min(Payload.CHECKSUM_BLOCK, sidecar.fileBytes() - at);
         device.read(at, block.clear().limit(length));
-        if (Payload.checksumsOf(block.flip())[0] != sidecar.checksum((int) (at / block.capacity())))
+        if (Payload.checksumsOf(block.flip())[0]
+            != sidecar.blockChecksum((int) (at / block.capacity())))
           return Optional.of("checksum mismatch at byte " + at);
       }
       return Optional.empty();

@@ -75,7 +75,11 @@ final class SpoolMetrics {
   }
 
   private static double secondsToFull(ProxyVolumeRegistry volumes) {
-    return volumes.disk().secondsToFull().map(Long::doubleValue).orElse(Double.POSITIVE_INFINITY);
+    return volumes
+        .spoolDisk()
+        .secondsToFull()
+        .map(Long::doubleValue)
+        .orElse(Double.POSITIVE_INFINITY);
   }
 
   /** Clamped to zero, because the clocks of two hosts may differ slightly. */

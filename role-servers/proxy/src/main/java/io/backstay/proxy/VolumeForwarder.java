@@ -33,7 +33,7 @@ final class VolumeForwarder {
   private final VolumeMetadataStore<ProxyVolumeMetadata> store;
   private final ServerContext context;
   private final Spool spool;
-  private final SpoolDisk disk;
+  private final SpoolDiskUsage disk;
   private final FillForecast forecast = new FillForecast();
   private final WakeSignal progressSignal;
   private final CloseableLock lock = new CloseableLock();
@@ -69,7 +69,7 @@ final class VolumeForwarder {
       ServerContext context,
       VolumeMetadataStore<ProxyVolumeMetadata> store,
       Spool spool,
-      SpoolDisk disk) {
+      SpoolDiskUsage disk) {
     this.disk = disk;
     this.name = name;
     this.context = context;
@@ -252,7 +252,7 @@ final class VolumeForwarder {
     receivingSessions.remove(session);
   }
 
-  Reply.SpoolInfo info() {
+  Reply.SpoolInfo spoolInfo() {
     // Read receivingSessions before the spool: a transfer leaves that set only after its diffs are
     // spooled.
     Optional<Integer> now = receivingSessions.stream().findFirst();
@@ -267,6 +267,6 @@ final class VolumeForwarder {
   }
 
   List<Reply.DeliveryInfo> deliveries() {
-    return allSenders().stream().map(WdiffSender::info).toList();
+    return allSenders().stream().map(WdiffSender::deliveryInfo).toList();
   }
 }

@@ -181,7 +181,7 @@ final class WdiffSender implements Runnable {
           transfer.offer(
               volume.spool().files().sidecar(diff.id()),
               () -> {
-                volume.spool().markMissing(archive, diff.id());
+                volume.spool().markMissingAtArchive(archive, diff.id());
                 return volume.spool().files().open(diff);
               });
     } catch (ChannelClosedException e) {
@@ -312,7 +312,7 @@ final class WdiffSender implements Runnable {
     thread.join();
   }
 
-  Reply.DeliveryInfo info() {
+  Reply.DeliveryInfo deliveryInfo() {
     Spool.Backlog backlog = volume.spool().backlog(archive);
     return new Reply.DeliveryInfo(
         archive, backlog.diffs(), backlog.bytes(), backlog.oldest(), failingSince, error);

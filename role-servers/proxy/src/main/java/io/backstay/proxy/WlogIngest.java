@@ -231,13 +231,14 @@ final class WlogIngest {
 
   // ---- error handling for both threads
 
-  private interface Step {
+  private interface StageAction {
     void run() throws BackstayException, IOException, InterruptedException;
   }
 
-  private void runOrAbort(LogInterval interval, Step step) throws InterruptedException {
+  private void runOrAbort(LogInterval interval, StageAction stageAction)
+      throws InterruptedException {
     try {
-      step.run();
+      stageAction.run();
     } catch (NoSpaceException e) {
       abort(
           ErrorInfo.of(ErrorCode.NO_SPACE, "the proxy has no space left")

@@ -172,7 +172,7 @@ class SpoolTest {
     assertThat(deliverAll(spool, "a1")).isEqualTo(BACKLOG);
     assertThat(spool.count()).isEqualTo(BACKLOG);
     assertThat(spool.archivedUpTo(1, BACKLOG)).isZero();
-    spool.markMissing("a0", new DiffId(1, 1));
+    spool.markMissingAtArchive("a0", new DiffId(1, 1));
     assertThat(spool.nextToSend("a0")).contains(new DiffId(1, 1));
     assertThat(deliverAll(spool, "a0")).isEqualTo(BACKLOG);
     assertThat(directory().list()).isEmpty();
@@ -228,7 +228,7 @@ class SpoolTest {
   private Set<String> withoutSidecar() throws IOException {
     List<String> names = directory().list();
     Set<String> wdiffs = new HashSet<>();
-    for (String name : names) Diff.parse(name).ifPresent(diff -> wdiffs.add(diff.gids()));
+    for (String name : names) Diff.parse(name).ifPresent(diff -> wdiffs.add(diff.formatGids()));
     for (String name : names) DiffSidecar.parseGids(name).ifPresent(wdiffs::remove);
     return wdiffs;
   }

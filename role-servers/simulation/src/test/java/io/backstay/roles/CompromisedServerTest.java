@@ -123,7 +123,8 @@ class CompromisedServerTest {
     add("add", InMemoryGroup.addWork(RECORD));
     assertThat(answerTo(diff(1, 1, 2))).isInstanceOf(Message.WdiffVerdict.class);
     VolumeRecord next =
-        RECORD.withSettings(RECORD.log().orElseThrow(), ShippingSettings.defaults(List.of("p1")));
+        RECORD.withLogSettings(
+            RECORD.log().orElseThrow(), ShippingSettings.defaults(List.of("p1")));
     add("set", InMemoryGroup.setVolumeWork(next));
     assertRefused(answerTo(diff(1, 2, 3)), ErrorCode.NOT_AUTHORISED);
   }

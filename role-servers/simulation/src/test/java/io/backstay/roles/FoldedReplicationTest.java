@@ -99,7 +99,7 @@ class FoldedReplicationTest extends ReplicationFixture {
     cuts(3);
     applyRecord(record.withReplica("a1"));
     LoggedVolumeFixture.await(() -> spooledDiffs() == 0);
-    applyRecord(record.withArchive("a1"));
+    applyRecord(record.withAddedArchive("a1"));
     group.otherArchive.start();
     cuts(2);
     LoggedVolumeFixture.await(() -> spooledDiffs() == 0);

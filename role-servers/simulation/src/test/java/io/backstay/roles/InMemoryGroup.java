@@ -15,8 +15,8 @@ import io.backstay.model.OperationKind;
 import io.backstay.model.OperationReport;
 import io.backstay.model.PathPermission;
 import io.backstay.model.Point;
-import io.backstay.model.RemovalDecision;
-import io.backstay.model.RemovalSummary;
+import io.backstay.model.PointRemovalDecision;
+import io.backstay.model.PointRemovalPreview;
 import io.backstay.model.RequestingRun;
 import io.backstay.model.Reservation;
 import io.backstay.model.RetentionPolicy;
@@ -410,11 +410,11 @@ final class InMemoryGroup implements AfterEachCallback {
   }
 
   /** The decision for each point in the rows of a plan. */
-  List<RemovalDecision> decisions(Reply plan) throws Exception {
-    List<RemovalDecision> decisions = new ArrayList<>();
-    for (RemovalSummary.Row row : ((Reply.RemovalDecisionList) plan).summary().rows())
+  List<PointRemovalDecision> decisions(Reply plan) throws Exception {
+    List<PointRemovalDecision> decisions = new ArrayList<>();
+    for (PointRemovalPreview.Row row : ((Reply.RemovalDecisionList) plan).summary().rows())
       for (Point point : points())
-        if (row.covers(point.gid())) decisions.add(RemovalDecision.of(point, row.reasons()));
+        if (row.covers(point.gid())) decisions.add(PointRemovalDecision.of(point, row.reasons()));
     return decisions;
   }
 

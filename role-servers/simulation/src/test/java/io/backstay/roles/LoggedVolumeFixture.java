@@ -210,7 +210,7 @@ final class LoggedVolumeFixture {
   }
 
   private interface ExportCall {
-    int call(Export.Callback callback);
+    int call(Export.ReplyCallback callback);
   }
 
   private static void done(ExportCall exportCall) throws Exception {

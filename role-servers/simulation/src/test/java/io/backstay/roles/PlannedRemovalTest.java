@@ -10,7 +10,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
-import io.backstay.model.RemovalDecision;
+import io.backstay.model.PointRemovalDecision;
 import io.backstay.model.ShippingSettings;
 import io.backstay.model.Work;
 import io.backstay.wire.Command;
@@ -58,7 +58,7 @@ class PlannedRemovalTest {
     group.killAll();
   }
 
-  private List<RemovalDecision> plan(Work work) throws Exception {
+  private List<PointRemovalDecision> plan(Work work) throws Exception {
     Reply reply = group.archive.service.handle(WORKER, new Command.PlanRemoval("vol0", work, 0));
     return group.decisions(reply);
   }
@@ -72,10 +72,10 @@ class PlannedRemovalTest {
     assertThat(group.archive.await("run/it").state()).isEqualTo(OperationReport.State.DONE);
   }
 
-  private static List<Long> going(List<RemovalDecision> dispositions) {
+  private static List<Long> going(List<PointRemovalDecision> dispositions) {
     return dispositions.stream()
         .filter(disposition -> !disposition.isRetained())
-        .map(RemovalDecision::gid)
+        .map(PointRemovalDecision::gid)
         .toList();
   }
 
@@ -86,7 +86,7 @@ class PlannedRemovalTest {
         WORKER, new Command.TakeHold("export/1", "vol0", plain.get(1), Duration.ofHours(1)));
     String target = "0-" + LAST;
     Work merge = new Work.Merge(0, LAST, Optional.of(InMemoryGroup.grant("merge", target, "n1")));
-    List<RemovalDecision> dispositions = plan(merge);
+    List<PointRemovalDecision> dispositions = plan(merge);
     assertThat(gids()).isEqualTo(before);
     assertThat(going(dispositions))
         .contains(plain.get(0), plain.get(2))
@@ -94,7 +94,7 @@ class PlannedRemovalTest {
     assertThat(dispositions)
         .filteredOn(disposition -> disposition.gid() == plain.get(1))
         .singleElement()
-        .extracting(RemovalDecision::reasons)
+        .extracting(PointRemovalDecision::reasons)
         .isEqualTo(List.of("held"));
     assertThat(dispositions)
         .anyMatch(disposition -> disposition.reasons().equals(List.of("snapshot 's2'")));
@@ -112,7 +112,7 @@ class PlannedRemovalTest {
     Work apply =
         new Work.Apply(
             oldest, Optional.of(InMemoryGroup.grant("apply", Long.toString(oldest), "n1")));
-    List<RemovalDecision> dispositions = plan(apply);
+    List<PointRemovalDecision> dispositions = plan(apply);
     assertThat(gids()).isEqualTo(before);
     assertThat(dispositions.getLast().gid()).isEqualTo(oldest);
     assertThat(going(dispositions)).isNotEmpty().doesNotContain(oldest);

@@ -201,7 +201,7 @@ final class ProxyBacklogBenchmark {
         if (!known.get(gid)) {
           channel.send(Frame.of(new Message.WdiffVerdict(1, gid, Verdict.ACCEPT, "")));
           try (Payload payload = channel.receive().payload()) {
-            known.set(gid, payload.checksums()[0] == sidecar.checksum(0));
+            known.set(gid, payload.checksums()[0] == sidecar.blockChecksum(0));
           }
         }
         channel.send(Frame.of(new Message.WdiffVerdict(1, gid, Verdict.HAVE_IT, "")));

@@ -83,7 +83,7 @@ abstract class ReplicationFixture {
   /** Both archives get the log (rule R5). */
   void synchronize() throws Exception {
     runReplication();
-    applyRecord(record.withArchive("a1"));
+    applyRecord(record.withAddedArchive("a1"));
     takeSnapshots(1);
     runReplication();
   }

@@ -107,7 +107,7 @@ class ReplicationIT extends ReplicationFixture {
   void theStorageLearnsFromTheCatalogWhichArchivesGetTheLog() throws Exception {
     setUp();
     runReplication();
-    record = record.withArchive("a1");
+    record = record.withAddedArchive("a1");
     group.record = Optional.of(record);
     LoggedVolumeFixture.await(() -> recordVersion(group.storage) == record.version());
     takeSnapshots(2);
@@ -208,7 +208,7 @@ class ReplicationIT extends ReplicationFixture {
   @Test
   void aReplicationIsDoneIfTheOtherArchiveGotALaterPointMeanwhile() throws Exception {
     setUp();
-    applyRecord(record.withArchive("a1"));
+    applyRecord(record.withAddedArchive("a1"));
     group.otherArchive.kill();
     long wanted = source.newestGid();
     group.archive.start("early", 0, RecordFixtures.replicate("a1", 0));
@@ -385,7 +385,7 @@ class ReplicationIT extends ReplicationFixture {
   @Test
   void anArchiveThatCannotUseDiffsSoonGetsTheNewestPoint() throws Exception {
     setUp();
-    applyRecord(record.withArchive("a1"));
+    applyRecord(record.withAddedArchive("a1"));
     takeSnapshots(10);
     LoggedVolumeFixture.await(() -> spooledDiffs() == 0);
     group.proxy.kill();

@@ -9,7 +9,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
-import io.backstay.model.RemovalDecision;
+import io.backstay.model.PointRemovalDecision;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.SharedRetention;
 import io.backstay.model.ShippingSettings;
@@ -75,13 +75,13 @@ class RetainTest {
     source.awaitPoint(source.newestGid());
     long first = gids().getFirst();
     keepLastTwo();
-    List<RemovalDecision> dispositions = planned();
+    List<PointRemovalDecision> dispositions = planned();
     WorkResult.Retained retained = (WorkResult.Retained) done("retain", new Work.Retain());
     assertThat(retained.removed()).isPositive();
     List<Long> staying =
         dispositions.stream()
-            .filter(RemovalDecision::isRetained)
-            .map(RemovalDecision::gid)
+            .filter(PointRemovalDecision::isRetained)
+            .map(PointRemovalDecision::gid)
             .toList();
     assertThat(gids()).contains(first).containsExactlyElementsOf(staying);
     for (long gid : gids()) if (source.history.containsKey(gid)) source.assertRestored(gid);
@@ -90,7 +90,7 @@ class RetainTest {
     assertThat(((WorkResult.Retained) done("again", new Work.Retain())).removed()).isZero();
   }
 
-  private List<RemovalDecision> planned() throws Exception {
+  private List<PointRemovalDecision> planned() throws Exception {
     Reply reply =
         group.archive.service.handle(InMemoryGroup.WORKER, Command.PlanRetention.of("vol0"));
     return group.decisions(reply);
@@ -213,7 +213,7 @@ class RetainTest {
     set("long", LAST_HUNDRED);
     keepLastTwo();
     assertThat(planned())
-        .allMatch(RemovalDecision::isRetained)
+        .allMatch(PointRemovalDecision::isRetained)
         .anyMatch(disposition ->
             disposition.reasons().getFirst().startsWith("the previous policy, until "));
     done("retain", new Work.Retain());
@@ -249,7 +249,7 @@ class RetainTest {
     Command plan = new Command.PlanRetention("vol0", Optional.empty(), Optional.of(LAST_TWO), 0);
     assertThat(group.decisions(group.archive.service.handle(InMemoryGroup.WORKER, plan)))
         .hasSize(5)
-        .allMatch(RemovalDecision::isRetained);
+        .allMatch(PointRemovalDecision::isRetained);
     done("short", retaining("*", LAST_TWO));
     assertThat(gids()).hasSize(5);
     keepLastTwo();

@@ -86,7 +86,7 @@ class ScrubIT extends ReplicationFixture {
       if (name.endsWith(".wdiff")
           && (largest.isEmpty() || diffs.sizeBytes(name) > diffs.sizeBytes(largest)))
         largest = name;
-    Optional<String> gids = Diff.parse(largest).map(Diff::gids);
+    Optional<String> gids = Diff.parse(largest).map(Diff::formatGids);
     for (String name : diffs.list())
       if (sidecar && DiffSidecar.parseGids(name).equals(gids)) return VOLUME + "diffs/" + name;
     return VOLUME + "diffs/" + largest;

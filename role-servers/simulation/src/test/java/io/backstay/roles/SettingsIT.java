@@ -274,7 +274,7 @@ class SettingsIT {
     VolumeRecord record = source.record(version, bytes, ShippingSettings.defaults(List.of("p0")));
     WriteLogConfig log = record.log().orElseThrow();
     return record
-        .withSettings(log.withOptions(log.onFull(), seconds), record.shipping().orElseThrow())
+        .withLogSettings(log.withOptions(log.onFull(), seconds), record.shipping().orElseThrow())
         .withVersion(version);
   }
 }

@@ -79,11 +79,11 @@ class StaleVolumeDetectorTest {
     GroupHistory original = new GroupHistory("00000001", List.of());
     GroupHistory rehearsal = original.fork(5, new Random(1));
     VolumeRecord rehearsed =
-        InMemoryGroup.record(SIZE).withVersion(1L << 40).withHistory(rehearsal);
+        InMemoryGroup.record(SIZE).withVersion(1L << 40).withGroupHistory(rehearsal);
     group.archive.start("set", 3, InMemoryGroup.setVolumeWork(rehearsed));
     group.archive.await("set");
 
-    VolumeRecord record = InMemoryGroup.record(SIZE).withHistory(original);
+    VolumeRecord record = InMemoryGroup.record(SIZE).withGroupHistory(original);
     CatalogView view =
         RecordFixtures.catalogView(
             new CatalogVersion(original, 9),

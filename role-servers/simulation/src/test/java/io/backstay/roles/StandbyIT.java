@@ -164,7 +164,7 @@ class StandbyIT {
     source.write(20);
     source.snapshot("run/meanwhile");
     source.awaitPoint(source.newestGid());
-    goBy(record.withTarget("s1"), group.otherStorage);
+    goBy(record.withTargetStorage("s1"), group.otherStorage);
     source.write(20);
     snapshotAtTheOther("after");
     LoggedVolumeFixture.await(() -> !info(group.storage).log().orElseThrow().protectedNow());
@@ -182,7 +182,7 @@ class StandbyIT {
     group.storage.kill();
     source.storages = List.of(group.otherStorage);
     succeed();
-    goBy(record.withTarget("s1"), group.otherStorage);
+    goBy(record.withTargetStorage("s1"), group.otherStorage);
     source.write(20);
     snapshotAtTheOther("alone");
     List<Long> old = gidsOfTheOldTarget();
@@ -204,7 +204,7 @@ class StandbyIT {
         OPERATOR, new Command.ResetVolume("vol0", info(group.storage).log().get().session()));
     var backup = new Work.HashBackup("a0", group.archive.address, 0);
     source.awaitPoint(((WorkResult.BackedUp) done(group.storage, backup)).gid());
-    goBy(record.withTarget("s1"), group.otherStorage);
+    goBy(record.withTargetStorage("s1"), group.otherStorage);
     source.awaitPoint(((WorkResult.BackedUp) done(group.otherStorage, backup)).gid());
     source.write(20);
     snapshotAtTheOther("after");

@@ -266,7 +266,7 @@ class ThinVolumeTest {
     }
   }
 
-  private static void await(ToIntFunction<Export.Callback> request) throws Exception {
+  private static void await(ToIntFunction<Export.ReplyCallback> request) throws Exception {
     CompletableFuture<Integer> later = new CompletableFuture<>();
     int now = request.applyAsInt(later::complete);
     assertThat(now == Export.DEFERRED ? later.get() : now).isEqualTo(Export.DONE);

@@ -17,7 +17,7 @@ import io.backstay.platform.Env;
 import io.backstay.proxy.ProxyService;
 import io.backstay.server.FixedGroupKeys;
 import io.backstay.server.GroupDialer;
-import io.backstay.server.GroupVerifier;
+import io.backstay.server.GroupSignatureVerifier;
 import io.backstay.server.HelloHandshake;
 import io.backstay.server.PathClaimRegistry;
 import io.backstay.server.RemoteServerClient;
@@ -214,7 +214,8 @@ public final class SimulatedGroup {
             new HelloHandshake(FixedGroupKeys.GROUP, name, "simulation", incarnation.env())),
         remoteClient(server.self(), incarnation),
         keys.recordVerifier(),
-        new GroupVerifier(keys.signatureVerifier(), name, server.host().name(), incarnation.env()),
+        new GroupSignatureVerifier(
+            keys.signatureVerifier(), name, server.host().name(), incarnation.env()),
         new PathClaimRegistry(
             incarnation.mount().directory("/machine"),
             incarnation.mount().devices(),

@@ -123,7 +123,7 @@ public final class SimulatedPool {
 
   private void create(Env env) throws IOException {
     try {
-      Pool.create(Pool.Settings.of(config(), FixedGroupKeys.GROUP, server.name()), mounts, env);
+      Pool.create(Pool.Definition.of(config(), FixedGroupKeys.GROUP, server.name()), mounts, env);
       created = true;
     } catch (BackstayException e) {
       throw new AssertionError(e);

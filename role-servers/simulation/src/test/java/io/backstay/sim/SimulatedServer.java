@@ -7,10 +7,10 @@ import io.backstay.server.ConnectionAcceptor;
 import io.backstay.server.FixedGroupKeys;
 import io.backstay.server.HelloHandshake;
 import io.backstay.server.RoleService;
+import io.backstay.wire.CrashStatus;
 import io.backstay.wire.Network;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
-import io.backstay.wire.StabilityInfo;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
@@ -149,7 +149,7 @@ public final class SimulatedServer {
         Optional.empty(),
         Optional.empty(),
         List.of(),
-        StabilityInfo.UNKNOWN,
+        CrashStatus.UNKNOWN,
         Optional.empty());
   }
 

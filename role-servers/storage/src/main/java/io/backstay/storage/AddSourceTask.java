@@ -43,7 +43,7 @@ final class AddSourceTask implements OperationTask<StorageVolumeMetadata, Work.A
     this.logged = logged;
   }
 
-  static boolean isSame(StorageVolumeMetadata before, Work.AddVolume add) {
+  static boolean hasSameRecord(StorageVolumeMetadata before, Work.AddVolume add) {
     return before.signed().isPresent()
         && before.signed().get().content().equals(add.record().content());
   }
@@ -53,7 +53,7 @@ final class AddSourceTask implements OperationTask<StorageVolumeMetadata, Work.A
       StorageVolumeMetadata before, Command.StartOperation start, Work.AddVolume add)
       throws BackstayException, IOException {
     VolumeRecord record = context.recordVerifier().verify(add.record());
-    record.requireActive();
+    record.requireNotRetired();
     String volume = start.volume();
     if (!record.volume().equals(volume)) {
       throw ErrorCode.BAD_INPUT
@@ -99,8 +99,8 @@ final class AddSourceTask implements OperationTask<StorageVolumeMetadata, Work.A
     }
   }
 
-  private ManagedFiles managedFiles(String volume) throws IOException {
-    return new ManagedFiles(store.directory(volume));
+  private ManagedVolumeFiles managedFiles(String volume) throws IOException {
+    return new ManagedVolumeFiles(store.directory(volume));
   }
 
   private void requireSpace(String what, String volume, long sizeBytes)
@@ -208,7 +208,7 @@ final class AddSourceTask implements OperationTask<StorageVolumeMetadata, Work.A
     }
     // If the server has lost its files, it does not know which writes it had acknowledged.
     boolean hasLostFiles = !isNew && record.sendsLog(context.config().name());
-    if (hasLostFiles || logged.hadClients(record.volume()))
+    if (hasLostFiles || logged.wasEverServed(record.volume()))
       logged.renewContentId(record.volume(), "adding the volume again");
     try {
       if (!isBlank) hideDevice(record);

@@ -14,7 +14,7 @@ import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.server.ServerContext;
 import io.backstay.storage.log.LoggedVolume;
 import io.backstay.wire.Command;
-import io.backstay.wire.HashBackupInfo;
+import io.backstay.wire.HashBackupLogStatus;
 import java.io.IOException;
 import java.util.Optional;
 
@@ -54,9 +54,9 @@ final class BackupTask<W extends Work.Backup> implements OperationTask<StorageVo
         .next("set a proxy: backstay volume set %s --proxy p0".formatted(start.volume()));
   }
 
-  private Optional<HashBackupInfo> comparison(RunningOperation operation, W backup) {
+  private Optional<HashBackupLogStatus> comparison(RunningOperation operation, W backup) {
     return backup instanceof Work.HashBackup
-        ? Optional.of(new HashBackupInfo(logged.releasedGid(operation.volume())))
+        ? Optional.of(new HashBackupLogStatus(logged.releasedGid(operation.volume())))
         : Optional.empty();
   }
 

@@ -24,7 +24,7 @@ final class ContentIdStore {
   }
 
   /** The volume's id. Creates one when the volume is first served. */
-  ContentId get(String volume) throws IOException {
+  ContentId loadOrCreate(String volume) throws IOException {
     Optional<ContentId> stored = file(volume).load();
     return stored.isPresent() ? stored.get() : create(volume, Optional.empty());
   }

@@ -32,7 +32,7 @@ final class DataFilePurger {
   /** Purges expired volumes, and also unexpired ones while the disk is full. Call regularly. */
   void purge() {
     try {
-      for (ManagedFiles.DeletedFile file : oldestFirst())
+      for (ManagedVolumeFiles.DeletedFile file : oldestFirst())
         if (isExpired(file)) delete(file, "its undelete period has expired");
       context.directory().requireSpace(0);
     } catch (NoSpaceException e) {
@@ -43,7 +43,7 @@ final class DataFilePurger {
   }
 
   /** The file name records only the day, so the file may be kept a few hours longer. */
-  private boolean isExpired(ManagedFiles.DeletedFile file) {
+  private boolean isExpired(ManagedVolumeFiles.DeletedFile file) {
     return context
         .holdClock()
         .isExpired(
@@ -55,7 +55,7 @@ final class DataFilePurger {
 
   private boolean deleteOldest() {
     try {
-      List<ManagedFiles.DeletedFile> files = oldestFirst();
+      List<ManagedVolumeFiles.DeletedFile> files = oldestFirst();
       if (files.isEmpty()) return false;
       delete(files.getFirst(), "the disk is full");
       return true;
@@ -65,16 +65,17 @@ final class DataFilePurger {
     }
   }
 
-  private static void delete(ManagedFiles.DeletedFile file, String reason) throws IOException {
+  private static void delete(ManagedVolumeFiles.DeletedFile file, String reason)
+      throws IOException {
     file.purge();
     LOG.info("{}: permanently deleted because {}", file, reason);
   }
 
-  private List<ManagedFiles.DeletedFile> oldestFirst() throws IOException {
-    List<ManagedFiles.DeletedFile> files = new ArrayList<>();
+  private List<ManagedVolumeFiles.DeletedFile> oldestFirst() throws IOException {
+    List<ManagedVolumeFiles.DeletedFile> files = new ArrayList<>();
     for (StorageVolumeMetadata volume : store.all())
-      files.addAll(new ManagedFiles(store.directory(volume.volume())).listDeleted());
-    files.sort(Comparator.comparing(ManagedFiles.DeletedFile::day));
+      files.addAll(new ManagedVolumeFiles(store.directory(volume.volume())).listDeleted());
+    files.sort(Comparator.comparing(ManagedVolumeFiles.DeletedFile::day));
     return files;
   }
 }

@@ -99,7 +99,7 @@ final class DeleteSourceTask implements OperationTask<StorageVolumeMetadata, Wor
       RunningOperation operation, VolumeRecord record, Work.DeleteVolume deletion)
       throws BackstayException, IOException, InterruptedException {
     logged.requireUnused(record.volume());
-    ManagedFiles files = new ManagedFiles(store.directory(record.volume()));
+    ManagedVolumeFiles files = new ManagedVolumeFiles(store.directory(record.volume()));
     boolean isOwn = logged.hasManagedDataFile(record);
     // After an incomplete restore, the log no longer matches the data.
     boolean isInPart = store.get(record.volume()).state() == StorageVolumeMetadata.State.RESTORING;

@@ -28,7 +28,7 @@ public interface DeviceAttacher {
    * Whether the volume's device has used a later generation of this content, which means that the
    * server's files have been rolled back underneath it.
    */
-  default boolean hasSeenLaterGeneration(String volume, ContentId content, long generation)
+  default boolean hasSeenLaterLogGeneration(String volume, ContentId content, long generation)
       throws IOException {
     return false;
   }

@@ -18,18 +18,18 @@ import java.util.function.Predicate;
 final class DqliteRecoveryService {
   private final String self;
   private final GrantVerifier grants;
-  private final PathApprovals approved;
+  private final PathApprovalCheck approved;
 
   /**
    * @param self name of this server
    */
-  DqliteRecoveryService(String self, GrantVerifier grants, PathApprovals approved) {
+  DqliteRecoveryService(String self, GrantVerifier grants, PathApprovalCheck approved) {
     this.self = self;
     this.grants = grants;
     this.approved = approved;
   }
 
-  interface PathApprovals {
+  interface PathApprovalCheck {
     boolean anyMatch(Predicate<String> matcher) throws IOException, InterruptedException;
   }
 

@@ -7,7 +7,7 @@ import io.backstay.model.Point;
 import io.backstay.model.VolumeRecord;
 import io.backstay.operation.RunningOperation;
 import io.backstay.server.ServerContext;
-import io.backstay.storage.log.LogHistory;
+import io.backstay.storage.log.LogSessionStatus;
 import io.backstay.storage.log.LoggedVolume;
 import io.backstay.storage.log.OfflineLog;
 import io.backstay.wire.Command;
@@ -55,10 +55,10 @@ final class FinalPointCreator {
     Optional<LoggedVolume> opened = open(record, isLost);
     if (opened.isEmpty()) return Optional.empty();
     LoggedVolume volume = opened.get();
-    WlogSender sender = new WlogSender(context, logged.records(record.volume()), volume);
+    WlogSender sender = new WlogSender(context, logged.recordStore(record.volume()), volume);
     Thread sending = context.env().fork("send the end of the log of " + record.volume(), sender);
     try {
-      if (!volume.history().isProtected()) return Optional.empty();
+      if (!volume.sessionStatus().isRetainingLog()) return Optional.empty();
       Cut last = lastCut(volume);
       List<String> archives =
           record.archives().contains(archive) ? List.of(archive) : record.archives();
@@ -67,7 +67,7 @@ final class FinalPointCreator {
           record.sizeBytes());
       while (!isRestorable(record.volume(), last.gid(), archives)) {
         operation.throwIfStopped();
-        if (!volume.history().isProtected()) return Optional.empty();
+        if (!volume.sessionStatus().isRetainingLog()) return Optional.empty();
         context.env().sleep(POLL_INTERVAL);
       }
       return Optional.of(last.gid());
@@ -100,7 +100,7 @@ final class FinalPointCreator {
   /** Takes the snapshot at the end of the log, unless an earlier attempt already did. */
   private static Cut lastCut(LoggedVolume volume)
       throws BackstayException, IOException, InterruptedException {
-    LogHistory history = volume.history();
+    LogSessionStatus history = volume.sessionStatus();
     Optional<Cut> known =
         history.cuts().stream()
             .skip(Math.max(0, history.cuts().size() - 1))

@@ -15,14 +15,14 @@ import io.backstay.operation.OperationTask;
 import io.backstay.operation.RunningOperation;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.BlockDevice;
+import io.backstay.platform.DeviceInUseException;
 import io.backstay.platform.DeviceProvider.CacheMode;
-import io.backstay.platform.InUseException;
 import io.backstay.platform.SourceIdentity;
 import io.backstay.server.PathErrors;
 import io.backstay.server.ServerContext;
 import io.backstay.storage.StorageVolumeMetadata.RestoreProgress;
 import io.backstay.transfer.ImageReceiver;
-import io.backstay.transfer.VerifyingSink;
+import io.backstay.transfer.ReadBackVerifyingSink;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
 import io.backstay.wire.Frame;
@@ -72,7 +72,7 @@ final class InPlaceRestoreTask
     StorageVolumeMetadata before = found.record().isPresent() ? found : adopt(found, work);
     VolumeRecord record = before.record().orElseThrow();
     logged.requireUnused(start.volume());
-    InPlaceRestoreTarget device = new InPlaceRestoreTarget(context, store, logged);
+    RestoreDevicePreparer device = new RestoreDevicePreparer(context, store, logged);
     device.requireVolumeDevice(record, before.restoring());
     try {
       device.requireUnused(record);
@@ -112,7 +112,7 @@ final class InPlaceRestoreTask
       throws BackstayException, IOException, InterruptedException {
     try {
       return restore(operation, work);
-    } catch (InUseException e) {
+    } catch (DeviceInUseException e) {
       throw PathErrors.throwIfPermanent(e, describeAttempt(operation.volume()));
     }
   }
@@ -128,7 +128,7 @@ final class InPlaceRestoreTask
     logged.paths().requirePermitted(record);
     logged.paths().claim(record);
     if (isLogged) logged.forceStop(name);
-    InPlaceRestoreTarget device = new InPlaceRestoreTarget(context, store, logged);
+    RestoreDevicePreparer device = new RestoreDevicePreparer(context, store, logged);
     try {
       device.createOrExtend(record);
     } catch (NoSuchFileException e) {
@@ -156,7 +156,7 @@ final class InPlaceRestoreTask
     write(operation, work, record, point);
     if (isLogged) logged.files().restartLog(record);
     Optional<SourceIdentity> other =
-        logged.paths().isSource(record)
+        logged.paths().matchesRecordedSource(record)
             ? Optional.empty()
             : Optional.of(SourceIdentity.read(context.devices(), record.device()));
     return new Completion<>(
@@ -179,21 +179,21 @@ final class InPlaceRestoreTask
         && !known.isBegun()
         && known.former().isEmpty()
         && known.copy().isEmpty()
-        && logged.paths().isSource(record);
+        && logged.paths().matchesRecordedSource(record);
   }
 
   private RestoreProgress progress(String volume) {
     return store.get(volume).restoring().orElseThrow();
   }
 
-  private interface ProgressChange {
+  private interface ProgressUpdater {
     RestoreProgress apply(RestoreProgress before);
   }
 
-  private void updateProgress(String volume, ProgressChange progressChange) throws IOException {
+  private void updateProgress(String volume, ProgressUpdater progressUpdater) throws IOException {
     store.update(
         volume,
-        before -> before.withLedger(progressChange.apply(before.restoring().orElseThrow())));
+        before -> before.withLedger(progressUpdater.apply(before.restoring().orElseThrow())));
   }
 
   private Point point(RunningOperation operation, RestoreInPlaceRequest work)
@@ -255,7 +255,7 @@ final class InPlaceRestoreTask
       updateProgress(record.volume(), stored -> stored.withTarget(point.gid(), identity));
       operation.step("writing gid %d from %s".formatted(point.gid(), work.archive()), sizeBytes);
       operation.beginAttemptAt(from);
-      VerifyingSink sink = new VerifyingSink(device, operation);
+      ReadBackVerifyingSink sink = new ReadBackVerifyingSink(device, operation);
       if (from == 0) sink.zeroRemainder(point.sizeBytes(), sizeBytes);
       new ImageReceiver(context.env(), context.bufferPool(), context.config().transfers())
           .receiveAfterResume(

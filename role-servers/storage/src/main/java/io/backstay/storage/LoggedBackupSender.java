@@ -19,7 +19,7 @@ import io.backstay.transfer.LiveRangeSource;
 import io.backstay.transfer.RangeSource;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Frame;
-import io.backstay.wire.HashBackupInfo;
+import io.backstay.wire.HashBackupLogStatus;
 import io.backstay.wire.ImageSource;
 import io.backstay.wire.Message;
 import java.io.IOException;
@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
  * archive's durable data ends:
  *
  * <pre>
- *   start a session if the log is not yet kept for the archive    ({@link SessionStarter})
+ *   start a session if the log is not yet kept for the archive    ({@link LogSessionStarter})
  *   make the begin cut, durable before the first read
  *   read ranges through the volume; send each once all its writes are durable in the log
  *     meanwhile the log itself goes to the proxies                ({@link WlogSender})
@@ -51,14 +51,14 @@ final class LoggedBackupSender {
   private final VolumeRecord record;
   private final Work.Backup work;
   private final LoggedVolume volume;
-  private final Optional<HashBackupInfo> comparison;
+  private final Optional<HashBackupLogStatus> comparison;
 
   LoggedBackupSender(
       ServerContext context,
       VolumeRecord record,
       Work.Backup work,
       LoggedVolume volume,
-      Optional<HashBackupInfo> comparison) {
+      Optional<HashBackupLogStatus> comparison) {
     this.context = context;
     this.record = record;
     this.work = work;
@@ -75,7 +75,7 @@ final class LoggedBackupSender {
     } catch (BackstayException e) {
       if (e.error().code() == ErrorCode.SOURCE_OUTDATED) {
         StorageRollbackDetector.recordRollback(
-            volume, volume.history().session(), e.error().found());
+            volume, volume.sessionStatus().session(), e.error().found());
         throw rollbackDetector.rollbackError();
       }
       if (e.error().code() != ErrorCode.LOG_DIVERGED) throw e;
@@ -83,7 +83,7 @@ final class LoggedBackupSender {
           "volume {}: {} no longer accepts this log session; starting a new session",
           volume.name(),
           work.archive());
-      volume.reset();
+      volume.resetToLocalSession();
       return sendPass(operation);
     }
   }
@@ -92,7 +92,7 @@ final class LoggedBackupSender {
       throws BackstayException, IOException, InterruptedException {
     operation.step("starting to track the log", volume.sizeBytes());
     LogSession session =
-        new SessionStarter(context, record, operation.entry())
+        new LogSessionStarter(context, record, operation.entry())
             .ensureSession(volume, work.archive());
     Cut begin = volume.cut();
     operation.step("connecting to " + work.archive(), volume.sizeBytes());
@@ -164,8 +164,8 @@ final class LoggedBackupSender {
     }
 
     @Override
-    public long nextData(long offset) throws IOException {
-      return ranges.nextData(offset);
+    public long nextDataOffset(long offset) throws IOException {
+      return ranges.nextDataOffset(offset);
     }
 
     @Override

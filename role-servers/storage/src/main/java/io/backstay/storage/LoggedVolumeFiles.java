@@ -59,7 +59,7 @@ final class LoggedVolumeFiles {
 
   /** Creates the data device and log. Safe to retry, because the volume is not served yet. */
   void create(VolumeRecord record) throws BackstayException, IOException {
-    new ManagedFiles(store.directory(record.volume())).deleteUnused(record.volume());
+    new ManagedVolumeFiles(store.directory(record.volume())).deleteUnused(record.volume());
     createMissing(record.device(), record.sizeBytes());
     createLog(record, Optional.empty());
   }
@@ -95,7 +95,7 @@ final class LoggedVolumeFiles {
    */
   void restartLog(VolumeRecord record) throws IOException {
     WriteLogConfig plan = record.log().orElseThrow();
-    ManagedFiles own = new ManagedFiles(store.directory(record.volume()));
+    ManagedVolumeFiles own = new ManagedVolumeFiles(store.directory(record.volume()));
     if (plan.path().equals(own.location().log()) && !OfflineLog.exists(logContext(record)))
       own.quarantineLog();
     createMissing(plan.path(), plan.sizeBytes() / LogLayout.LOG_BLOCK * LogLayout.LOG_BLOCK);
@@ -103,7 +103,7 @@ final class LoggedVolumeFiles {
   }
 
   void deleteLog(VolumeRecord record) throws IOException {
-    new ManagedFiles(store.directory(record.volume())).deleteLog();
+    new ManagedVolumeFiles(store.directory(record.volume())).deleteLog();
     OfflineLog.delete(logContext(record));
   }
 }

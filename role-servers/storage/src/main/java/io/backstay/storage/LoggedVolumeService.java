@@ -6,7 +6,7 @@ import io.backstay.model.ErrorInfo;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.nbd.ContentId;
-import io.backstay.nbd.ExportEndpoint;
+import io.backstay.nbd.ExportPublisher;
 import io.backstay.operation.RunningOperation;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.SharedMemoryStore;
@@ -14,7 +14,7 @@ import io.backstay.platform.WakeSignal;
 import io.backstay.server.ServerContext;
 import io.backstay.space.FillForecast;
 import io.backstay.storage.log.LogContext;
-import io.backstay.storage.log.LogHistory;
+import io.backstay.storage.log.LogSessionStatus;
 import io.backstay.storage.log.LogSettings;
 import io.backstay.storage.log.LoggedVolume;
 import io.backstay.storage.log.OfflineLog;
@@ -42,10 +42,10 @@ final class LoggedVolumeService {
 
   private final ServerContext context;
   private final LoggedVolumeFiles files;
-  private final ExportEndpoint endpoint;
+  private final ExportPublisher endpoint;
   private final DeviceAttacher attachments;
   private final ContentIdStore contentIds;
-  private final DirectWriteDetector directWrites;
+  private final UnloggedWriteDetector directWrites;
   private final VolumeMetadataStore<StorageVolumeMetadata> store;
   private final VolumePathRegistry paths;
   private final DeletedFileRescuer rescuer;
@@ -62,7 +62,7 @@ final class LoggedVolumeService {
   LoggedVolumeService(
       ServerContext context,
       SharedMemoryStore memories,
-      ExportEndpoint endpoint,
+      ExportPublisher endpoint,
       DeviceAttacher attachments,
       VolumeMetadataStore<StorageVolumeMetadata> store,
       LogSettings defaults) {
@@ -71,7 +71,7 @@ final class LoggedVolumeService {
     this.endpoint = endpoint;
     this.attachments = attachments;
     this.contentIds = new ContentIdStore(store, context.env());
-    this.directWrites = new DirectWriteDetector(store, context.devices(), context.env());
+    this.directWrites = new UnloggedWriteDetector(store, context.devices(), context.env());
     this.store = store;
     this.maintenance = new StorageMaintenance(context, store, this);
     this.paths = new VolumePathRegistry(context, this);
@@ -126,8 +126,8 @@ final class LoggedVolumeService {
     }
   }
 
-  LocalVolumeRecord records(String volume) {
-    return new LocalVolumeRecord(volume, store, context, this::applyRecord);
+  LocalRecordStore recordStore(String volume) {
+    return new LocalRecordStore(volume, store, context, this::applyRecord);
   }
 
   private void stopFailed(String name) throws InterruptedException {
@@ -143,7 +143,7 @@ final class LoggedVolumeService {
   }
 
   Reply.DefaultPaths managedLocation(String volume) throws IOException {
-    return new ManagedFiles(store.directory(volume)).location();
+    return new ManagedVolumeFiles(store.directory(volume)).location();
   }
 
   /** Does nothing if the volume has since been stopped or is already being served. */
@@ -172,7 +172,7 @@ final class LoggedVolumeService {
   }
 
   /** Like {@link #serve}, but accepts the loss of the newest writes. */
-  void serveWithLoss(VolumeRecord record) {
+  void serveAcceptingLoss(VolumeRecord record) {
     serve(record, true);
   }
 
@@ -228,11 +228,12 @@ final class LoggedVolumeService {
       Optional<Instant> exposedUntil =
           hasManagedDataFile(record)
               ? Optional.empty()
-              : directWrites.beforeOpen(record, OfflineLog.wasReleased(files.logContext(record)));
+              : directWrites.beforeOpen(
+                  record, OfflineLog.wasStoppedOrRebooted(files.logContext(record)));
       LoggedVolume volume = LoggedVolume.open(files.logContext(record), lossAccepted);
       LiveVolumeHasher hasher = new LiveVolumeHasher(volume);
       String uri = openExport(record, volume, contentId);
-      WlogSender sender = new WlogSender(context, records(name), volume);
+      WlogSender sender = new WlogSender(context, recordStore(name), volume);
       Thread sending = context.env().fork("send the log of " + name, sender);
       served.put(
           name,
@@ -257,11 +258,11 @@ final class LoggedVolumeService {
   /** Renews the id if this server's files were rolled back underneath an attached device. */
   private ContentId currentContentId(VolumeRecord record) throws IOException, InterruptedException {
     String name = record.volume();
-    ContentId stored = contentIds.get(name);
-    if (!attachments.hasSeenLaterGeneration(
+    ContentId stored = contentIds.loadOrCreate(name);
+    if (!attachments.hasSeenLaterLogGeneration(
         name, stored, OfflineLog.generation(files.logContext(record)))) return stored;
     renewContentId(name, "a rollback of the storage server's files");
-    return contentIds.get(name);
+    return contentIds.loadOrCreate(name);
   }
 
   /** Repeated at each opening, because the volume may have a new disk or a reinstalled host. */
@@ -274,8 +275,8 @@ final class LoggedVolumeService {
     }
   }
 
-  private Reply.LogInfo info(String name, ServedVolume volume) {
-    return volume.info(clients(name), Optional.ofNullable(hideFailures.get(name)));
+  private Reply.LogInfo logInfo(String name, ServedVolume volume) {
+    return volume.logInfo(clients(name), Optional.ofNullable(hideFailures.get(name)));
   }
 
   /**
@@ -290,7 +291,7 @@ final class LoggedVolumeService {
   }
 
   /** Whether this server has ever served a volume with this name. */
-  boolean hadClients(String volume) throws IOException {
+  boolean wasEverServed(String volume) throws IOException {
     return contentIds.exists(volume);
   }
 
@@ -351,7 +352,8 @@ final class LoggedVolumeService {
     ReentrantLock lock = lock(volume);
     lock.lockInterruptibly();
     try {
-      Optional.ofNullable(served.get(volume)).ifPresent(open -> open.volume().drain());
+      Optional.ofNullable(served.get(volume))
+          .ifPresent(open -> open.volume().rejectBlockedWrites());
       endpoint.close(volume);
       ServedVolume was = served.remove(volume);
       errors.remove(volume);
@@ -405,7 +407,7 @@ final class LoggedVolumeService {
   /** The gid up to which the log was discarded, whether or not another server has that part. */
   Optional<Long> releasedGid(String name) {
     return Optional.ofNullable(served.get(name))
-        .flatMap(volume -> volume.sender().info())
+        .flatMap(volume -> volume.sender().shippingInfo())
         .flatMap(Reply.ShippingInfo::releasedGid);
   }
 
@@ -452,7 +454,7 @@ final class LoggedVolumeService {
   }
 
   private List<String> clients(String volume) {
-    return endpoint.clients(volume);
+    return endpoint.clientDescriptions(volume);
   }
 
   /**
@@ -506,13 +508,14 @@ final class LoggedVolumeService {
     }
   }
 
-  Optional<Reply.LogInfo> info(String volume) {
-    return Optional.ofNullable(served.get(volume)).map(servedVolume -> info(volume, servedVolume));
+  Optional<Reply.LogInfo> logInfo(String volume) {
+    return Optional.ofNullable(served.get(volume))
+        .map(servedVolume -> logInfo(volume, servedVolume));
   }
 
-  Map<String, Reply.LogInfo> allInfo() {
+  Map<String, Reply.LogInfo> allLogInfo() {
     Map<String, Reply.LogInfo> all = new TreeMap<>();
-    served.forEach((name, volume) -> all.put(name, info(name, volume)));
+    served.forEach((name, volume) -> all.put(name, logInfo(name, volume)));
     return all;
   }
 
@@ -532,15 +535,16 @@ final class LoggedVolumeService {
     if (servedVolume == null) return errors.problemOf(volume);
     Optional<ReportedProblem> gone = rescuer.findProblem(volume);
     if (gone.isPresent()) return gone;
-    LogHistory history = servedVolume.volume().history();
+    LogSessionStatus history = servedVolume.volume().sessionStatus();
     if (servedVolume.volume().failure().isPresent())
       return Optional.of(
           new ReportedProblem(
               ReportedProblem.Kind.DEVICE_FAILS,
               "writes fail: " + servedVolume.volume().failure().get().getMessage()));
-    if (history.rolledBack().isPresent())
+    if (history.rollbackDescription().isPresent())
       return Optional.of(
-          new ReportedProblem(ReportedProblem.Kind.ROLLED_BACK, history.rolledBack().get()));
+          new ReportedProblem(
+              ReportedProblem.Kind.ROLLED_BACK, history.rollbackDescription().get()));
     if (history.discarded().isPresent())
       return Optional.of(
           new ReportedProblem(
@@ -557,6 +561,6 @@ final class LoggedVolumeService {
   /** Whether an accepted data loss ended the session that was being sent to an archive. */
   private boolean hasStoppedShipping(String name, LoggedVolume volume) {
     return store.get(name).state() == StorageVolumeMetadata.State.TARGET
-        && volume.history().session().isLocal();
+        && volume.sessionStatus().session().isLocal();
   }
 }

@@ -22,7 +22,7 @@ import io.backstay.transfer.RangeSource;
 import io.backstay.transfer.SourceUnreadableException;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Frame;
-import io.backstay.wire.HashBackupInfo;
+import io.backstay.wire.HashBackupLogStatus;
 import io.backstay.wire.ImageSource;
 import io.backstay.wire.Message;
 import io.backstay.wire.Reply;
@@ -117,7 +117,9 @@ final class PlainBackupSender {
                 record.sizeBytes(),
                 source.stamp(),
                 new ImageSource.Plain(source.time()),
-                compares ? Optional.of(new HashBackupInfo(Optional.empty())) : Optional.empty())));
+                compares
+                    ? Optional.of(new HashBackupLogStatus(Optional.empty()))
+                    : Optional.empty())));
     Message.ImageResume resume = receiveResume(channel);
     if (resume.committed().isPresent())
       return result(context, operation, resume.committed().get(), record.sizeBytes());
@@ -279,7 +281,7 @@ final class PlainBackupSender {
     }
 
     void onCommitted() {
-      frozen.ifPresent(FrozenDisk::onCommitted);
+      frozen.ifPresent(FrozenDisk::onPointCommitted);
     }
 
     void onAborted() {

@@ -38,7 +38,7 @@ final class ProxySelector {
   private static final Duration CUT_OFF_AFTER = Duration.ofSeconds(15);
 
   private final ServerContext context;
-  private final LocalVolumeRecord records;
+  private final LocalRecordStore records;
   private final String volume;
   private final WlogSenderState state;
 
@@ -48,7 +48,7 @@ final class ProxySelector {
   private final Set<String> cutOff = ConcurrentHashMap.newKeySet();
 
   ProxySelector(
-      ServerContext context, LocalVolumeRecord records, String volume, WlogSenderState state) {
+      ServerContext context, LocalRecordStore records, String volume, WlogSenderState state) {
     this.context = context;
     this.records = records;
     this.volume = volume;
@@ -57,7 +57,7 @@ final class ProxySelector {
 
   /** The volume's proxies in the configured order, except that cut-off proxies come last. */
   List<String> rankedProxies() {
-    return records.shipping().proxies().stream()
+    return records.shippingSettings().proxies().stream()
         .sorted(Comparator.comparing(cutOff::contains))
         .toList();
   }
@@ -106,7 +106,7 @@ final class ProxySelector {
 
   /** An archive that this server can reach, but to which the proxy cannot deliver. */
   private Optional<String> missedArchive(String proxy) throws InterruptedException {
-    if (records.shipping().releaseOn() != LogReleasePolicy.ARCHIVE) return Optional.empty();
+    if (records.shippingSettings().releaseOn() != LogReleasePolicy.ARCHIVE) return Optional.empty();
     for (Reply.DeliveryInfo delivery : deliveries(proxy))
       if (delivery.failingSince().isPresent() && isReachable(delivery.archive()))
         return Optional.of(delivery.archive());

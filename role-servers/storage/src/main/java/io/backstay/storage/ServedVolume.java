@@ -3,8 +3,8 @@ package io.backstay.storage;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.WriteLogConfig;
 import io.backstay.space.FillForecast;
-import io.backstay.storage.log.LogHistory;
-import io.backstay.storage.log.LogPosition;
+import io.backstay.storage.log.LogSessionStatus;
+import io.backstay.storage.log.LogWatermarks;
 import io.backstay.storage.log.LoggedVolume;
 import io.backstay.wire.Reply;
 import io.backstay.wlog.LogLayout;
@@ -25,7 +25,7 @@ final class ServedVolume {
 
   /**
    * @param hasher hashes the volume while clients use it
-   * @param exposedUntil see {@link DirectWriteDetector}
+   * @param exposedUntil see {@link UnloggedWriteDetector}
    * @param senderThread the sender's thread
    */
   ServedVolume(
@@ -64,26 +64,26 @@ final class ServedVolume {
     sender.kick();
   }
 
-  void stop(LoggedVolume.FinalStep finalStep) throws IOException, InterruptedException {
+  void stop(LoggedVolume.BeforeCloseAction closeAction) throws IOException, InterruptedException {
     sender.stop();
     senderThread.join();
-    volume.stop(finalStep);
+    volume.stop(closeAction);
   }
 
   void sampleGrowth(long nowNanos) {
-    LogPosition position = volume.position();
+    LogWatermarks position = volume.position();
     forecast.addSample(
         position.latest() * LogLayout.LOG_BLOCK, position.oldest() * LogLayout.LOG_BLOCK, nowNanos);
   }
 
   /** Whether the log cannot be released because no proxy accepts it. */
   private boolean isStuck() {
-    return sender.info().flatMap(Reply.ShippingInfo::failingSince).isPresent();
+    return sender.shippingInfo().flatMap(Reply.ShippingInfo::failingSince).isPresent();
   }
 
-  Reply.LogInfo info(List<String> clients, Optional<String> hideFailure) {
-    LogPosition position = volume.position();
-    LogHistory history = volume.history();
+  Reply.LogInfo logInfo(List<String> clients, Optional<String> hideFailure) {
+    LogWatermarks position = volume.position();
+    LogSessionStatus history = volume.sessionStatus();
     long used = (position.latest() - position.oldest()) * LogLayout.LOG_BLOCK;
     long capacity = position.capacityBlocks() * LogLayout.LOG_BLOCK;
     return new Reply.LogInfo(
@@ -93,19 +93,19 @@ final class ServedVolume {
         forecast.inflowRate(),
         (position.latest() - position.durable()) * LogLayout.LOG_BLOCK,
         (position.latest() - position.written()) * LogLayout.LOG_BLOCK,
-        history.isProtected()
+        history.isRetainingLog()
             ? FillForecast.secondsToFull(capacity - used, forecast.growthRate(isStuck()))
             : Optional.empty(),
         history.session().number(),
-        history.isProtected(),
-        history.discarded().map(LogHistory.DiscardedLog::time),
+        history.isRetainingLog(),
+        history.discarded().map(LogSessionStatus.DiscardedLog::time),
         history.cutCount(),
         history.cuts().isEmpty() ? Optional.empty() : Optional.of(history.cuts().getLast()),
-        sender.info(),
+        sender.shippingInfo(),
         history.session().firstGid(),
-        history.discarded().map(LogHistory.DiscardedLog::sentUpTo),
+        history.discarded().map(LogSessionStatus.DiscardedLog::sentUpTo),
         clients,
-        history.rolledBack(),
+        history.rollbackDescription(),
         exposedUntil,
         hideFailure);
   }

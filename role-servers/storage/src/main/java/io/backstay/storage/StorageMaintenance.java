@@ -57,7 +57,7 @@ final class StorageMaintenance {
     try {
       CatalogView view = context.servers().catalog();
       for (StorageVolumeMetadata volume : all)
-        logged.records(volume.volume()).updateFromCatalog(view);
+        logged.recordStore(volume.volume()).updateFromCatalog(view);
     } catch (IOException e) {
       LOG.debug("cannot query the catalog for newer records: {}", e.getMessage());
     }

@@ -68,7 +68,7 @@ final class StorageOperationHandler implements OperationHandler<StorageVolumeMet
       StorageVolumeMetadata before, Command.StartOperation start, Collection<OperationKind> running)
       throws BackstayException, IOException {
     BoundTask<StorageVolumeMetadata, ?> boundTask = taskFor(start.work());
-    if (start.work() instanceof Work.AddVolume add && AddSourceTask.isSame(before, add))
+    if (start.work() instanceof Work.AddVolume add && AddSourceTask.hasSameRecord(before, add))
       return before;
     VolumeKind kind = kind(before, start);
     if (kind == VolumeKind.PLAIN && start.work() instanceof Work.Snapshot)

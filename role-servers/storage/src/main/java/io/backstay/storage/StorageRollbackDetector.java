@@ -64,8 +64,8 @@ final class StorageRollbackDetector {
    */
   void requireNoRollback(String archive)
       throws BackstayException, IOException, InterruptedException {
-    if (volume.history().rolledBack().isPresent()) throw rollbackError();
-    LogSession session = volume.history().session();
+    if (volume.sessionStatus().rollbackDescription().isPresent()) throw rollbackError();
+    LogSession session = volume.sessionStatus().session();
     Optional<String> newer = queryPeers(session, Set.of(archive)).newerLog();
     if (newer.isEmpty()) return;
     recordRollback(volume, session, newer.get());
@@ -79,7 +79,8 @@ final class StorageRollbackDetector {
             "the storage server's data is older than the backups; its host may have been"
                 + " rolled back to a snapshot")
         .attempted("back up %s from %s".formatted(name, context.config().name()))
-        .found(volume.history().rolledBack().orElse("the volume's log was discarded"))
+        .found(
+            volume.sessionStatus().rollbackDescription().orElse("the volume's log was discarded"))
         .next(
             "restore the newest point: backstay restore %1$s --in-place. Or keep the volume's current data: backstay volume accept-loss %1$s, then backstay backup hash %1$s"
                 .formatted(name));
@@ -164,8 +165,9 @@ final class StorageRollbackDetector {
   private boolean isMissing(Cut known) throws IOException {
     CutFeed feed = volume.cutFeed();
     boolean isOwn =
-        record.storages().size() == 1 || known.session() == volume.history().session().number();
-    return isOwn && feed.isMissing(known);
+        record.storages().size() == 1
+            || known.session() == volume.sessionStatus().session().number();
+    return isOwn && feed.isNewerOrDivergent(known);
   }
 
   private String describe(String other, Cut known) {

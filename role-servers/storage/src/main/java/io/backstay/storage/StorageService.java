@@ -9,7 +9,7 @@ import io.backstay.model.SignedContent;
 import io.backstay.model.VmDisk;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
-import io.backstay.nbd.ExportEndpoint;
+import io.backstay.nbd.ExportPublisher;
 import io.backstay.operation.OperationExecutor;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.DeviceInfo;
@@ -26,10 +26,10 @@ import io.backstay.server.RoleService;
 import io.backstay.server.SavedHoldClock;
 import io.backstay.server.ServerContext;
 import io.backstay.storage.log.LogSettings;
+import io.backstay.target.RestoreTargetErrors;
+import io.backstay.target.RestoreTargetRequest;
 import io.backstay.target.RestoreTargetService;
-import io.backstay.target.TargetErrors;
-import io.backstay.target.TargetRequest;
-import io.backstay.target.TargetWriter;
+import io.backstay.target.RestoreTargetWriter;
 import io.backstay.transfer.ImageReceiver;
 import io.backstay.wire.AttachmentStatus;
 import io.backstay.wire.Channel;
@@ -37,6 +37,7 @@ import io.backstay.wire.Command;
 import io.backstay.wire.CommonSnapshotCommand;
 import io.backstay.wire.ComputeRangeHashes;
 import io.backstay.wire.ComputeSourceHashes;
+import io.backstay.wire.CrashStatus;
 import io.backstay.wire.DqliteCommand;
 import io.backstay.wire.Frame;
 import io.backstay.wire.Message;
@@ -44,7 +45,6 @@ import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.wire.SourceHashes;
-import io.backstay.wire.StabilityInfo;
 import io.backstay.wire.VmCommand;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
@@ -69,14 +69,14 @@ public final class StorageService implements RoleService {
   private final LoggedVolumeService logged;
   private final VolumePathRegistry paths;
   private final CommandAuthoriser authoriser;
-  private final LoggedCommandHandler loggedCommands;
+  private final LoggedVolumeCommandHandler loggedCommands;
   private final CommonSnapshotService commonSnapshots;
 
   /**
    * @param memories memory for the tails of logged volumes
    * @param endpoint serves the logged volumes to clients
    */
-  public StorageService(ServerContext context, SharedMemoryStore memories, ExportEndpoint endpoint)
+  public StorageService(ServerContext context, SharedMemoryStore memories, ExportPublisher endpoint)
       throws IOException {
     this(context, memories, endpoint, LogSettings.DEFAULTS);
   }
@@ -85,7 +85,7 @@ public final class StorageService implements RoleService {
   public StorageService(
       ServerContext context,
       SharedMemoryStore memories,
-      ExportEndpoint endpoint,
+      ExportPublisher endpoint,
       DeviceAttacher attachments,
       VmHost vms)
       throws IOException {
@@ -98,7 +98,7 @@ public final class StorageService implements RoleService {
   public StorageService(
       ServerContext given,
       SharedMemoryStore memories,
-      ExportEndpoint endpoint,
+      ExportPublisher endpoint,
       LogSettings defaults)
       throws IOException {
     this(given, memories, endpoint, defaults, DeviceAttacher.NONE, VmHost.NONE);
@@ -107,7 +107,7 @@ public final class StorageService implements RoleService {
   private StorageService(
       ServerContext given,
       SharedMemoryStore memories,
-      ExportEndpoint endpoint,
+      ExportPublisher endpoint,
       LogSettings defaults,
       DeviceAttacher attachments,
       VmHost vms)
@@ -117,7 +117,7 @@ public final class StorageService implements RoleService {
     this.memories = memories;
     this.store =
         new VolumeMetadataStore<>(
-            context.directory(), StorageVolumeMetadata.class, StorageVolumeMetadata::unknown);
+            context.directory(), StorageVolumeMetadata.class, StorageVolumeMetadata::empty);
     this.authoriser =
         new CommandAuthoriser(context.servers(), volume -> store.get(volume).record());
     this.logged =
@@ -127,7 +127,8 @@ public final class StorageService implements RoleService {
     this.operations =
         new OperationExecutor<>(
             context, store, new StorageOperationHandler(context, store, logged), destroyAuthoriser);
-    this.loggedCommands = new LoggedCommandHandler(store, operations, logged, destroyAuthoriser);
+    this.loggedCommands =
+        new LoggedVolumeCommandHandler(store, operations, logged, destroyAuthoriser);
     this.commonSnapshots = new CommonSnapshotService(context, store, logged);
     this.targets = new RestoreTargetService(context);
   }
@@ -181,12 +182,12 @@ public final class StorageService implements RoleService {
           logged.sampleGrowth();
           ofVms.run();
           ofDevices.run();
-          logs.update(logged.allInfo());
+          logs.update(logged.allLogInfo());
         });
   }
 
   @Override
-  public List<StabilityInfo.DelayedWork> delayedWork() {
+  public List<CrashStatus.DelayedWork> delayedWork() {
     return context.crashLoopBreaker().delayedWork();
   }
 
@@ -282,7 +283,7 @@ public final class StorageService implements RoleService {
             .or(() -> logged.findProblem(volume.volume()))
             .stream()
             .toList(),
-        logged.info(volume.volume()),
+        logged.logInfo(volume.volume()),
         Optional.empty(),
         Optional.empty(),
         Optional.ofNullable(attached.get(volume.volume())));
@@ -344,8 +345,8 @@ public final class StorageService implements RoleService {
     }
     RoleCheck.require(channel.peer(), "write a restore target", Role.ARCHIVE);
     authoriser.requireAssigned(channel.peer(), open.volume());
-    TargetRequest targetRequest =
-        new TargetRequest(
+    RestoreTargetRequest targetRequest =
+        new RestoreTargetRequest(
             open.operation(),
             open.volume(),
             open.gid(),
@@ -353,7 +354,7 @@ public final class StorageService implements RoleService {
             open.path(),
             open.overwrite(),
             open.grant());
-    try (TargetWriter target = targets.open(targetRequest)) {
+    try (RestoreTargetWriter target = targets.open(targetRequest)) {
       Message.Committed committed =
           new Message.Committed(open.gid(), context.env().now(), Point.ConsistencyProof.FROZEN);
       if (target.isComplete()) {
@@ -365,7 +366,7 @@ public final class StorageService implements RoleService {
       target.finish();
       channel.send(Frame.of(committed));
     } catch (NoSpaceException e) {
-      throw TargetErrors.noSpace(context.devices(), targetRequest, e);
+      throw RestoreTargetErrors.noSpace(context.devices(), targetRequest, e);
     } catch (UncheckedIOException e) {
       throw e.getCause();
     }

@@ -233,7 +233,7 @@ public record StorageVolumeMetadata(
     }
   }
 
-  static StorageVolumeMetadata unknown(String volume) {
+  static StorageVolumeMetadata empty(String volume) {
     return new StorageVolumeMetadata(
         volume,
         State.CLEAR,

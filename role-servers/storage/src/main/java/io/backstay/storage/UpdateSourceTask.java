@@ -1,9 +1,9 @@
 package io.backstay.storage;
 
 import io.backstay.model.BackstayException;
-import io.backstay.model.SizeChange;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
+import io.backstay.model.VolumeResizeCheck;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.operation.LedgerEntry;
@@ -79,12 +79,14 @@ final class UpdateSourceTask<W extends Work.RecordUpdate>
       throws BackstayException, IOException {
     String volume = before.volume();
     long served = logged.sizeBytes(volume).orElse(known.sizeBytes());
-    SizeChange change = new SizeChange(volume, served, next.sizeBytes());
+    VolumeResizeCheck change = new VolumeResizeCheck(volume, served, next.sizeBytes());
     change.requireNoShrink();
     if (logged.hasManagedDataFile(next))
       VolumeSizeCheck.requirePlausibleSize(
           volume, next.sizeBytes(), store.directory(volume).usableBytes());
-    else change.requireSpace(next.device(), context.devices().examine(next.device()).sizeBytes());
+    else
+      change.requireDeviceLargeEnough(
+          next.device(), context.devices().examine(next.device()).sizeBytes());
   }
 
   @Override

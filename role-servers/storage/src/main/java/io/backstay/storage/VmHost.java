@@ -30,7 +30,7 @@ public interface VmHost {
   default Reply handle(VmCommand command)
       throws BackstayException, IOException, InterruptedException {
     if (command instanceof VmCommand.ListVms)
-      return Reply.Vms.unknown("this server does not manage VMs", false, List.of());
+      return Reply.Vms.unavailable("this server does not manage VMs", false, List.of());
     throw ErrorCode.UNSUPPORTED.exception("this server does not manage VMs");
   }
 

@@ -4,10 +4,10 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.SignedContent;
-import io.backstay.model.SizeChange;
 import io.backstay.model.VmVolumes;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
+import io.backstay.model.VolumeResizeCheck;
 import io.backstay.model.WriteLogConfig;
 import io.backstay.platform.DeviceInfo;
 import io.backstay.platform.SourceIdentity;
@@ -125,14 +125,14 @@ final class VolumePathRegistry {
    *     source-grew} or {@code source-too-small}
    */
   void requireSource(VolumeRecord record) throws BackstayException, IOException {
-    Optional<ErrorInfo> error = validateSource(record);
+    Optional<ErrorInfo> error = findSourceMismatch(record);
     if (error.isPresent())
       throw new BackstayException(
           error.get().attempted("use %2$s for %1$s".formatted(record.volume(), record.device())));
   }
 
   /** Explains why the path does not refer to the volume's source. Empty if it does. */
-  Optional<ErrorInfo> validateSource(VolumeRecord record) throws IOException {
+  Optional<ErrorInfo> findSourceMismatch(VolumeRecord record) throws IOException {
     String volume = record.volume();
     String device = record.device();
     DeviceInfo info = context.devices().examine(device);
@@ -145,7 +145,7 @@ final class VolumePathRegistry {
                   isDetached
                       ? "the device at that path has no disk attached"
                       : "nothing exists at that path"));
-    if (!isSource(record))
+    if (!matchesRecordedSource(record))
       return Optional.of(
           ErrorInfo.of(
                   ErrorCode.SOURCE_REPLACED,
@@ -194,19 +194,19 @@ final class VolumePathRegistry {
     if (info.kind() != DeviceInfo.Kind.FILE)
       return ErrorInfo.of(ErrorCode.SOURCE_TOO_LARGE, "the source is larger than the volume")
           .next("backstay volume resize %s --size %d".formatted(volume, info.sizeBytes()));
-    return info.sizeBytes() % SizeChange.SECTOR_BYTES == 0
+    return info.sizeBytes() % VolumeResizeCheck.SECTOR_BYTES == 0
         ? ErrorInfo.of(ErrorCode.SOURCE_GREW, "the source has grown")
             .next("the next backup picks up the new size: backstay backup hash " + volume)
         : ErrorInfo.of(ErrorCode.SOURCE_TOO_LARGE, "the source does not end on a sector boundary")
             .next(
                 "pad the file with zeroes: truncate -s %%%d %s"
-                    .formatted(SizeChange.SECTOR_BYTES, record.device()));
+                    .formatted(VolumeResizeCheck.SECTOR_BYTES, record.device()));
   }
 
-  /** Like {@link #validateSource}, for diagnostics. */
+  /** Like {@link #findSourceMismatch}, for diagnostics. */
   Optional<ReportedProblem> findProblem(VolumeRecord record) {
     try {
-      return validateSource(record)
+      return findSourceMismatch(record)
           .filter(wrong -> wrong.code() != ErrorCode.SOURCE_GREW)
           .map(wrong ->
               new ReportedProblem(
@@ -229,7 +229,7 @@ final class VolumePathRegistry {
   }
 
   /** Whether the file or device at the path is the one in the volume's record. */
-  boolean isSource(VolumeRecord record) throws IOException {
+  boolean matchesRecordedSource(VolumeRecord record) throws IOException {
     if (record.kind() == VolumeKind.PLAIN)
       return record.source().matchesPath(context.devices(), record.device());
     return logged.hasManagedDataFile(record)
@@ -249,7 +249,7 @@ final class VolumePathRegistry {
       Optional<String> other = context.pathClaims().findConflict(claim);
       if (other.isPresent()) throw new IOException("%s is %s".formatted(claim.path(), other.get()));
     }
-    Optional<ErrorInfo> wrong = validateSource(record);
+    Optional<ErrorInfo> wrong = findSourceMismatch(record);
     if (wrong.isPresent())
       throw new IOException(
           "%s; %s; %s".formatted(wrong.get().message(), wrong.get().found(), wrong.get().next()));

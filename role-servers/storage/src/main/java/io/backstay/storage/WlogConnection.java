@@ -13,8 +13,8 @@ import io.backstay.platform.Env;
 import io.backstay.platform.WakeSignal;
 import io.backstay.server.ServerContext;
 import io.backstay.storage.log.CutFeed;
-import io.backstay.storage.log.LogPosition;
 import io.backstay.storage.log.LogRangeReader;
+import io.backstay.storage.log.LogWatermarks;
 import io.backstay.storage.log.LoggedVolume;
 import io.backstay.transfer.RateLimiter;
 import io.backstay.wire.Channel;
@@ -57,7 +57,7 @@ final class WlogConnection {
   /** State shared by all conversations of one sender. */
   record Context(
       ServerContext server,
-      LocalVolumeRecord records,
+      LocalRecordStore records,
       LoggedVolume log,
       BufferPool buffers,
       WlogSenderState state,
@@ -65,7 +65,7 @@ final class WlogConnection {
       ProxySelector proxySelector) {}
 
   private final Context context;
-  private final LocalVolumeRecord records;
+  private final LocalRecordStore records;
   private final LoggedVolume log;
   private final WlogSenderState state;
   private final Channel channel;
@@ -103,7 +103,8 @@ final class WlogConnection {
     this.feed = log.cutFeed();
     this.env = context.server().env();
     this.rateLimiter =
-        new RateLimiter(env, () -> isLogHalfFull() ? 0 : records.shipping().bytesPerSecondMax());
+        new RateLimiter(
+            env, () -> isLogHalfFull() ? 0 : records.shippingSettings().bytesPerSecondMax());
   }
 
   /** Exchanges records; both sides keep the newer one. */
@@ -132,7 +133,7 @@ final class WlogConnection {
    */
   boolean sendUntilDone(String proxy) throws IOException, InterruptedException {
     WakeSignal ended = env.newSignal();
-    if (records.shipping().proxies().size() > 1)
+    if (records.shippingSettings().proxies().size() > 1)
       env.fork("choose a proxy for " + log.name(), () -> watchProxies(proxy, ended));
     try {
       sendAll();
@@ -229,7 +230,7 @@ final class WlogConnection {
 
   /** Whether the log is so full that it must be sent without a rate limit. */
   private boolean isLogHalfFull() {
-    LogPosition now = log.position();
+    LogWatermarks now = log.position();
     return now.latest() - now.oldest() >= now.capacityBlocks() / 2;
   }
 
@@ -302,7 +303,8 @@ final class WlogConnection {
         Cut cut = onStored(number, gid);
         onAccepted();
         state.confirmSent(cut);
-        if (records.shipping().releaseOn() == LogReleasePolicy.PROXY) log.releaseLog(cut.lsid());
+        if (records.shippingSettings().releaseOn() == LogReleasePolicy.PROXY)
+          log.releaseLog(cut.lsid());
       }
       case Message.WlogArchived(int number, long gid) -> onArchived(number, gid);
       case Message.Response(Reply.Refused refused) -> {

@@ -48,7 +48,7 @@ final class WlogSender implements Runnable {
   private static final Duration RETRY_MAX = Duration.ofSeconds(10);
 
   private final ServerContext context;
-  private final LocalVolumeRecord records;
+  private final LocalRecordStore records;
   private final String volume;
   private final LoggedVolume log;
   private final CutFeed feed;
@@ -64,7 +64,7 @@ final class WlogSender implements Runnable {
   /** A damaged part of the log, identified by the last cut sent before the damage was found. */
   private record Damage(Optional<Cut> sent) {}
 
-  WlogSender(ServerContext context, LocalVolumeRecord records, LoggedVolume log) {
+  WlogSender(ServerContext context, LocalRecordStore records, LoggedVolume log) {
     this.context = context;
     this.records = records;
     this.volume = log.name();
@@ -84,7 +84,7 @@ final class WlogSender implements Runnable {
       // A target that was offline may have become a standby.
       records.refresh();
       for (Duration delay = RETRY_MIN; !state.isStopped(); ) {
-        if (isRetainedNeedlessly()) endSession(log.history().session());
+        if (isRetainedNeedlessly()) endSession(log.sessionStatus().session());
         Optional<LogSession> session = feed.session();
         List<String> proxies = proxySelector.rankedProxies();
         if (session.isEmpty() || proxies.isEmpty() || !records.sendsLog()) {
@@ -129,7 +129,7 @@ final class WlogSender implements Runnable {
 
   /** Whether this server retains log data even though it is a standby and sends none. */
   private boolean isRetainedNeedlessly() {
-    return !log.history().session().isLocal() && !records.sendsLog();
+    return !log.sessionStatus().session().isLocal() && !records.sendsLog();
   }
 
   /**
@@ -138,7 +138,7 @@ final class WlogSender implements Runnable {
    */
   private void endSession(LogSession session) throws InterruptedException {
     try {
-      log.reset(session.number());
+      log.resetToLocalSession(session.number());
     } catch (BackstayException | IOException e) {
       LOG.warn("volume {}: could not end its session yet: {}", volume, e.getMessage());
     }
@@ -204,7 +204,7 @@ final class WlogSender implements Runnable {
 
   /** Releases log that a proxy has stored, in case new settings allow releasing it now. */
   private void releaseSent() {
-    if (records.shipping().releaseOn() == LogReleasePolicy.PROXY)
+    if (records.shippingSettings().releaseOn() == LogReleasePolicy.PROXY)
       state.lastSentCut().ifPresent(cut -> log.releaseLog(cut.lsid()));
   }
 
@@ -215,7 +215,7 @@ final class WlogSender implements Runnable {
    */
   private Cut resumeAt(LogSession session) throws IOException {
     Optional<Cut> known =
-        records.shipping().releaseOn() == LogReleasePolicy.ARCHIVE
+        records.shippingSettings().releaseOn() == LogReleasePolicy.ARCHIVE
             ? state.lastArchivedCut()
             : state.lastSentCut();
     Optional<Cut> oldest = feed.oldest();
@@ -245,7 +245,7 @@ final class WlogSender implements Runnable {
     kick();
   }
 
-  Optional<ShippingInfo> info() {
+  Optional<ShippingInfo> shippingInfo() {
     if (feed.session().isEmpty()) return Optional.empty();
     long durable = log.position().durable();
     long block = LogLayout.LOG_BLOCK;
@@ -259,7 +259,7 @@ final class WlogSender implements Runnable {
             Math.max(0, durable - state.lastArchivedCut().map(Cut::lsid).orElse(oldest)) * block,
             sent,
             failure.map(WlogSenderState.Failure::since),
-            records.shipping().proxies().isEmpty()
+            records.shippingSettings().proxies().isEmpty()
                 ? Optional.of("the volume has no proxy configured, so its log is not sent")
                 : failure.map(WlogSenderState.Failure::reason),
             sent.or(feed::oldest).flatMap(this::firstWriteAfter),

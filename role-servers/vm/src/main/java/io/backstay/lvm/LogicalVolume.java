@@ -67,7 +67,7 @@ final class LogicalVolume {
   }
 
   /** Whether this is a non-thin snapshot that LVM has invalidated because it ran out of space. */
-  boolean isInvalid() throws IOException, InterruptedException {
+  boolean isInvalidatedSnapshot() throws IOException, InterruptedException {
     return matches("lv_snapshot_invalid=1");
   }
 

@@ -90,7 +90,7 @@ final class LvmSnapshot implements BlockDevice {
 
   private boolean hasOverflowed() throws IOException {
     try {
-      return snapshot.isInvalid();
+      return snapshot.isInvalidatedSnapshot();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       return false;

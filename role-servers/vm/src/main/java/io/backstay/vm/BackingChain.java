@@ -87,7 +87,7 @@ final class BackingChain implements Closeable {
     JsonNode header =
         Cbor.jsonMapper()
             .readTree(
-                libvirt.run(
+                libvirt.runProgram(
                     "qemu-img",
                     "info",
                     "--force-share",

@@ -50,8 +50,8 @@ final class BackupScratchFiles {
 
   /**
    * A shell function for the guard. It allocates ahead, and fails with a reason if that is not
-   * possible. Its arguments are {@link #guardArguments}. A qcow2 file grows only at its end, so its
-   * length is the space in use.
+   * possible. Its arguments are {@link #cleanupProcessArguments}. A qcow2 file grows only at its
+   * end, so its length is the space in use.
    */
   static final String KEEP_AHEAD =
       """
@@ -186,8 +186,10 @@ final class BackupScratchFiles {
     }
   }
 
-  /** See {@link QemuNbdEndpoint}. It is named like a scratch file, so that it is cleaned up too. */
-  Path handshakeFlag() {
+  /**
+   * See {@link QemuNbdConnector}. It is named like a scratch file, so that it is cleaned up too.
+   */
+  Path handshakeFlagFile() {
     return Path.of(parts.values().iterator().next().file() + ".handshake.scratch");
   }
 
@@ -199,7 +201,7 @@ final class BackupScratchFiles {
   }
 
   /** Bytes ahead, the limit, and then for each disk: file, largest size, reserve. */
-  List<String> guardArguments() {
+  List<String> cleanupProcessArguments() {
     Stream<Object> diskArguments =
         parts.values().stream()
             .flatMap(diskScratch ->
@@ -221,7 +223,7 @@ final class BackupScratchFiles {
       Files.createFile(
           diskScratch.file(),
           PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-      libvirt.run(
+      libvirt.runProgram(
           "qemu-img", "create", "-q", "-f", "qcow2", file, Long.toString(diskScratch.diskBytes()));
       try {
         allocate(libvirt, diskScratch.file(), Math.min(diskScratch.maxBytes(), aheadBytes));
@@ -233,7 +235,8 @@ final class BackupScratchFiles {
   }
 
   static void allocate(Libvirt libvirt, Path file, long bytes) throws IOException {
-    libvirt.run("fallocate", "--keep-size", "--length", Long.toString(bytes), file.toString());
+    libvirt.runProgram(
+        "fallocate", "--keep-size", "--length", Long.toString(bytes), file.toString());
   }
 
   /** The directories of the files, for people. */
@@ -258,7 +261,8 @@ final class BackupScratchFiles {
   private Optional<Long> dataBytes(VirtualMachine.Disk disk) {
     try (BackingChain image = BackingChain.open(libvirt, vm, disk)) {
       String measured =
-          libvirt.run("qemu-img", "measure", "--output=json", "-O", "qcow2", image.qemuFilename());
+          libvirt.runProgram(
+              "qemu-img", "measure", "--output=json", "-O", "qcow2", image.qemuFilename());
       return Optional.of(Cbor.jsonMapper().readTree(measured).path("required").asLong());
     } catch (IOException e) {
       return Optional.empty(); // for example, a network disk

@@ -2,7 +2,7 @@ package io.backstay.vm;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.nbd.DirtyBitmap;
-import io.backstay.nbd.NbdEndpoint;
+import io.backstay.nbd.NbdConnector;
 import io.backstay.platform.FrozenDisk;
 import io.backstay.vm.Libvirt.QemuCommand;
 import io.backstay.vm.Libvirt.QmpResult;
@@ -160,7 +160,7 @@ final class DirtyBitmapTracker {
    *
    * @param nbd the server through which QEMU exports the disks
    */
-  Optional<FrozenDisk.ChangedExtents> changesSince(String id, String target, NbdEndpoint nbd) {
+  Optional<FrozenDisk.ChangedExtents> changesSince(String id, String target, NbdConnector nbd) {
     BlockNode node = nodes.get(target);
     if (node == null || !node.bitmaps().contains(prefix + id)) return Optional.empty();
     try {
@@ -201,7 +201,7 @@ final class DirtyBitmapTracker {
    *
    * @param copy name for the copy; must not be in use on another disk of the VM
    */
-  private Optional<DirtyBitmap> read(BlockNode node, String name, String copy, NbdEndpoint nbd)
+  private Optional<DirtyBitmap> read(BlockNode node, String name, String copy, NbdConnector nbd)
       throws IOException {
     try {
       QmpResult qmpResult =

@@ -1,6 +1,6 @@
 package io.backstay.vm;
 
-import io.backstay.nbd.NbdEndpoint;
+import io.backstay.nbd.NbdConnector;
 import io.backstay.platform.FrozenDisk.ChangedExtents;
 import io.backstay.platform.FrozenDisk.Consistency;
 import java.io.IOException;
@@ -9,7 +9,7 @@ import java.util.Optional;
 /** Disks of a virtual machine as they were at one moment. Another program serves them over NBD. */
 interface FrozenDiskSet {
   /** The server that exports the disk under its target name. */
-  NbdEndpoint nbdEndpoint(String target);
+  NbdConnector nbdEndpoint(String target);
 
   /**
    * @throws IOException if the disks no longer reflect that moment

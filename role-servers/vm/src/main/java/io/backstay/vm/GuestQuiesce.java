@@ -42,7 +42,7 @@ final class GuestQuiesce {
     try {
       Files.writeString(file, backup);
       String quiet =
-          libvirt.run(
+          libvirt.runProgram(
               "setsid",
               "--wait",
               "sh",

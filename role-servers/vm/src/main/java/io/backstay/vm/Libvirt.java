@@ -105,7 +105,7 @@ public final class Libvirt {
     Map<String, String> names = new TreeMap<>();
     for (String line : virsh("list", "--all", "--uuid", "--name").lines().toList()) {
       String[] words = line.strip().split("\\s+", 2);
-      if (words.length == 2 && !words[1].startsWith(RehearsalMonitor.NAME))
+      if (words.length == 2 && !words[1].startsWith(RehearsalBootMonitor.NAME))
         names.put(words[0], words[1]);
     }
     return names;
@@ -151,17 +151,17 @@ public final class Libvirt {
           return new VmDescription(
               VirtualMachine.parse(output[0]),
               current,
-              next.withTargetsOf(current),
+              next.withDrivesOf(current),
               output[1].contains(uuid));
         });
   }
 
-  private interface Query<T> {
+  private interface QueryAction<T> {
     T run() throws IOException;
   }
 
   /** Each {@code virsh} call is slow, so check whether the VM exists only after a failure. */
-  private <T> Optional<T> ifVmExists(String uuid, Query<T> query) throws IOException {
+  private <T> Optional<T> ifVmExists(String uuid, QueryAction<T> query) throws IOException {
     try {
       return Optional.of(query.run());
     } catch (IOException e) {
@@ -391,7 +391,7 @@ public final class Libvirt {
   }
 
   /** Switches the VM off, like a power failure. */
-  void destroy(String uuid) throws IOException {
+  void forcePowerOff(String uuid) throws IOException {
     virsh("destroy", uuid);
   }
 
@@ -490,10 +490,10 @@ public final class Libvirt {
 
   private String virsh(Duration timeout, String... arguments) throws IOException {
     Stream<String> limit = Stream.of("--verbose", timeout.toSeconds() + "s", tools.path(PROGRAM));
-    return run("timeout", Stream.concat(limit, Stream.of(arguments)).toArray(String[]::new));
+    return runProgram("timeout", Stream.concat(limit, Stream.of(arguments)).toArray(String[]::new));
   }
 
-  String run(String program, String... arguments) throws IOException {
+  String runProgram(String program, String... arguments) throws IOException {
     try {
       return tools.run(program, arguments);
     } catch (InterruptedException e) {

@@ -65,7 +65,7 @@ final class RemotePointDisk implements Export {
   }
 
   /** The bytes of a small point, without its final hole. Tries each archive once. */
-  byte[] readHead() throws BackstayException, IOException, InterruptedException {
+  byte[] readUpToFinalHole() throws BackstayException, IOException, InterruptedException {
     ByteBuffer all = ByteBuffer.allocate(0);
     for (long at = 0; at < disk.sizeBytes(); ) {
       Reply.RemoteExtent extent = map(at);
@@ -182,21 +182,21 @@ final class RemotePointDisk implements Export {
     isClosed = true;
   }
 
-  private interface Request {
+  private interface ArchiveReadAction {
     void run() throws BackstayException, IOException, InterruptedException;
   }
 
-  private int runAsync(Request request, Callback callback) {
-    env.fork(name, () -> callback.complete(runWithRetry(request)));
+  private int runAsync(ArchiveReadAction readAction, ReplyCallback callback) {
+    env.fork(name, () -> callback.complete(runWithRetry(readAction)));
     return DEFERRED;
   }
 
-  private int runWithRetry(Request request) {
+  private int runWithRetry(ArchiveReadAction readAction) {
     requests.acquireUninterruptibly();
     try {
       while (!isClosed)
         try {
-          request.run();
+          readAction.run();
           return DONE;
         } catch (IOException e) {
           env.sleep(RETRY_AFTER);
@@ -210,7 +210,7 @@ final class RemotePointDisk implements Export {
   }
 
   @Override
-  public int read(long offset, ByteBuffer into, Callback callback) {
+  public int read(long offset, ByteBuffer into, ReplyCallback callback) {
     return runAsync(() -> read(offset, into.duplicate()), callback);
   }
 
@@ -219,7 +219,7 @@ final class RemotePointDisk implements Export {
    * disk; otherwise, it would read every zero of a thin disk.
    */
   @Override
-  public int extents(long offset, long lengthBytes, ExtentConsumer into, Callback callback) {
+  public int extents(long offset, long lengthBytes, ExtentConsumer into, ReplyCallback callback) {
     Reply.RemoteExtent extent = known;
     if (offset < extent.from() || offset >= extent.to())
       return runAsync(
@@ -259,17 +259,21 @@ final class RemotePointDisk implements Export {
 
   @Override
   public int write(
-      long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Callback callback) {
+      long offset,
+      List<ByteBuffer> data,
+      int lengthBytes,
+      boolean durable,
+      ReplyCallback callback) {
     return Errno.EPERM;
   }
 
   @Override
-  public int flush(Callback callback) {
+  public int flush(ReplyCallback callback) {
     return DONE;
   }
 
   @Override
-  public int trim(long offset, long lengthBytes, boolean durable, Callback callback) {
+  public int trim(long offset, long lengthBytes, boolean durable, ReplyCallback callback) {
     return Errno.EPERM;
   }
 
@@ -280,7 +284,7 @@ final class RemotePointDisk implements Export {
       boolean keepSpace,
       boolean onlyIfFast,
       boolean durable,
-      Callback callback) {
+      ReplyCallback callback) {
     return Errno.EPERM;
   }
 }

@@ -2,7 +2,7 @@ package io.backstay.vm;
 
 import io.backstay.hook.CleanupProcess;
 import io.backstay.model.VmInfo;
-import io.backstay.nbd.NbdEndpoint;
+import io.backstay.nbd.NbdConnector;
 import io.backstay.platform.CannotFreezeException;
 import io.backstay.platform.Env;
 import io.backstay.platform.FrozenDisk.ChangedExtents;
@@ -41,7 +41,7 @@ final class RunningVmDisks implements FrozenDiskSet {
    * closed, or after two days, or when that space runs out, it aborts the backup job, waits for the
    * job to stop and removes the files, even if its parent has died. It aborts only jobs marked as
    * ours: at startup, any job left by a dead process; later, its own job. Before an abort, it waits
-   * for a handshake to end (see {@link QemuNbdEndpoint}). If its parent is frozen in one, it kills
+   * for a handshake to end (see {@link QemuNbdConnector}). If its parent is frozen in one, it kills
    * the parent, which the supervisor then restarts.
    */
   private static final String GUARD =
@@ -88,7 +88,7 @@ final class RunningVmDisks implements FrozenDiskSet {
           """;
 
   private final VirtualMachine vm;
-  private final NbdEndpoint nbdEndpoint;
+  private final NbdConnector nbdEndpoint;
   private final BackupScratchFiles scratch;
   private final VmSettingsStore settings;
   private final CleanupProcess guard;
@@ -104,14 +104,14 @@ final class RunningVmDisks implements FrozenDiskSet {
 
   private RunningVmDisks(
       VirtualMachine vm,
-      NbdEndpoint nbdEndpoint,
+      NbdConnector nbdConnector,
       BackupScratchFiles scratch,
       VmSettingsStore settings,
       CleanupProcess guard,
       DirtyBitmapTracker bitmaps,
       String id) {
     this.vm = vm;
-    this.nbdEndpoint = nbdEndpoint;
+    this.nbdEndpoint = nbdConnector;
     this.scratch = scratch;
     this.settings = settings;
     this.guard = guard;
@@ -151,14 +151,14 @@ final class RunningVmDisks implements FrozenDiskSet {
                 "backstay-" + owner,
                 id,
                 socket.toString(),
-                scratch.handshakeFlag().toString()));
-    arguments.addAll(scratch.guardArguments());
+                scratch.handshakeFlagFile().toString()));
+    arguments.addAll(scratch.cleanupProcessArguments());
     CleanupProcess guard = CleanupProcess.start(libvirt.tools(), GUARD, arguments);
     DirtyBitmapTracker bitmaps = new DirtyBitmapTracker(libvirt, vm, owner);
     RunningVmDisks disks =
         new RunningVmDisks(
             vm,
-            new QemuNbdEndpoint(socket, scratch.handshakeFlag(), env),
+            new QemuNbdConnector(socket, scratch.handshakeFlagFile(), env),
             scratch,
             settings,
             guard,
@@ -259,7 +259,7 @@ final class RunningVmDisks implements FrozenDiskSet {
   }
 
   @Override
-  public NbdEndpoint nbdEndpoint(String target) {
+  public NbdConnector nbdEndpoint(String target) {
     return nbdEndpoint;
   }
 

@@ -1,7 +1,7 @@
 package io.backstay.vm;
 
 import io.backstay.hook.CleanupProcess;
-import io.backstay.nbd.NbdEndpoint;
+import io.backstay.nbd.NbdConnector;
 import io.backstay.platform.CannotFreezeException;
 import io.backstay.platform.ChangeStamp;
 import io.backstay.platform.DeviceProvider;
@@ -136,8 +136,8 @@ final class StoppedVmDisks implements FrozenDiskSet {
   }
 
   @Override
-  public NbdEndpoint nbdEndpoint(String target) {
-    return NbdEndpoint.of(UnixDomainSocketAddress.of(directory.resolve(target)));
+  public NbdConnector nbdEndpoint(String target) {
+    return NbdConnector.of(UnixDomainSocketAddress.of(directory.resolve(target)));
   }
 
   /**

@@ -47,7 +47,7 @@ record VmCoverageResolver(
               .map(VmVolumes::prefix)
               .orElse(
                   taken.contains(prefixes.getFirst()) ? prefixes.getLast() : prefixes.getFirst());
-      Optional<VmSettingsStore.BackupSelection> choice = choice(vm, volumes);
+      Optional<VmSettingsStore.BackupSelection> choice = selectionFor(vm, volumes);
       if (choice.filter(VmSettingsStore.BackupSelection::included).isPresent()) taken.add(prefix);
       info.add(vmInfo(vmEntry, prefix, choice, byName));
     }
@@ -57,40 +57,41 @@ record VmCoverageResolver(
   /** The VM's own volumes, or those of a VM that had its name and no longer exists. */
   Optional<VmVolumes> volumesOf(VirtualMachine vm, Collection<VmVolumes> known) {
     return known.stream()
-        .filter(volumes -> volumes.uuid().equals(vm.uuid()))
+        .filter(volumes -> volumes.vmUuid().equals(vm.uuid()))
         .findFirst()
         .or(() ->
             known.stream()
-                .filter(volumes -> volumes.storage().equals(self))
-                .filter(volumes -> successor(volumes.uuid()).equals(Optional.of(vm)))
+                .filter(volumes -> volumes.storageServer().equals(self))
+                .filter(volumes -> successor(volumes.vmUuid()).equals(Optional.of(vm)))
                 .findFirst());
   }
 
   private Optional<VirtualMachine> successor(String uuid) {
-    if (find(uuid).isPresent()) return Optional.empty();
-    Optional<String> name = settings.choice(uuid).map(VmSettingsStore.BackupSelection::name);
+    if (findVm(uuid).isPresent()) return Optional.empty();
+    Optional<String> name = settings.selectionFor(uuid).map(VmSettingsStore.BackupSelection::name);
     return present.stream()
         .map(VmInventory.VmEntry::vm)
         .filter(vm -> name.equals(Optional.of(vm.name())))
         .findFirst();
   }
 
-  Optional<VmInventory.VmEntry> find(String uuid) {
+  Optional<VmInventory.VmEntry> findVm(String uuid) {
     return present.stream().filter(vmEntry -> vmEntry.vm().uuid().equals(uuid)).findFirst();
   }
 
-  Optional<VmSettingsStore.BackupSelection> choice(VirtualMachine vm, Optional<VmVolumes> volumes) {
+  Optional<VmSettingsStore.BackupSelection> selectionFor(
+      VirtualMachine vm, Optional<VmVolumes> volumes) {
     return settings
-        .choice(vm.uuid())
+        .selectionFor(vm.uuid())
         // A VM that replaces another of the same name is backed up if the old one was. If the old
         // one was excluded, that choice is ignored, because the two VMs may be unrelated.
         .or(() ->
             volumes
-                .flatMap(vmVolumes -> settings.choice(vmVolumes.uuid()))
+                .flatMap(vmVolumes -> settings.selectionFor(vmVolumes.vmUuid()))
                 .filter(VmSettingsStore.BackupSelection::included))
         .or(() ->
             settings
-                .choice(VmSettingsStore.ALL)
+                .selectionFor(VmSettingsStore.ALL)
                 .filter(VmSettingsStore.BackupSelection::included)
                 // The host's scratch settings are not copied, so that later changes apply too.
                 .map(all ->
@@ -110,7 +111,7 @@ record VmCoverageResolver(
     for (VirtualMachine.Disk disk : vm.disks()) {
       String target = disk.target();
       Optional<String> conflict =
-          Optional.ofNullable(records.get(VmVolumes.volume(prefix, target)))
+          Optional.ofNullable(records.get(VmVolumes.volumeName(prefix, target)))
               .filter(record -> VmDisk.parse(record.device()).isEmpty())
               .map(record -> "the name %s belongs to another volume".formatted(record.volume()));
       disks.add(
@@ -127,8 +128,10 @@ record VmCoverageResolver(
         vm.isRunning(),
         choice
             .map(selection ->
-                selection.included() ? VmInfo.Coverage.INCLUDED : VmInfo.Coverage.EXCLUDED)
-            .orElse(VmInfo.Coverage.UNDECIDED),
+                selection.included()
+                    ? VmInfo.BackupInclusion.INCLUDED
+                    : VmInfo.BackupInclusion.EXCLUDED)
+            .orElse(VmInfo.BackupInclusion.UNDECIDED),
         prefix,
         choice.map(VmSettingsStore.BackupSelection::archives).orElse(List.of()),
         disks,
@@ -159,7 +162,7 @@ record VmCoverageResolver(
     Map<String, ReportedProblem> problems = new TreeMap<>();
     for (VolumeRecord record : own) {
       Optional<String> uuid =
-          Optional.ofNullable(vms.get(VmVolumes.prefixOf(record.volume()))).map(VmVolumes::uuid);
+          Optional.ofNullable(vms.get(VmVolumes.prefixOf(record.volume()))).map(VmVolumes::vmUuid);
       VmDisk.parse(record.device())
           .flatMap(disk -> problem(disk, uuid))
           .ifPresent(problem -> problems.put(record.volume(), problem));
@@ -172,13 +175,14 @@ record VmCoverageResolver(
    */
   private Optional<ReportedProblem> problem(VmDisk disk, Optional<String> current) {
     String uuid = current.orElse(disk.uuid());
-    Optional<VmSettingsStore.BackupSelection> choice = settings.choice(uuid);
+    Optional<VmSettingsStore.BackupSelection> choice = settings.selectionFor(uuid);
     if (choice
         .filter(selection -> !selection.included() || selection.excluded().contains(disk.target()))
         .isPresent()) return detachedProblem("an operator has excluded it");
     if (current.isEmpty() && choice.isPresent())
       return detachedProblem("its VM has moved to another host");
-    Optional<VirtualMachine> vm = find(uuid).map(VmInventory.VmEntry::vm).or(() -> successor(uuid));
+    Optional<VirtualMachine> vm =
+        findVm(uuid).map(VmInventory.VmEntry::vm).or(() -> successor(uuid));
     if (vm.isEmpty())
       return Optional.of(
           new ReportedProblem(

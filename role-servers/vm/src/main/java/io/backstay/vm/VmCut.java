@@ -105,7 +105,7 @@ final class VmCut {
   }
 
   /** Whether a disk read has started but has been neither finished nor abandoned. */
-  boolean isInterrupted() {
+  boolean hasUnfinishedRead() {
     return !read.containsAll(begun);
   }
 
@@ -174,7 +174,7 @@ final class VmCut {
     }
 
     @Override
-    public void onCommitted() {
+    public void onPointCommitted() {
       if (disks.contains(target)) frozen.onCommitted(target);
       onDone.run();
     }

@@ -127,7 +127,7 @@ final class VmCutRegistry {
   private VmCut begin(VmDescription described, List<String> together, Set<String> expected)
       throws IOException {
     VirtualMachine vm = described.vm();
-    try (var _ = hooks.run(hook -> vm.isRunning() && belongsTo(vm, hook))) {
+    try (var _ = hooks.runAroundCut(hook -> vm.isRunning() && belongsTo(vm, hook))) {
       return VmCut.capture(libvirt, settings, files, env, owner, described, together, expected);
     }
   }
@@ -194,7 +194,7 @@ final class VmCutRegistry {
     private void check() {
       try (var _ = lock(uuid)) {
         if (cut.hasOpenReaders()) usedNanos = env.nanoTime();
-        Duration wait = cut.isInterrupted() ? RESUME_TIMEOUT : IDLE_TIMEOUT;
+        Duration wait = cut.hasUnfinishedRead() ? RESUME_TIMEOUT : IDLE_TIMEOUT;
         if (env.nanoTime() - usedNanos > wait.toNanos()) release(uuid, cut);
         if (open.get(uuid) != cut) task.stop();
       }

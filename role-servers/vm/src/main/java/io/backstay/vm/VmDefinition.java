@@ -230,7 +230,7 @@ record VmDefinition(String xml) {
    * Returns this definition with exactly the drives that {@code other} has. By default, attaching
    * or detaching a disk while the VM is running does not change the stored definition.
    */
-  VmDefinition withTargetsOf(VmDefinition other) throws IOException {
+  VmDefinition withDrivesOf(VmDefinition other) throws IOException {
     Element domain = VirtualMachine.root(xml);
     Map<String, Element> own = drives(domain);
     Map<String, Element> wanted = drives(VirtualMachine.root(other.xml));

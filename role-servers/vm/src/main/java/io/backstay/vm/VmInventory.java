@@ -129,7 +129,7 @@ final class VmInventory {
     Map<VirtualMachine, VmDefinition> all = new LinkedHashMap<>();
     for (VmDefinition definition : libvirt.listDefinitions())
       all.put(definition.toVm(), definition);
-    all.keySet().removeIf(vm -> vm.name().startsWith(RehearsalMonitor.NAME));
+    all.keySet().removeIf(vm -> vm.name().startsWith(RehearsalBootMonitor.NAME));
     Map<Boolean, List<VmDisk>> byRunning = new HashMap<>();
     for (VirtualMachine vm : all.keySet().stream().filter(isMeasured).toList())
       for (VirtualMachine.Disk disk : vm.disks())

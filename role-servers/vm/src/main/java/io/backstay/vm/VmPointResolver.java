@@ -140,7 +140,7 @@ final class VmPointResolver {
   }
 
   private VmRestorePreview.Disk disk(String target, DiskCopies diskCopies) {
-    String volume = VmVolumes.volume(volumes.prefix(), target);
+    String volume = VmVolumes.volumeName(volumes.prefix(), target);
     return new VmRestorePreview.Disk(
         target, volume, diskCopies.sizeBytes(), diskCopies.copies(), "", "");
   }
@@ -153,7 +153,7 @@ final class VmPointResolver {
       VmConfigBundle bundle =
           VmConfigBundle.decode(
               new RemotePointDisk(servers, access, disk(VmDisk.DEFINITION, diskCopies), "", env)
-                  .readHead());
+                  .readUpToFinalHole());
       return new VmConfigBundle(
           VmDefinitionSchema.sanitize(bundle.definition()), bundle.disks(), bundle.files());
     } catch (UnreachableException e) {

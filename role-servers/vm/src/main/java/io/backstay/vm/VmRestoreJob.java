@@ -73,7 +73,7 @@ record VmRestoreJob(
         rehearsal);
   }
 
-  VmRestoreJob with(VmInfo.RehearsalResult outcome) {
+  VmRestoreJob withRehearsalResult(VmInfo.RehearsalResult outcome) {
     return new VmRestoreJob(
         request, access, preview, files, sizes, kinds, phase, since, failure, Optional.of(outcome));
   }

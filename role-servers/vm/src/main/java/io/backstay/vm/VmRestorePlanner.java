@@ -87,7 +87,7 @@ final class VmRestorePlanner {
         .self()
         .grants()
         .verifyVmAccess(access)
-        .requireAllowed(context.self().name(), request.volume(), volumes.storage());
+        .requireAllowed(context.self().name(), request.volume(), volumes.storageServer());
     requireLibvirt();
     requireKnownDisks(volumes);
     List<String> warnings = new ArrayList<>();
@@ -95,7 +95,7 @@ final class VmRestorePlanner {
     VmPointResolver.VmPoint vmPoint =
         new VmPointResolver(context.self().servers(), context.env(), volumes, request, access)
             .newestComplete(view);
-    Optional<VmDefinition> original = context.libvirt().findPersistentDefinition(volumes.uuid());
+    Optional<VmDefinition> original = context.libvirt().findPersistentDefinition(volumes.vmUuid());
     Optional<VmDefinition> present = original.filter(_ -> isOriginal());
 
     warnings.addAll(vmPoint.warnings());
@@ -160,13 +160,13 @@ final class VmRestorePlanner {
    */
   private List<String> requireStoppedOnOtherHosts(CatalogView view, VmVolumes volumes)
       throws BackstayException, InterruptedException {
-    String home = view.hostOf(volumes.storage());
+    String home = view.hostOf(volumes.storageServer());
     String here = view.hostOf(request.storage());
     boolean needsConfirmation =
         !home.equals(here)
             && request
                 .lost()
-                .filter(lost -> lost.equals(home) || view.server(volumes.storage()).isEmpty())
+                .filter(lost -> lost.equals(home) || view.server(volumes.storageServer()).isEmpty())
                 .isEmpty();
     List<String> others =
         view.servers(Role.STORAGE).stream()
@@ -186,7 +186,7 @@ final class VmRestorePlanner {
     String attempted = "restore %s with its own identity".formatted(volumes.prefix());
     Set<String> warnings = new TreeSet<>();
     for (Map.Entry<String, Reply.Vms> entry : replies.entrySet()) {
-      Optional<VmInfo> sameUuidVm = entry.getValue().find(volumes.uuid());
+      Optional<VmInfo> sameUuidVm = entry.getValue().find(volumes.vmUuid());
       if (sameUuidVm.isEmpty()) continue;
       String there = view.hostOf(entry.getKey());
       if (sameUuidVm.get().running())
@@ -198,13 +198,13 @@ final class VmRestorePlanner {
           "the VM is still defined on %s, and must not start there. Run on that host: virsh undefine %s --keep-nvram"
               .formatted(there, sameUuidVm.get().name()));
     }
-    Optional<Reply.Vms> own = Optional.ofNullable(replies.get(volumes.storage()));
+    Optional<Reply.Vms> own = Optional.ofNullable(replies.get(volumes.storageServer()));
     if (!needsConfirmation || own.filter(all -> all.error().isEmpty()).isPresent())
       return List.copyOf(warnings);
     throw ErrorCode.IN_USE
         .exception("the virtual machine may still be running on " + home)
         .attempted(attempted)
-        .found(own.flatMap(Reply.Vms::error).orElse(volumes.storage() + " does not respond"))
+        .found(own.flatMap(Reply.Vms::error).orElse(volumes.storageServer() + " does not respond"))
         .next(
             "if that host is switched off or destroyed, add --lost %s; or make a copy with --as NAME"
                 .formatted(home));
@@ -223,7 +223,7 @@ final class VmRestorePlanner {
         switch (request.purpose()) {
           case ORIGINAL -> original.orElse(vmPoint.bundle().definition()).toVm().name();
           case COPY -> request.name().orElseThrow();
-          case REHEARSAL -> RehearsalMonitor.NAME + volumes.prefix();
+          case REHEARSAL -> RehearsalBootMonitor.NAME + volumes.prefix();
         };
     String stem =
         switch (request.purpose()) {
@@ -257,7 +257,7 @@ final class VmRestorePlanner {
     }
     String uuid =
         isOriginal()
-            ? volumes.uuid()
+            ? volumes.vmUuid()
             : new UUID(context.env().random().nextLong(), context.env().random().nextLong())
                 .toString();
     Optional<String> former =
@@ -508,6 +508,6 @@ final class VmRestorePlanner {
     if (isInPlace && !bundle.filesUnder(VmConfigBundle.TPM).isEmpty() && Files.exists(tpm))
       warnings.add(
           "the TPM's state is replaced too. To switch back, rename %s to %s"
-              .formatted(VmRestoreTask.formerTpm(tpm, job), tpm));
+              .formatted(VmRestoreTask.formerTpmDirectory(tpm, job), tpm));
   }
 }

@@ -46,7 +46,7 @@ final class VmRestoreService {
    * @param directory holds the jobs and screenshots
    */
   record RestoreContext(
-      Hypervisor.StorageServerContext self,
+      LibvirtVmHost.StorageServerContext self,
       Libvirt libvirt,
       DeviceProvider devices,
       VmSettingsStore settings,
@@ -179,7 +179,7 @@ final class VmRestoreService {
   }
 
   /** Whether a prepared job lets an archive write this volume to this path. */
-  boolean isExpectedTarget(String volume, String path) {
+  boolean isPreparedRestorePath(String volume, String path) {
     return jobs.values().stream()
         .filter(job -> job.phase() == VmRestoreJob.Phase.PREPARED && !job.request().start())
         .flatMap(job -> job.preview().disks().stream())

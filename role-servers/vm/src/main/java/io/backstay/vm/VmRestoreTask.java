@@ -119,7 +119,7 @@ final class VmRestoreTask {
         enlarge(raw, disk);
         Files.deleteIfExists(converted);
         Files.createFile(converted, OWNER_ONLY);
-        libvirt.run(
+        libvirt.runProgram(
             "qemu-img",
             "convert",
             "-f",
@@ -233,7 +233,7 @@ final class VmRestoreTask {
     Files.deleteIfExists(file);
     Files.createFile(file, OWNER_ONLY);
     String size = job.sizes().get(disk.target()).toString();
-    libvirt.run(
+    libvirt.runProgram(
         "qemu-img",
         "create",
         "-q",
@@ -267,8 +267,8 @@ final class VmRestoreTask {
   /** libvirt gives the files to swtpm's user when the VM starts. */
   private void replaceTpm(Map<String, byte[]> state) throws IOException {
     Path directory = tpm();
-    if (Files.exists(directory) && !Files.exists(formerTpm(directory, job)))
-      Files.move(directory, formerTpm(directory, job));
+    if (Files.exists(directory) && !Files.exists(formerTpmDirectory(directory, job)))
+      Files.move(directory, formerTpmDirectory(directory, job));
     deleteTree(directory);
     for (Map.Entry<String, byte[]> entry : state.entrySet()) {
       Path file = directory.resolve(entry.getKey());
@@ -285,7 +285,7 @@ final class VmRestoreTask {
     return libvirt.stateDirectories().tpm().resolve(job.uuid());
   }
 
-  static Path formerTpm(Path directory, VmRestoreJob job) {
+  static Path formerTpmDirectory(Path directory, VmRestoreJob job) {
     return directory.resolveSibling("%s.before-%s".formatted(job.uuid(), job.files().stem()));
   }
 
@@ -294,7 +294,8 @@ final class VmRestoreTask {
     context
         .settings()
         .update(all -> {
-          var before = all.choice(job.uuid()).orElse(VmSettingsStore.BackupSelection.INCLUDED);
+          var before =
+              all.selectionFor(job.uuid()).orElse(VmSettingsStore.BackupSelection.INCLUDED);
           all.choices().put(job.uuid(), before.withName(job.preview().vm()).withIncluded(true));
         });
   }
@@ -309,11 +310,11 @@ final class VmRestoreTask {
       else libvirt.undefine(job.uuid());
     }
     Path tpm = tpm();
-    boolean hadTpm = Files.exists(formerTpm(tpm, job));
+    boolean hadTpm = Files.exists(formerTpmDirectory(tpm, job));
     if (hadTpm
         || job.request().start() && job.request().purpose() != VmRestoreRequest.Purpose.ORIGINAL)
       deleteTree(tpm);
-    if (hadTpm) Files.move(formerTpm(tpm, job), tpm);
+    if (hadTpm) Files.move(formerTpmDirectory(tpm, job), tpm);
     String next = "fix the cause and repeat the command; nothing was changed";
     if (job.request().start())
       for (Path file : job.visibleFiles(bundle)) Files.deleteIfExists(file);
@@ -324,7 +325,8 @@ final class VmRestoreTask {
           "the restored disks are kept in %s. Fix the cause, or edit the definition, and run: virsh define %s"
               .formatted(job.files().directory(), job.files().rejectedDefinition());
     }
-    if (job.isRehearsal()) job = job.with(new RehearsalMonitor(context, job).notStartedOutcome());
+    if (job.isRehearsal())
+      job = job.withRehearsalResult(new RehearsalBootMonitor(context, job).notStartedOutcome());
     fail(
         ErrorInfo.of(
                 ErrorCode.OTHER,
@@ -378,7 +380,8 @@ final class VmRestoreTask {
     bytesDone = done;
     if (verified.size() < job.preview().disks().size()) return;
     removeBacking();
-    if (current.isPresent() && libvirt.isPausedSinceStart(job.uuid())) libvirt.destroy(job.uuid());
+    if (current.isPresent() && libvirt.isPausedSinceStart(job.uuid()))
+      libvirt.forcePowerOff(job.uuid());
     finish();
   }
 
@@ -415,7 +418,7 @@ final class VmRestoreTask {
     boolean isRunning = definedVm.filter(VirtualMachine::isRunning).isPresent();
     if (attached.isPresent() && isRunning) libvirt.flush(job.uuid(), attached.get());
     if (Files.exists(file)
-        && new OverlayCheck(libvirt, file).isComplete(served.get(disk.target()).disk())) {
+        && new OverlayCompletionCheck(libvirt, file).isComplete(served.get(disk.target()).disk())) {
       sync(file);
       verified.add(disk.target());
       return true;
@@ -460,13 +463,13 @@ final class VmRestoreTask {
   // ---- rehearsing
 
   private void rehearse() throws IOException {
-    RehearsalMonitor monitor = new RehearsalMonitor(context, job);
+    RehearsalBootMonitor monitor = new RehearsalBootMonitor(context, job);
     if (job.rehearsal().isEmpty() && !isCancelled) {
       Optional<VmInfo.RehearsalResult> outcome = monitor.outcome();
       if (outcome.isEmpty()) return;
-      job = restores.save(job.with(outcome.get()));
+      job = restores.save(job.withRehearsalResult(outcome.get()));
     }
-    if (isRunning()) libvirt.destroy(job.uuid());
+    if (isRunning()) libvirt.forcePowerOff(job.uuid());
     deleteTree(tpm());
     advance(VmRestoreJob.Phase.DONE);
   }

@@ -68,17 +68,17 @@ final class VmSettingsStore {
           new TreeMap<>(failures));
     }
 
-    Optional<BackupSelection> choice(String uuid) {
+    Optional<BackupSelection> selectionFor(String uuid) {
       return Optional.ofNullable(choices.get(uuid));
     }
 
     Set<String> excludedParts(String uuid) {
-      return choice(uuid).map(BackupSelection::excluded).orElse(Set.of());
+      return selectionFor(uuid).map(BackupSelection::excluded).orElse(Set.of());
     }
 
     /** The VM's own setting, or else that of the host. */
     <T> Optional<T> effectiveSetting(String uuid, Function<BackupSelection, Optional<T>> which) {
-      return choice(uuid).flatMap(which).or(() -> choice(ALL).flatMap(which));
+      return selectionFor(uuid).flatMap(which).or(() -> selectionFor(ALL).flatMap(which));
     }
   }
 

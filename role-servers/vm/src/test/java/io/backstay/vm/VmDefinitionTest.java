@@ -126,7 +126,7 @@ class VmDefinitionTest {
   void theBackupHasTheDisksOfTheRunningVm() throws Exception {
     VmDefinition running = new VmDefinition(XML.replace("'vdb'", "'vdc'"));
 
-    VmDefinition stored = new VmDefinition(XML).withTargetsOf(running);
+    VmDefinition stored = new VmDefinition(XML).withDrivesOf(running);
 
     assertThat(VirtualMachine.parse(stored.xml()).disks())
         .extracting(Disk::target)

@@ -336,7 +336,7 @@ class ConsoleIT {
     Path restored =
         Path.of(browser.texts("#restore .target").getFirst().replaceFirst("^[^/]*", ""));
     assertThat(restored)
-        .startsWith(group.layout().restoresDirectory())
+        .startsWith(group.layout().unsignedRestoresDirectory())
         .hasSameBinaryContentAs(middle().image());
     assertLogged("restore");
   }

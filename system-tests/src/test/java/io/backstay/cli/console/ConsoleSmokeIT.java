@@ -2,7 +2,7 @@ package io.backstay.cli.console;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.client.console.ConsoleClient;
+import io.backstay.client.console.AccessTokenClient;
 import io.backstay.gateway.GatewayFixture;
 import io.backstay.model.AccessToken;
 import java.nio.file.Files;
@@ -29,7 +29,7 @@ class ConsoleSmokeIT {
     try (GatewayFixture group = new GatewayFixture(directory);
         Browser browser = new Browser(directory)) {
       var token =
-          new ConsoleClient.TokenRequest(
+          new AccessTokenClient.TokenRequest(
               "bob", Set.of(AccessToken.Right.SEE), "*", Optional.empty());
       String link = group.console().issueLink(token, List.of()).value().url().split("#")[1];
 

@@ -46,7 +46,7 @@ public final class BackupSteps {
   }
 
   /** The steps of another hash backup in the same run. */
-  public BackupSteps nextHashBackup() {
+  public BackupSteps forNextHashBackup() {
     return new BackupSteps(steps, OperationKind.HASH_BACKUP, ATTEMPTS_MAX + 1);
   }
 
@@ -84,7 +84,7 @@ public final class BackupSteps {
             ? new Work.HashBackup(plan.archive(), plan.archiveAddress(), plan.bytesPerSecondMax())
             : new Work.FullBackup(plan.archive(), plan.archiveAddress(), plan.bytesPerSecondMax());
     OperationRequest request =
-        steps.newRequest(
+        steps.newOperationRequest(
             plan.storage(),
             attempt == 1 ? kind.externalName() : kind.externalName() + "-" + attempt,
             epoch,
@@ -117,7 +117,7 @@ public final class BackupSteps {
    *
    * @param archive the archive with the new point
    */
-  public void updateReplicas(String volume, String archive, List<String> replicas) {
+  public void startReplications(String volume, String archive, List<String> replicas) {
     for (String replica : replicas) {
       boolean isStarted =
           DetachedRunStarter.start(

@@ -25,7 +25,7 @@ public final class FullBackupWorkflowImpl implements FullBackupWorkflow {
               });
           return backup.awaitRestorable(sent);
         });
-    backup.updateReplicas(input.volume(), transfer.plan().archive(), transfer.plan().replicas());
+    backup.startReplications(input.volume(), transfer.plan().archive(), transfer.plan().replicas());
     steps.progressLog().finish();
     return Result.of(input.volume(), transfer.result());
   }

@@ -30,7 +30,8 @@ public final class HashBackupWorkflowImpl implements HashBackupWorkflow {
                 });
             return backup.awaitRestorable(sent);
           });
-      backup.updateReplicas(input.volume(), transfer.plan().archive(), transfer.plan().replicas());
+      backup.startReplications(
+          input.volume(), transfer.plan().archive(), transfer.plan().replicas());
       steps.progressLog().finish();
       return Result.of(input.volume(), transfer.result());
     } catch (ApplicationFailure e) {

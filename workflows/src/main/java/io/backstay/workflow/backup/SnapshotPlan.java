@@ -24,7 +24,7 @@ public record SnapshotPlan(Head head, String volume, String storage, List<String
    * @throws BackstayException {@code needs-log}
    */
   public static SnapshotPlan choose(Head head, VolumeRecord record) throws BackstayException {
-    ArchiveSelector.requireLog(record, "take a snapshot of");
+    ArchiveSelector.requireLoggedVolume(record, "take a snapshot of");
     return new SnapshotPlan(head, record.volume(), record.storage(), record.archives());
   }
 

@@ -18,7 +18,7 @@ public final class SnapshotWorkflowImpl implements SnapshotWorkflow {
     SnapshotPlan plan =
         steps.plan(BackupPlanActivities.class, planner -> planner.planSnapshot(input));
     var work = new Work.Snapshot(Optional.ofNullable(input.label()));
-    OperationRequest request = steps.newRequest(plan.storage(), "snapshot", 0, work);
+    OperationRequest request = steps.newOperationRequest(plan.storage(), "snapshot", 0, work);
     String description = "taking a snapshot of %s on %s".formatted(plan.volume(), plan.storage());
     Cut cut = steps.execute(request, description, WorkResult.SnapshotMade.class).cut();
     Optional<String> archive =

@@ -5,7 +5,7 @@ import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
 import io.backstay.model.VmVolumes;
 import io.backstay.model.VolumeRecord;
-import io.backstay.policy.RetentionSchedules;
+import io.backstay.policy.RetentionScheduleResolver;
 import io.backstay.workflow.core.RunInput;
 import io.temporal.workflow.QueryMethod;
 import io.temporal.workflow.SignalMethod;
@@ -120,7 +120,7 @@ public interface ForEachVolumeWorkflow {
     /** The input of the run for one volume. */
     public Map<String, Object> childInput(String volume) {
       Map<String, Object> fields = new TreeMap<>(with);
-      fields.remove(RetentionSchedules.AUTOMATIC); // This field only selects the volumes.
+      fields.remove(RetentionScheduleResolver.AUTOMATIC); // This field only selects the volumes.
       fields.put(isSingleRun() ? "volumes" : "volume", volume);
       return fields;
     }

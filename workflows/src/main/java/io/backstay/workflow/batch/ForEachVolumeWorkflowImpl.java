@@ -114,7 +114,7 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
               && fields.get(field) instanceof List<?> entries
               && !entries.isEmpty()) {
             String text = entries.stream().map(String::valueOf).collect(Collectors.joining("; "));
-            lines.add(volume + ": " + ChildRunBatch.truncate(text, lines.size()));
+            lines.add(volume + ": " + ChildRunBatch.truncateChildText(text, lines.size()));
           }
         });
     return lines;
@@ -140,7 +140,7 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
     }
     // Another round may have made the same change in the meantime.
     for (ChildSpec left : plan.changes())
-      runs.fail(
+      runs.markVolumeFailed(
           left.volume(), changes.failures().getOrDefault(left.volume(), "the next backup adds it"));
     runs.unchangedVolumes().addAll(plan.detached());
     plan.changes().forEach(left -> runs.unchangedVolumes().remove(left.volume()));
@@ -152,7 +152,8 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
       poll();
       return;
     }
-    plan.missing().forEach(name -> runs.fail(name, "there is no volume with this name"));
+    plan.missing()
+        .forEach(name -> runs.markVolumeFailed(name, "there is no volume with this name"));
     if (id.schedule().isPresent()) {
       long started = Workflow.getInfo().getRunStartedTimestampMillis();
       var takeover =
@@ -215,7 +216,7 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
           next.stream().map(childSpec -> Async.procedure(this::runOne, childSpec)).toList());
       next = group.laggingBackups(times(group));
     }
-    next.forEach(childSpec -> runs.fail(childSpec.volume(), BEHIND));
+    next.forEach(childSpec -> runs.markVolumeFailed(childSpec.volume(), BEHIND));
     queue.ended(group);
     groupsEnded++;
     showProgress();
@@ -256,11 +257,12 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
       skipped.addAll(result.skipped());
       lost.addAll(result.lost());
       warnings.addAll(result.warnings());
-      result.failed().forEach(runs::fail);
+      result.failed().forEach(runs::markVolumeFailed);
     } catch (TemporalFailure e) {
       if (CancellationScope.current().isCancelRequested()) throw e;
-      rest.forEach(
-          volume -> runs.fail(volume, id.continuationId() + ": " + ChildRunBatch.failureReason(e)));
+      rest.forEach(volume ->
+          runs.markVolumeFailed(
+              volume, id.continuationId() + ": " + ChildRunBatch.failureReason(e)));
     }
   }
 

@@ -74,14 +74,14 @@ public final class ChildRunBatch<R> {
     return busy.contains(volume);
   }
 
-  public void fail(String volume, String reason) {
-    failures.put(volume, truncate(reason, failures.size()));
+  public void markVolumeFailed(String volume, String reason) {
+    failures.put(volume, truncateChildText(reason, failures.size()));
   }
 
   /** Shortens the text about one child, so that the parent's result fits into a payload. */
-  public static String truncate(String text, int earlierTexts) {
+  public static String truncateChildText(String text, int earlierTexts) {
     return earlierTexts < REASONS_MAX
-        ? SummaryText.truncate(text, REASON_BYTES_MAX)
+        ? SummaryTruncator.truncate(text, REASON_BYTES_MAX)
         : "see its run";
   }
 
@@ -137,9 +137,10 @@ public final class ChildRunBatch<R> {
   private void recordFailure(String volume, Throwable cause) {
     // Not a failure: a schedule may still replicate to an archive that is now the primary.
     if (ApplicationFailures.hasCode(cause, ErrorCode.ALREADY_EXISTS)) unchangedVolumes.add(volume);
-    else fail(volume, failureReason(cause));
+    else markVolumeFailed(volume, failureReason(cause));
     if (ApplicationFailures.hasCode(cause, ErrorCode.ALREADY_RUNNING)
-        && ApplicationFailures.holder((ApplicationFailure) cause).isEmpty()) busy.add(volume);
+        && ApplicationFailures.blockingReservation((ApplicationFailure) cause).isEmpty())
+      busy.add(volume);
   }
 
   /** The "found" and "next" parts of a failure. The "attempted" part would be redundant. */

@@ -29,7 +29,7 @@ public final class ChildRunner {
     var options =
         ChildWorkflowOptions.newBuilder()
             .setWorkflowId(id)
-            .setStaticSummary(SummaryText.of(summary))
+            .setStaticSummary(SummaryTruncator.of(summary))
             .build();
     try {
       return Workflow.newUntypedChildWorkflowStub(type, options).execute(result, input);

@@ -20,8 +20,8 @@ public final class DetachedRunStarter {
             input.workflowType(),
             ChildWorkflowOptions.newBuilder()
                 .setWorkflowId(input.workflowId())
-                .setMemo(Map.of(RunAttributes.MEMO_INDEPENDENT, true))
-                .setStaticSummary(SummaryText.of(input.summary()))
+                .setMemo(Map.of(RunSearchAttributes.MEMO_INDEPENDENT, true))
+                .setStaticSummary(SummaryTruncator.of(input.summary()))
                 .setParentClosePolicy(ParentClosePolicy.PARENT_CLOSE_POLICY_ABANDON)
                 .build());
     run.executeAsync(Object.class, input);

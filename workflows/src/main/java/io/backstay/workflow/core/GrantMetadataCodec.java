@@ -36,7 +36,7 @@ final class GrantMetadataCodec {
       moveToMetadata(field.getValue(), at.appendProperty(field.getKey()), grants);
   }
 
-  static Payload reinsert(Payload payload) throws IOException {
+  static Payload reinsertGrants(Payload payload) throws IOException {
     if (!payload.containsMetadata(METADATA)) return payload;
     JsonNode json = Cbor.jsonMapper().readTree(payload.getData().toByteArray());
     JsonNode grants =

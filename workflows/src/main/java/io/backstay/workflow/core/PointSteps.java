@@ -47,7 +47,7 @@ public final class PointSteps {
    *
    * @param step unique name among the operations of this run
    */
-  public void verifyWithSnapshot(VolumeRecord record, List<String> archives, String step) {
+  public void snapshotAndAwaitRestorable(VolumeRecord record, List<String> archives, String step) {
     try {
       awaitSnapshot(record, archives, step);
     } catch (ApplicationFailure e) {
@@ -58,7 +58,8 @@ public final class PointSteps {
 
   private void awaitSnapshot(VolumeRecord record, List<String> archives, String step) {
     String volume = record.volume();
-    var request = steps.newRequest(record.storage(), step, 0, new Work.Snapshot(Optional.empty()));
+    var request =
+        steps.newOperationRequest(record.storage(), step, 0, new Work.Snapshot(Optional.empty()));
     String description = "taking a snapshot of " + volume;
     Cut cut = steps.execute(request, description, WorkResult.SnapshotMade.class).cut();
     for (String archive : archives)

@@ -17,7 +17,7 @@ import java.util.TreeMap;
  * @param <R> the result of the run
  */
 @JsonInclude(JsonInclude.Include.NON_NULL)
-public interface RunInput<R> extends StrictJson {
+public interface RunInput<R> extends StrictlyParsed {
   String volume();
 
   OperationKind operationKind();

@@ -68,7 +68,7 @@ public final class RunPayloads {
    *
    * @throws IOException if the JSON is not valid for this type; {@link #describeError} explains why
    */
-  public static <T extends StrictJson> T read(byte[] json, Class<T> type) throws IOException {
+  public static <T extends StrictlyParsed> T read(byte[] json, Class<T> type) throws IOException {
     requireKnownFields(json, type);
     return STRICT.readValue(json, type);
   }
@@ -132,7 +132,7 @@ public final class RunPayloads {
 
   /** Describes the error in a JSON input in one sentence. */
   public static String describeError(Throwable e) {
-    return SummaryText.truncate(
+    return SummaryTruncator.truncate(
         switch (e) {
           case UnrecognizedPropertyException unknown ->
               "unknown field '%s'; the valid fields are %s"
@@ -176,7 +176,7 @@ public final class RunPayloads {
     return type == String.class ? "text in quotes" : "a JSON object";
   }
 
-  /** Strict for {@link StrictJson}, lenient for all other types. */
+  /** Strict for {@link StrictlyParsed}, lenient for all other types. */
   private static final class JsonConverter extends JacksonJsonPayloadConverter {
     JsonConverter() {
       super(Cbor.jsonMapper());
@@ -197,12 +197,12 @@ public final class RunPayloads {
     @Override
     public <T> T fromData(Payload content, Class<T> valueClass, Type valueType) {
       try {
-        Payload whole = GrantMetadataCodec.reinsert(content);
-        if (!StrictJson.class.isAssignableFrom(valueClass)) {
+        Payload whole = GrantMetadataCodec.reinsertGrants(content);
+        if (!StrictlyParsed.class.isAssignableFrom(valueClass)) {
           return super.fromData(whole, valueClass, valueType);
         }
         byte[] json = whole.getData().toByteArray();
-        return valueClass.cast(read(json, valueClass.asSubclass(StrictJson.class)));
+        return valueClass.cast(read(json, valueClass.asSubclass(StrictlyParsed.class)));
       } catch (IOException e) {
         throw new UnreadableInputException(e);
       }

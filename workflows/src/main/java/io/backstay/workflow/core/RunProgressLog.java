@@ -102,7 +102,7 @@ public final class RunProgressLog implements RunHandlers {
 
   @Override
   public void alarm(String text) {
-    alarm = text.isEmpty() ? null : SummaryText.truncate(text, TEXT_BYTES_MAX);
+    alarm = text.isEmpty() ? null : SummaryTruncator.truncate(text, TEXT_BYTES_MAX);
     publish();
   }
 

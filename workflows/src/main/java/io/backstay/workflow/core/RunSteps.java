@@ -98,7 +98,8 @@ public final class RunSteps {
     }
     input = given;
     progressLog.begin(given);
-    Workflow.upsertMemo(Map.of(RunAttributes.MEMO_VOLUME, SummaryText.of(given.volume())));
+    Workflow.upsertMemo(
+        Map.of(RunSearchAttributes.MEMO_VOLUME, SummaryTruncator.of(given.volume())));
     return given;
   }
 
@@ -132,7 +133,7 @@ public final class RunSteps {
   }
 
   /** One operation of this run at one server, under the run's reservation. */
-  public OperationRequest newRequest(String server, String step, long epoch, Work work) {
+  public OperationRequest newOperationRequest(String server, String step, long epoch, Work work) {
     return new OperationRequest(
         server, operation(step), input.volume(), epoch, work, Optional.empty());
   }
@@ -167,8 +168,8 @@ public final class RunSteps {
     progressLog.beginStep("reserving " + input.volume());
     // A quarantined copy has no reservations of its own.
     var request =
-        new ReservationActivities.Request(
-            Names.originalVolume(input.volume()),
+        new ReservationActivities.ReservationRequest(
+            Names.nameBeforeQuarantine(input.volume()),
             kind,
             Workflow.getInfo().getWorkflowId(),
             originalRunId(),
@@ -216,12 +217,12 @@ public final class RunSteps {
   private void recordRunEnded() {
     String ending = "record that this run has ended";
     progressLog.beginStep(ending);
-    runDetached(() -> reservations(ending).endRun(originalRunId()));
+    runUncancellable(() -> reservations(ending).endRun(originalRunId()));
   }
 
   private void release(Reservation held) {
     progressLog.beginStep("releasing " + held.volume());
-    runDetached(
+    runUncancellable(
         () -> reservations("release " + held.volume()).release(held.volume(), held.epoch()));
     progressLog.recordCompleted("released " + held.volume());
   }
@@ -235,8 +236,8 @@ public final class RunSteps {
     progressLog.recordPlan(plan);
     if (plan.head().searchable()) {
       Workflow.upsertTypedSearchAttributes(
-          RunAttributes.VOLUME.valueSet(SummaryText.of(plan.volume())),
-          RunAttributes.SERVER.valueSet(plan.server()));
+          RunSearchAttributes.VOLUME.valueSet(SummaryTruncator.of(plan.volume())),
+          RunSearchAttributes.SERVER.valueSet(plan.server()));
     }
     return plan;
   }
@@ -245,7 +246,8 @@ public final class RunSteps {
   @SuppressWarnings("unchecked") // The same step of the same workflow made it.
   private static <P extends Plan> Optional<P> savedPlan() {
     OpenRun.SavedPlan saved =
-        Workflow.getMemo(RunAttributes.MEMO_PLAN, OpenRun.SavedPlan.class, OpenRun.SavedPlan.class);
+        Workflow.getMemo(
+            RunSearchAttributes.MEMO_PLAN, OpenRun.SavedPlan.class, OpenRun.SavedPlan.class);
     try {
       return saved == null ? Optional.empty() : Optional.of((P) Plan.Persistent.read(saved));
     } catch (BackstayException e) {
@@ -279,7 +281,7 @@ public final class RunSteps {
 
   private void stop(OperationRequest request, String description) {
     progressLog.beginStep("stopping: " + description, request);
-    runDetached(
+    runUncancellable(
         () -> stub(OperationActivities.class, SHORT, "stop: " + description).cancel(request));
   }
 
@@ -307,43 +309,43 @@ public final class RunSteps {
 
   private void releasePoint(OperationRequest request, String point) {
     progressLog.beginStep("releasing " + point);
-    runDetached(
+    runUncancellable(
         () -> stub(OperationActivities.class, SHORT, "release " + point).releaseHold(request));
   }
 
-  public SignedContent writeRecord(long epoch, VolumeRecord record) {
+  public SignedContent writeVolumeRecord(long epoch, VolumeRecord record) {
     String writing = "write the record of " + record.volume();
     progressLog().beginStep(writing);
     return result(() -> reservations(writing).writeVolumeRecord(epoch, record));
   }
 
-  public void sendRecord(String server, long epoch, SignedContent record) {
+  public void sendVolumeRecord(String server, long epoch, SignedContent record) {
     String step = "record/" + server + "/" + epoch;
-    sendRecord(server, step, epoch, record, "about the new record for " + input.volume());
+    sendVolumeRecord(server, step, epoch, record, "about the new record for " + input.volume());
   }
 
   /**
-   * Like {@link #sendRecord(String, long, SignedContent)}.
+   * Like {@link #sendVolumeRecord(String, long, SignedContent)}.
    *
    * @param step unique name among the operations of this run
    * @param what human-readable description, such as "that a1 is the primary archive"
    */
-  public void sendRecord(
+  public void sendVolumeRecord(
       String server, String step, long epoch, SignedContent record, String what) {
     execute(
-        newRequest(server, step, epoch, new Work.SetVolume(record)),
+        newOperationRequest(server, step, epoch, new Work.SetVolume(record)),
         "telling %s %s".formatted(server, what),
         WorkResult.VolumeSet.class);
   }
 
   /**
-   * Like {@link #sendRecord(String, String, long, SignedContent, String)}, but skips a server that
-   * has lost the volume. That server gets the current record when the volume is restored.
+   * Like {@link #sendVolumeRecord(String, String, long, SignedContent, String)}, but skips a server
+   * that has lost the volume. That server gets the current record when the volume is restored.
    */
-  public void sendRecordIfKnown(
+  public void sendVolumeRecordIfKnown(
       String server, String step, long epoch, SignedContent record, String what) {
     try {
-      sendRecord(server, step, epoch, record, what);
+      sendVolumeRecord(server, step, epoch, record, what);
     } catch (ApplicationFailure e) {
       if (!ApplicationFailures.hasCode(e, ErrorCode.UNKNOWN_VOLUME)) throw e;
       progressLog()
@@ -415,7 +417,7 @@ public final class RunSteps {
   }
 
   /** Runs work that must complete even if the run was cancelled. */
-  public void runDetached(Runnable work) {
+  public void runUncancellable(Runnable work) {
     Workflow.newDetachedCancellationScope(() -> run(work)).run();
   }
 
@@ -438,6 +440,6 @@ public final class RunSteps {
   private static <T> T stub(Class<T> activities, ActivityOptions options, String summary) {
     return Workflow.newActivityStub(
         activities,
-        ActivityOptions.newBuilder(options).setSummary(SummaryText.of(summary)).build());
+        ActivityOptions.newBuilder(options).setSummary(SummaryTruncator.of(summary)).build());
   }
 }

@@ -44,7 +44,8 @@ public final class SingleOperationRunner {
           steps.withReservation(epoch -> {
             P plan = steps.plan(activities, planning);
             OperationRequest request =
-                steps.newRequest(plan.server(), kind.externalName(), epoch, work.apply(plan));
+                steps.newOperationRequest(
+                    plan.server(), kind.externalName(), epoch, work.apply(plan));
             return result.apply(plan, steps.execute(request, stepDescription(input, plan), type));
           });
     else if (input.needsGrant())
@@ -72,7 +73,7 @@ public final class SingleOperationRunner {
               request, () -> steps.execute(request, stepDescription(input, plan), type)));
     }
     OperationRequest request =
-        steps.newRequest(plan.server(), kind.externalName(), 0, work.apply(plan));
+        steps.newOperationRequest(plan.server(), kind.externalName(), 0, work.apply(plan));
     return result.apply(plan, steps.execute(request, stepDescription(input, plan), type));
   }
 

@@ -39,12 +39,12 @@ public final class RecoverDqliteWorkflowImpl implements RecoverDqliteWorkflow {
           "renaming the old directories",
           activities -> activities.quarantine(made.exchange(), steps.originalRunId()));
     } catch (TemporalFailure e) {
-      steps.runDetached(
+      steps.runUncancellable(
           () -> step("rolling back the nodes", activities -> activities.rollBack(clusterSpec)));
       throw e;
     }
     // From here on, the run must complete, because the intermediate states are not stable.
-    steps.runDetached(() ->
+    steps.runUncancellable(() ->
         step("installing the new directories", activities -> activities.install(made.exchange())));
     steps.progressLog().finish();
     return Result.of(made);

@@ -39,9 +39,9 @@ public final class ChangePrimaryWorkflowImpl implements ChangePrimaryWorkflow {
   private Result changePrimary(Input input, long epoch) {
     ChangePrimaryPlan plan =
         steps.plan(PlacementPlanActivities.class, planner -> planner.planChangePrimary(input));
-    SignedContent signed = steps.writeRecord(epoch, plan.record());
+    SignedContent signed = steps.writeVolumeRecord(epoch, plan.record());
     for (String server : plan.record().archiveAndStorage(input.to()))
-      steps.sendRecordIfKnown(
+      steps.sendVolumeRecordIfKnown(
           server,
           "primary/" + server,
           epoch,

@@ -83,7 +83,7 @@ public record DrainPlan(
     StepSelector stepSelector = new StepSelector(head, record, request, replies);
     if (record.storages().contains(server)) return stepSelector.drainStorage();
     if (record.allArchives().contains(server)) return stepSelector.drainArchive();
-    if (record.dependsOn(server)) return stepSelector.drainProxy();
+    if (record.dependsOnServer(server)) return stepSelector.drainProxy();
     // An earlier run may have stopped before it notified the storage server.
     return stepSelector.isKnownToStorage()
         ? stepSelector.step(Step.NOTHING, "")

@@ -37,7 +37,7 @@ final class DrainSteps {
   /**
    * @param count number of waits, including this one
    */
-  static void await(RunSteps steps, DrainPlan plan, int count) {
+  static void sleepOrTimeOut(RunSteps steps, DrainPlan plan, int count) {
     if (count > WAITS_MAX) throw ApplicationFailures.of(plan.onlyCopyError());
     steps.progressLog().beginStep(plan.description());
     Workflow.sleep(WAIT);
@@ -49,23 +49,24 @@ final class DrainSteps {
     steps.withReservation(
         OperationKind.SET_VOLUME,
         epoch -> {
-          SignedContent signed = steps.writeRecord(epoch, plan.record());
+          SignedContent signed = steps.writeVolumeRecord(epoch, plan.record());
           if (plan.step() == DrainPlan.Step.FULL_BACKUP)
             steps.execute(
-                steps.newRequest(plan.to(), "add/" + plan.to(), epoch, new Work.AddVolume(signed)),
+                steps.newOperationRequest(
+                    plan.to(), "add/" + plan.to(), epoch, new Work.AddVolume(signed)),
                 "adding %s at %s".formatted(volume, plan.to()),
                 WorkResult.VolumeAdded.class);
-          sendRecord(steps, plan, epoch, signed, "primary");
+          sendVolumeRecord(steps, plan, epoch, signed, "primary");
           return signed;
         });
   }
 
   /** The storage server and primary archive get the new record now; other servers get it later. */
-  static void sendRecord(
+  static void sendVolumeRecord(
       RunSteps steps, DrainPlan plan, long epoch, SignedContent signed, String step) {
     VolumeRecord record = plan.record();
     for (String server : record.archiveAndStorage(record.primary()).reversed())
-      steps.sendRecordIfKnown(
+      steps.sendVolumeRecordIfKnown(
           server,
           step + "/" + server,
           epoch,

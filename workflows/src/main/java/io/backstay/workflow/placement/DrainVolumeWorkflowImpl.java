@@ -28,7 +28,7 @@ public final class DrainVolumeWorkflowImpl implements DrainVolumeWorkflow {
           steps.progressLog().finish();
           return new Result(input.volume(), input.server(), done > waits);
         }
-        case WAIT -> DrainSteps.await(steps, plan, ++waits);
+        case WAIT -> DrainSteps.sleepOrTimeOut(steps, plan, ++waits);
         case LEAVE -> leave(input, plan, "leave-" + done);
         case FULL_BACKUP, HASH_BACKUP -> {
           DrainSteps.forcePrimary(steps, plan);
@@ -51,14 +51,15 @@ public final class DrainVolumeWorkflowImpl implements DrainVolumeWorkflow {
    */
   private void leave(Input input, DrainPlan plan, String step) {
     if (!plan.provenBy().isEmpty())
-      new PointSteps(steps).verifyWithSnapshot(plan.record(), plan.provenBy(), step);
+      new PointSteps(steps).snapshotAndAwaitRestorable(plan.record(), plan.provenBy(), step);
     steps.withReservation(
         OperationKind.SET_VOLUME,
         epoch -> {
           DrainPlan now =
               steps.plan(PlacementPlanActivities.class, planner -> planner.planDrainVolume(input));
           if (now.step() != Step.LEAVE || !now.provenBy().equals(plan.provenBy())) return now;
-          DrainSteps.sendRecord(steps, now, epoch, steps.writeRecord(epoch, now.record()), step);
+          DrainSteps.sendVolumeRecord(
+              steps, now, epoch, steps.writeVolumeRecord(epoch, now.record()), step);
           return now;
         });
   }

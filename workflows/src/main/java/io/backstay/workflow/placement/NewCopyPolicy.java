@@ -8,7 +8,7 @@ import io.backstay.model.VolumeRecord;
 import io.backstay.policy.DurationFormatter;
 import io.backstay.policy.PlacementPolicy;
 import io.backstay.wire.CatalogView;
-import io.backstay.wire.DiskInfo;
+import io.backstay.wire.DiskSpaceInfo;
 import io.backstay.wire.ReplicaRepairInfo.Reason;
 import io.backstay.wire.Reply;
 import java.time.Duration;
@@ -51,7 +51,7 @@ public final class NewCopyPolicy {
       CatalogView view,
       Set<String> up,
       Map<String, Map<String, Reply.VolumeInfo>> copies,
-      Map<String, DiskInfo> disks,
+      Map<String, DiskSpaceInfo> disks,
       Map<String, Long> versionsAtStorage) {}
 
   /** The decision for one volume that has a copy on an unreachable archive. */
@@ -73,38 +73,38 @@ public final class NewCopyPolicy {
   public record Satisfied(String volume) implements Decision {}
 
   /** Whether a volume that lacks a copy may get one now. */
-  public interface Permission {
+  public interface EligibilityCheck {
     /** An operator has asked. */
-    Permission ALWAYS = (_, _, _) -> Optional.empty();
+    EligibilityCheck ALWAYS = (_, _, _) -> Optional.empty();
 
     /**
      * @param lost the volume's unreachable archives
      * @param replaced how many of them already have a substitute
      */
-    Optional<Deferred> check(String volume, List<String> lost, int replaced);
+    Optional<Deferred> findDeferral(String volume, List<String> lost, int replaced);
 
-    default Permission and(Permission other) {
+    default EligibilityCheck and(EligibilityCheck other) {
       return (volume, lost, replaced) ->
-          check(volume, lost, replaced).or(() -> other.check(volume, lost, replaced));
+          findDeferral(volume, lost, replaced).or(() -> other.findDeferral(volume, lost, replaced));
     }
   }
 
   private final GroupState groupState;
-  private final Permission permission;
+  private final EligibilityCheck eligibilityCheck;
   private final PlacementPolicy placement;
   private final Map<String, Integer> plannedCopies = new HashMap<>();
   private final Map<String, Long> plannedBytes = new HashMap<>();
 
-  private NewCopyPolicy(GroupState groupState, Permission permission) {
+  private NewCopyPolicy(GroupState groupState, EligibilityCheck eligibilityCheck) {
     this.groupState = groupState;
-    this.permission = permission;
+    this.eligibilityCheck = eligibilityCheck;
     this.placement = PlacementPolicy.of(groupState.view());
   }
 
   /** The decisions for the selected volumes, those with the fewest reachable copies first. */
   public static List<Decision> decideAll(
-      GroupState groupState, Predicate<String> selected, Permission permission) {
-    NewCopyPolicy choice = new NewCopyPolicy(groupState, permission);
+      GroupState groupState, Predicate<String> selected, EligibilityCheck eligibilityCheck) {
+    NewCopyPolicy choice = new NewCopyPolicy(groupState, eligibilityCheck);
     List<VolumeRecord> records =
         groupState.view().volumes().values().stream()
             .filter(
@@ -120,15 +120,20 @@ public final class NewCopyPolicy {
 
   /** Checks whether a planned copy is still needed and possible. */
   public static Decision recheck(
-      GroupState groupState, VolumeRecord record, String from, String to, Permission permission) {
-    return new NewCopyPolicy(groupState, permission).decide(record, List.of(from, to)::contains);
+      GroupState groupState,
+      VolumeRecord record,
+      String from,
+      String to,
+      EligibilityCheck eligibilityCheck) {
+    return new NewCopyPolicy(groupState, eligibilityCheck)
+        .decide(record, List.of(from, to)::contains);
   }
 
   /** If most archives seem to be down, the worker itself may be the one that is cut off. */
-  public static Permission permitIfMajorityUp(GroupState groupState) {
+  public static EligibilityCheck permitIfMajorityUp(GroupState groupState) {
     int all = groupState.view().servers(Role.ARCHIVE).size();
     int unreachable = all - groupState.copies().size();
-    if (unreachable * 2 <= all) return Permission.ALWAYS;
+    if (unreachable * 2 <= all) return EligibilityCheck.ALWAYS;
     String reason =
         "%d of %d archives do not answer, so the network may be at fault; if they are really lost, run 'backstay repair start'"
             .formatted(unreachable, all);
@@ -141,7 +146,7 @@ public final class NewCopyPolicy {
    *
    * @param silent how long each unreachable server has not answered
    */
-  public static Permission permitAfterDelay(
+  public static EligibilityCheck permitAfterDelay(
       List<ScheduleRecord> schedules, Map<String, Duration> silent) {
     List<ScheduleRecord> asking =
         schedules.stream()
@@ -187,7 +192,7 @@ public final class NewCopyPolicy {
     int replaced = record.substitutes().size() - unfinished.size();
     if (lost.size() <= replaced) return new Satisfied(volume);
 
-    Optional<Deferred> withheld = permission.check(volume, lost, replaced);
+    Optional<Deferred> withheld = eligibilityCheck.findDeferral(volume, lost, replaced);
     if (withheld.isPresent()) return withheld.get();
 
     Optional<String> from =
@@ -289,7 +294,7 @@ public final class NewCopyPolicy {
   }
 
   private boolean hasSpace(String archive, long bytes) {
-    DiskInfo disk = groupState.disks().get(archive);
+    DiskSpaceInfo disk = groupState.disks().get(archive);
     return disk != null
         && disk.freeBytes() - plannedBytes.getOrDefault(archive, 0L) - bytes
             >= disk.totalBytes() / FREE_PART_MIN

@@ -58,8 +58,9 @@ public final class NewCopyWorkflowImpl implements NewCopyWorkflow {
   private NewCopyPlan recordSubstitute(Input input, long epoch) {
     NewCopyPlan plan = plan(input);
     if (!plan.changesRecord()) return plan;
-    SignedContent signed = steps.writeRecord(epoch, plan.record().withSubstitute(input.to()));
-    if (plan.isStorageUp()) steps.sendRecord(plan.record().storage(), epoch, signed);
+    SignedContent signed =
+        steps.writeVolumeRecord(epoch, plan.record().withSubstituteReplica(input.to()));
+    if (plan.isStorageUp()) steps.sendVolumeRecord(plan.record().storage(), epoch, signed);
     return plan;
   }
 }

@@ -31,7 +31,7 @@ public interface ChangeDiskWorkflow {
       Names.requireValid("server", archive);
       if (change == null)
         throw new IllegalArgumentException("'change' is missing: specify add, fail or drain");
-      path = PoolNames.normalizeDisk(path);
+      path = PoolNames.normalizeMountPoint(path);
       acceptLoss = Objects.requireNonNullElse(acceptLoss, false);
       healthy = Objects.requireNonNullElse(healthy, false);
       if ((acceptLoss || healthy) && change != PoolWork.DiskAction.FAIL)

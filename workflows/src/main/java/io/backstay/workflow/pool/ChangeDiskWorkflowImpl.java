@@ -13,7 +13,7 @@ public final class ChangeDiskWorkflowImpl implements ChangeDiskWorkflow {
   public Result run(Input input) {
     steps.begin(input);
     steps.awaitGrant();
-    var request = steps.newRequest(input.archive(), PoolWork.STEP, 0, input.work());
+    var request = steps.newOperationRequest(input.archive(), PoolWork.STEP, 0, input.work());
     String description = "rebuilding shards on " + input.archive();
     var pool =
         steps.withSingleUseGrant(

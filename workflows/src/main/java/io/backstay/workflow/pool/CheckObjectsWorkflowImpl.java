@@ -13,7 +13,7 @@ public final class CheckObjectsWorkflowImpl implements CheckObjectsWorkflow {
   public Result run(Input input) {
     steps.begin(input);
     var work = new PoolWork.CheckObjects(input.object(), input.repair());
-    var request = steps.newRequest(input.archive(), PoolWork.STEP, 0, work);
+    var request = steps.newOperationRequest(input.archive(), PoolWork.STEP, 0, work);
     String description =
         "reading the shards of %s on %s".formatted(input.object(), input.archive());
     var found = steps.execute(request, description, WorkResult.ObjectsChecked.class);

@@ -158,7 +158,7 @@ final class GroupRecoverySteps {
     record(run.summary());
   }
 
-  void checkBuckets() {
+  void awaitBucketListings() {
     if (plan.fetchSources().isEmpty()) return;
     String description = "looking for the newest restore points";
     steps.progressLog().beginStep(description);
@@ -179,7 +179,7 @@ final class GroupRecoverySteps {
       result = ChildRunner.run(steps.progressLog(), child.workflowId(), child, child.resultType());
     } catch (ApplicationFailure e) {
       if (!ApplicationFailures.hasCode(e, ErrorCode.ALREADY_RUNNING)
-          || ApplicationFailures.holder(e).isPresent()) throw e;
+          || ApplicationFailures.blockingReservation(e).isPresent()) throw e;
       awaitEnd(child.workflowId());
       return false;
     }

@@ -105,7 +105,7 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
     List<String> volumes =
         plan.volumes().names().stream().filter(name -> !recovered.contains(name)).toList();
     steps.progressLog().procedure("recover each volume", plan.volumes().reason());
-    group.checkBuckets();
+    group.awaitBucketListings();
     if (group.recover(volumes)) recovered.addAll(volumes);
     group.diagnose();
   }

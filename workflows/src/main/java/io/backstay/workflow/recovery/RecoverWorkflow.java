@@ -5,7 +5,7 @@ import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
 import io.backstay.workflow.core.DurationParser;
 import io.backstay.workflow.core.RunInput;
-import io.backstay.workflow.core.StrictJson;
+import io.backstay.workflow.core.StrictlyParsed;
 import io.backstay.workflow.verification.VerifySourceWorkflow;
 import io.temporal.workflow.QueryMethod;
 import io.temporal.workflow.UpdateMethod;
@@ -66,7 +66,7 @@ public interface RecoverWorkflow {
     static ApprovalRequest of(RecoveryPlan plan) {
       String run = plan.run() == null ? "" : plan.run().workflowType();
       return new ApprovalRequest(
-          plan.key(), plan.volume(), plan.cause().description(), plan.loses(), run);
+          plan.actionKey(), plan.volume(), plan.cause().description(), plan.loses(), run);
     }
   }
 
@@ -77,7 +77,7 @@ public interface RecoverWorkflow {
    * @param approved whether the loss is accepted. A step that destroys data also needs an
    *     operator's grant, which 'backstay run approve' issues
    */
-  record ApprovalResponse(String question, Boolean approved) implements StrictJson {}
+  record ApprovalResponse(String question, Boolean approved) implements StrictlyParsed {}
 
   /**
    * @param steps completed steps in order; empty if nothing was wrong

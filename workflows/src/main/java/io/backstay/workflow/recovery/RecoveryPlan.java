@@ -90,14 +90,14 @@ public record RecoveryPlan(
    * Identifies the action with its input. An approval is valid only for one key, so it lapses if
    * the situation changes.
    */
-  public String key() {
+  public String actionKey() {
     return Cbor.hash(List.of(action, run == null ? "" : run.inputHash()))
         .substring(0, KEY_CHARACTERS);
   }
 
   /** Whether both plans perform the same step on the same server. */
   public boolean isSameStepAs(RecoveryPlan other) {
-    return server().equals(other.server()) && key().equals(other.key());
+    return server().equals(other.server()) && actionKey().equals(other.actionKey());
   }
 
   /** The refusal for a recovery that stops before the volume is protected again. */

@@ -120,7 +120,7 @@ final class RecoverySteps {
    * diagnosed again, and the approval is valid only if the question is still the same.
    */
   private boolean runWithApproval() {
-    if (plan.run() != null && approval.isApproved(plan.key())) {
+    if (plan.run() != null && approval.isApproved(plan.actionKey())) {
       approval.consumeApproval();
       return runApprovedChild();
     }
@@ -231,7 +231,7 @@ final class RecoverySteps {
   RecoverWorkflow.Result verifyBackups() {
     if (completed.isEmpty()) return RecoverWorkflow.Result.of(plan, completed, List.of(), null);
     if (plan.record().kind() == VolumeKind.LOGGED)
-      new PointSteps(steps).verifyWithSnapshot(plan.record(), plan.provenBy(), "prove");
+      new PointSteps(steps).snapshotAndAwaitRestorable(plan.record(), plan.provenBy(), "prove");
     var comparison = new VerifySourceWorkflow.Input(input.volume(), null, null);
     var proof =
         ChildRunner.run(

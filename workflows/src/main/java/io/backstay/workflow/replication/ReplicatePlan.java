@@ -8,7 +8,7 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.ArchiveSelector;
-import io.backstay.policy.BucketDownload;
+import io.backstay.policy.BucketDownloadEstimate;
 import io.backstay.policy.Plan;
 import io.backstay.policy.ServerResolver;
 import io.backstay.wire.CatalogView;
@@ -44,7 +44,7 @@ public record ReplicatePlan(
    *
    * @param isSourceLost whether the storage server is unreachable or no longer knows the volume
    */
-  public record Fetch(BucketDownload bucket, long gid, boolean isSourceLost) {}
+  public record Fetch(BucketDownloadEstimate bucket, long gid, boolean isSourceLost) {}
 
   /** The archive uploads to the bucket. The volume's record does not list buckets. */
   public static ReplicatePlan forUpload(
@@ -103,7 +103,7 @@ public record ReplicatePlan(
    * unchanged, so it works even if the storage server is lost too. A fetch from a bucket also skips
    * a lost storage server, which gets the record when the volume is restored.
    */
-  public List<String> recipients() {
+  public List<String> recordRecipients() {
     return Boolean.TRUE.equals(isRefill) || fetch.filter(Fetch::isSourceLost).isPresent()
         ? List.of(archive)
         : record.archiveAndStorage(archive);

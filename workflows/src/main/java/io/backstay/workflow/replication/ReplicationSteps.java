@@ -47,7 +47,7 @@ public final class ReplicationSteps {
    * Tells the source archive to send the points, and waits until the destination can restore them.
    */
   ReplicateWorkflow.Result transfer(ReplicatePlan plan, String step) {
-    OperationRequest request = steps.newRequest(plan.archive(), step, 0, work(plan));
+    OperationRequest request = steps.newOperationRequest(plan.archive(), step, 0, work(plan));
     var done = steps.execute(request, plan.description(), WorkResult.Replicated.class);
     return new ReplicateWorkflow.Result(
         plan.volume(),
@@ -78,14 +78,15 @@ public final class ReplicationSteps {
   private ReplicatePlan addReplica(long epoch) {
     ReplicatePlan plan = plan();
     if (plan.known()) return plan;
-    SignedContent signed = steps.writeRecord(epoch, plan.record());
+    SignedContent signed = steps.writeVolumeRecord(epoch, plan.record());
     String volume = plan.volume();
     if (!plan.existsAtDestination())
       steps.execute(
-          steps.newRequest(plan.to(), "add/" + plan.to(), epoch, new Work.AddVolume(signed)),
+          steps.newOperationRequest(
+              plan.to(), "add/" + plan.to(), epoch, new Work.AddVolume(signed)),
           "adding %s at %s".formatted(volume, plan.to()),
           WorkResult.VolumeAdded.class);
-    for (String server : plan.recipients()) steps.sendRecord(server, epoch, signed);
+    for (String server : plan.recordRecipients()) steps.sendVolumeRecord(server, epoch, signed);
     return plan;
   }
 }

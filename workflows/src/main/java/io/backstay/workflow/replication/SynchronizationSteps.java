@@ -39,7 +39,8 @@ public final class SynchronizationSteps {
     ReplicationSteps replicating = new ReplicationSteps(steps, copy);
     long before = replicating.run("replicate").bytesSent();
     SynchronizePlan plan = updateRecord();
-    new PointSteps(steps).verifyWithSnapshot(plan.record(), List.of(source(plan)), "snapshot");
+    new PointSteps(steps)
+        .snapshotAndAwaitRestorable(plan.record(), List.of(source(plan)), "snapshot");
     ReplicateWorkflow.Result last = replicating.run("replicate-again");
     return new SynchronizeWorkflow.Result(
         plan.volume(),
@@ -61,9 +62,9 @@ public final class SynchronizationSteps {
           SynchronizePlan plan =
               steps.plan(
                   ReplicationPlanActivities.class, planner -> planner.planSynchronize(input));
-          SignedContent signed = steps.writeRecord(epoch, plan.record());
+          SignedContent signed = steps.writeVolumeRecord(epoch, plan.record());
           for (String server : List.of(source(plan), plan.storage()))
-            steps.sendRecord(
+            steps.sendVolumeRecord(
                 server,
                 "copies/" + server,
                 epoch,

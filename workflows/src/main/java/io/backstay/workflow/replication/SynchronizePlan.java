@@ -26,7 +26,7 @@ public record SynchronizePlan(Head head, VolumeRecord record, String archive, bo
     String attempted =
         "%s the log of %s to %s"
             .formatted(stop ? "stop sending" : "send", record.volume(), archive);
-    ArchiveSelector.requireLog(record, "change which archives receive the log of");
+    ArchiveSelector.requireLoggedVolume(record, "change which archives receive the log of");
     new ServerResolver(view).byName(archive, Role.ARCHIVE);
     if (archive.equals(record.primary()))
       throw ErrorCode.BAD_INPUT
@@ -43,7 +43,7 @@ public record SynchronizePlan(Head head, VolumeRecord record, String archive, bo
           .found("the volume's archives: " + String.join(", ", record.allArchives()));
     boolean isSo = (stop ? record.replicas() : record.archives()).contains(archive);
     VolumeRecord next =
-        isSo ? record : stop ? record.withReplica(archive) : record.withArchive(archive);
+        isSo ? record : stop ? record.withReplica(archive) : record.withAddedArchive(archive);
     return new SynchronizePlan(head, next, archive, stop);
   }
 

@@ -27,7 +27,7 @@ public final class RestoreDrillWorkflowImpl implements RestoreDrillWorkflow {
         (plan, done) ->
             new Result(
                 plan.volume(),
-                plan.copyName(),
+                plan.bucketOrArchiveName(),
                 done.gid(),
                 plan.pointTime(),
                 done.ageSeconds(),

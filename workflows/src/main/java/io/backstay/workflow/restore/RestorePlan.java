@@ -8,7 +8,7 @@ import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.Plan;
-import io.backstay.policy.PointSource;
+import io.backstay.policy.RestoreArchiveChoice;
 import io.backstay.policy.ServerResolver;
 import io.backstay.wire.CatalogView;
 import java.time.Instant;
@@ -35,7 +35,7 @@ public record RestorePlan(
     String path,
     long bytesPerSecondMax,
     Optional<ChosenPoint.Gap> gap,
-    Optional<PointSource.NewerPoint> newer,
+    Optional<RestoreArchiveChoice.NewerPoint> newer,
     Optional<String> unreachable)
     implements Plan.Persistent {
 
@@ -74,7 +74,7 @@ public record RestorePlan(
   }
 
   public RestorePlan withSourceWarnings(
-      Optional<PointSource.NewerPoint> elsewhere, Optional<String> unreachablePrimary) {
+      Optional<RestoreArchiveChoice.NewerPoint> elsewhere, Optional<String> unreachablePrimary) {
     return new RestorePlan(
         head,
         volume,

@@ -43,12 +43,14 @@ public final class RestoreSourceWorkflowImpl implements RestoreSourceWorkflow {
             Optional.empty(),
             Boolean.TRUE.equals(input.discard()),
             plan.signed());
-    OperationRequest request = steps.newRequest(plan.server(), "restore-source", epoch, work);
+    OperationRequest request =
+        steps.newOperationRequest(plan.server(), "restore-source", epoch, work);
     String description = "restoring %s in place on %s".formatted(plan.volume(), plan.server());
     var done = steps.execute(request, description, WorkResult.SourceRestored.class);
     // The storage server serves the volume as soon as its record names the right device.
     plan.updatedRecord(done)
-        .ifPresent(next -> steps.sendRecord(plan.server(), epoch, steps.writeRecord(epoch, next)));
+        .ifPresent(next ->
+            steps.sendVolumeRecord(plan.server(), epoch, steps.writeVolumeRecord(epoch, next)));
     return new Result(
         plan.volume(),
         done.gid(),

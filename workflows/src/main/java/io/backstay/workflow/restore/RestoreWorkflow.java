@@ -4,7 +4,7 @@ import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
 import io.backstay.model.WorkResult;
 import io.backstay.policy.ChosenPoint;
-import io.backstay.policy.PointSource;
+import io.backstay.policy.RestoreArchiveChoice;
 import io.backstay.wire.Cbor;
 import io.backstay.workflow.core.GrantCodec;
 import io.backstay.workflow.core.HostPath;
@@ -94,7 +94,7 @@ public interface RestoreWorkflow {
     }
 
     /** The restore target in this id; empty for other run types, or if the path was hashed. */
-    public static Optional<String> targetFromId(String workflowId) {
+    public static Optional<String> destinationFromWorkflowId(String workflowId) {
       Matcher id = ID.matcher(workflowId);
       return id.matches()
           ? Optional.of(id.group(1)).filter(schedule -> !HASH.matcher(schedule).matches())
@@ -133,7 +133,7 @@ public interface RestoreWorkflow {
       Double gapSeconds,
       ChosenPoint.@Nullable GapEvidence gapEvidence,
       String archive,
-      PointSource.@Nullable NewerPoint newer,
+      RestoreArchiveChoice.@Nullable NewerPoint newer,
       @Nullable String unreachable) {
 
     public static Result of(Input input, RestorePlan plan, WorkResult.Restored done) {

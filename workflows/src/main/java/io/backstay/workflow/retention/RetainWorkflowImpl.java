@@ -26,6 +26,10 @@ public final class RetainWorkflowImpl implements RetainWorkflow {
         WorkResult.Retained.class,
         (plan, done) ->
             new Result(
-                plan.volume(), plan.copyName(), done.kept(), done.removed(), done.seconds()));
+                plan.volume(),
+                plan.bucketOrArchiveName(),
+                done.kept(),
+                done.removed(),
+                done.seconds()));
   }
 }

@@ -19,6 +19,6 @@ public final class SetRetentionWorkflowImpl implements SetRetentionWorkflow {
         planner -> planner.planArchive(input.volume(), input.archive()),
         plan -> plan.bucket().<Work>map(input::bucketWork).orElseGet(input::archiveWork),
         WorkResult.RetentionSet.class,
-        (plan, done) -> new Result(plan.volume(), plan.copyName()));
+        (plan, done) -> new Result(plan.volume(), plan.bucketOrArchiveName()));
   }
 }

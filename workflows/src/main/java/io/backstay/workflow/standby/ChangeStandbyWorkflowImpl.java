@@ -38,15 +38,16 @@ public final class ChangeStandbyWorkflowImpl implements ChangeStandbyWorkflow {
   private Result add(Input input, long epoch) {
     StandbyPlan plan =
         steps.plan(StandbyPlanActivities.class, planner -> planner.planStandby(input));
-    SignedContent signed = steps.writeRecord(epoch, plan.record());
+    SignedContent signed = steps.writeVolumeRecord(epoch, plan.record());
     named = !plan.existsAtStandby();
     if (!plan.existsAtStandby()) {
       String server = input.storage();
-      var request = steps.newRequest(server, "add/" + server, epoch, new Work.AddVolume(signed));
+      var request =
+          steps.newOperationRequest(server, "add/" + server, epoch, new Work.AddVolume(signed));
       steps.execute(request, "adding the volume on " + server, WorkResult.VolumeAdded.class);
     }
     named = false;
-    steps.sendRecord(plan.record().storage(), epoch, signed);
+    steps.sendVolumeRecord(plan.record().storage(), epoch, signed);
     return Result.of(plan, plan.record().standby(plan.storage()).map(Standby::device));
   }
 
@@ -57,13 +58,14 @@ public final class ChangeStandbyWorkflowImpl implements ChangeStandbyWorkflow {
     if (plan.existsAtStandby()) {
       String server = input.storage();
       var work = new Work.DeleteVolume(Optional.empty());
-      var request = steps.newRequest(server, "delete/" + server, epoch, work);
+      var request = steps.newOperationRequest(server, "delete/" + server, epoch, work);
       data =
           steps
               .execute(request, "deleting the volume on " + server, WorkResult.VolumeDeleted.class)
               .data();
     }
-    steps.sendRecord(plan.record().storage(), epoch, steps.writeRecord(epoch, plan.record()));
+    steps.sendVolumeRecord(
+        plan.record().storage(), epoch, steps.writeVolumeRecord(epoch, plan.record()));
     return Result.of(plan, data);
   }
 
@@ -71,7 +73,7 @@ public final class ChangeStandbyWorkflowImpl implements ChangeStandbyWorkflow {
   private void forget(Input input) {
     Input gone = new Input(input.volume(), input.storage(), null, true, true);
     steps.withReservation(epoch ->
-        steps.writeRecord(
+        steps.writeVolumeRecord(
             epoch,
             steps
                 .plan(StandbyPlanActivities.class, planner -> planner.planStandby(gone))

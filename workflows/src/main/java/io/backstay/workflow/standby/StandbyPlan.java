@@ -33,7 +33,7 @@ public record StandbyPlan(
    */
   public static void requireEligibleServer(CatalogView view, VolumeRecord record, String storage)
       throws BackstayException {
-    ArchiveSelector.requireLog(record, "change the standbys of");
+    ArchiveSelector.requireLoggedVolume(record, "change the standbys of");
     new ServerResolver(view).byName(storage, Role.STORAGE);
     if (!storage.equals(record.storage())) return;
     throw errorFactory(
@@ -83,7 +83,7 @@ public record StandbyPlan(
   }
 
   /** An attached device waits for its server, so it would never switch to a standby. */
-  public static void requireDetached(
+  public static void requireNoAttachedDevice(
       VolumeRecord record, String storage, Optional<Reply.VolumeInfo> atTarget)
       throws BackstayException {
     if (atTarget.flatMap(Reply.VolumeInfo::attachment).isEmpty()) return;

@@ -49,7 +49,7 @@ public record SwitchTargetPlan(
    */
   public static void requireStandby(CatalogView view, VolumeRecord record, String to)
       throws BackstayException {
-    ArchiveSelector.requireLog(record, "change the target of");
+    ArchiveSelector.requireLoggedVolume(record, "change the target of");
     new ServerResolver(view).byName(to, Role.STORAGE);
     if (record.storages().contains(to)) return;
     throw error(
@@ -87,7 +87,7 @@ public record SwitchTargetPlan(
   }
 
   private static VolumeRecord next(VolumeRecord record, String to, Step step) {
-    if (step == Step.TAKE_OVER && !to.equals(record.storage())) return record.withTarget(to);
+    if (step == Step.TAKE_OVER && !to.equals(record.storage())) return record.withTargetStorage(to);
     List<Standby> standbys =
         record.standbys().stream()
             .map(standby ->
@@ -140,7 +140,7 @@ public record SwitchTargetPlan(
   }
 
   /** The servers to notify: the future target, and the archive that it sends to. */
-  public List<String> recipients() {
+  public List<String> recordRecipients() {
     return List.of(record.primary(), to);
   }
 

@@ -34,7 +34,7 @@ public final class SwitchTargetWorkflowImpl implements SwitchTargetWorkflow {
     try {
       result = plan.isAlreadyTarget() ? confirmTarget() : switchTarget(plan);
     } catch (TemporalFailure e) {
-      if (!RunSteps.isSuperseded(e)) steps.runDetached(this::rollBack);
+      if (!RunSteps.isSuperseded(e)) steps.runUncancellable(this::rollBack);
       throw e;
     }
     steps.progressLog().finish();
@@ -48,8 +48,8 @@ public final class SwitchTargetWorkflowImpl implements SwitchTargetWorkflow {
     SwitchTargetPlan plan = promote();
     // The old target may have started a newer log before it became the standby. The newest point
     // then comes from that log, and the new target must send the differences.
-    backUpFromSuccessor(backup.nextHashBackup(), OperationKind.HASH_BACKUP);
-    backup.updateReplicas(plan.volume(), plan.record().primary(), plan.otherArchives());
+    backUpFromSuccessor(backup.forNextHashBackup(), OperationKind.HASH_BACKUP);
+    backup.startReplications(plan.volume(), plan.record().primary(), plan.otherArchives());
     return new Result(
         plan.volume(),
         plan.to(),
@@ -116,11 +116,11 @@ public final class SwitchTargetWorkflowImpl implements SwitchTargetWorkflow {
   private SwitchTargetPlan updateRecord(Step step) {
     return steps.withReservation(epoch -> {
       SwitchTargetPlan plan = plan(step);
-      SignedContent signed = steps.writeRecord(epoch, plan.record());
+      SignedContent signed = steps.writeVolumeRecord(epoch, plan.record());
       // The archive comes first: it must know the successor before the successor starts sending.
       boolean isRolledBack = step == Step.ABORT && !plan.isAlreadyTarget();
       if (!isRolledBack)
-        for (String server : plan.recipients()) steps.sendRecord(server, epoch, signed);
+        for (String server : plan.recordRecipients()) steps.sendVolumeRecord(server, epoch, signed);
       return plan;
     });
   }

@@ -81,7 +81,7 @@ public final class RestoreVmWorkflowImpl implements RestoreVmWorkflow {
         () -> {
           if (!request.start()) copy(preview.disks(), totalBytes);
           // From here on, the run cannot be cancelled: a guest may be writing to the new disks.
-          steps.runDetached(() -> launch(preview, totalBytes));
+          steps.runUncancellable(() -> launch(preview, totalBytes));
         });
     Map<String, String> disks = new TreeMap<>();
     preview.disks().forEach(disk -> disks.put(disk.target(), disk.path()));
@@ -157,7 +157,7 @@ public final class RestoreVmWorkflowImpl implements RestoreVmWorkflow {
 
   /** A failure is only a warning: the VM has been restored, and the next backup tries again. */
   private void move(VmRestorePreview preview, String target) {
-    String volume = VmVolumes.volume(request.volumePrefix(), target);
+    String volume = VmVolumes.volumeName(request.volumePrefix(), target);
     if (!plan.elsewhere().contains(volume)) return;
     SetVolumeWorkflow.Input input =
         VmChangeInputs.move(volume, plan.host(), new VmDisk(preview.uuid(), target));
@@ -179,7 +179,7 @@ public final class RestoreVmWorkflowImpl implements RestoreVmWorkflow {
                   .formatted(volume, plan.host(), ChildRunBatch.failureReason(e), input.device()));
           return;
         }
-        clearBlockingRun(ApplicationFailures.holder(e));
+        clearBlockingRun(ApplicationFailures.blockingReservation(e));
       }
   }
 

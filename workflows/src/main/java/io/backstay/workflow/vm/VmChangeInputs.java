@@ -9,11 +9,11 @@ import io.backstay.workflow.volume.AddVolumeWorkflow;
 import io.backstay.workflow.volume.SetVolumeWorkflow;
 import java.util.List;
 
-/** The runs that carry out a {@link VmVolumeReconciler.Change}. */
+/** The runs that carry out a {@link VmVolumeReconciler.VolumeChange}. */
 public final class VmChangeInputs {
   private VmChangeInputs() {}
 
-  public static RunInput<?> of(VmVolumeReconciler.Change change) {
+  public static RunInput<?> of(VmVolumeReconciler.VolumeChange change) {
     if (!change.isNew()) return move(change.volume(), change.storage().host(), change.disk());
     List<String> archives = change.archives().isEmpty() ? null : change.archives();
     return new AddVolumeWorkflow.Input(

@@ -36,11 +36,12 @@ public record VmRestorePlan(
           .exception(volume + " is not the definition of a VM")
           .next("see: backstay vm list");
     ServerRecord server =
-        new ServerResolver(view).byName(storage == null ? vm.storage() : storage, Role.STORAGE);
+        new ServerResolver(view)
+            .byName(storage == null ? vm.storageServer() : storage, Role.STORAGE);
     List<String> elsewhere =
         Stream.concat(Stream.of(VmDisk.DEFINITION), vm.disks().keySet().stream())
-            .filter(target -> !vm.isBackedUpFrom(server.name(), new VmDisk(vm.uuid(), target)))
-            .map(target -> VmVolumes.volume(vm.prefix(), target))
+            .filter(target -> !vm.isBackedUpFrom(server.name(), new VmDisk(vm.vmUuid(), target)))
+            .map(target -> VmVolumes.volumeName(vm.prefix(), target))
             .toList();
     return new VmRestorePlan(
         head, volume, server.name(), server.address(), server.host(), elsewhere);

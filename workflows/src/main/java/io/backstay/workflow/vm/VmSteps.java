@@ -63,7 +63,7 @@ final class VmSteps {
     } catch (TemporalFailure e) {
       String cleaning = "cleaning up on " + plan.host();
       steps.progressLog().beginStep(cleaning);
-      steps.runDetached(() ->
+      steps.runUncancellable(() ->
           steps.call(
               VmActivities.class,
               cleaning,

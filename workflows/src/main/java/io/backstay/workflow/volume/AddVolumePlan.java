@@ -6,9 +6,9 @@ import io.backstay.model.LogFullPolicy;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.ShippingSettings;
-import io.backstay.model.SizeChange;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
+import io.backstay.model.VolumeResizeCheck;
 import io.backstay.model.WriteLogConfig;
 import io.backstay.platform.DeviceInfo;
 import io.backstay.platform.SourceIdentity;
@@ -146,7 +146,7 @@ public record AddVolumePlan(Head head, VolumeRecord record, List<String> servers
   }
 
   /** Whether archives must be chosen automatically, so that their reachability matters. */
-  public static boolean choosesArchives(CatalogView view, Request request) {
+  public static boolean needsAutomaticPlacement(CatalogView view, Request request) {
     return request.copies().isPresent()
         || request.archives().isEmpty() && view.servers(Role.ARCHIVE).size() > 1;
   }
@@ -162,11 +162,11 @@ public record AddVolumePlan(Head head, VolumeRecord record, List<String> servers
       throws BackstayException {
     ServerResolver servers = new ServerResolver(view);
     List<ServerRecord> named = servers.byNames(request.archives(), Role.ARCHIVE);
-    if (!choosesArchives(view, request) && named.isEmpty())
+    if (!needsAutomaticPlacement(view, request) && named.isEmpty())
       return List.of(servers.select(Optional.empty(), Role.ARCHIVE, _ -> true, ""));
     int copies = request.copies().orElse(named.isEmpty() ? copiesNow(view, request) : named.size());
     return PlacementPolicy.of(view)
-        .without(unreachable)
+        .withUnreachable(unreachable)
         .choose(request.volume(), storage, named, copies, request.spread());
   }
 
@@ -190,7 +190,7 @@ public record AddVolumePlan(Head head, VolumeRecord record, List<String> servers
       Optional<VolumeRecord> existing,
       Set<String> serversWithVolume)
       throws BackstayException {
-    if (existing.isPresent()) existing.get().requireActive();
+    if (existing.isPresent()) existing.get().requireNotRetired();
     VolumeRecord record = record(request, assignment, inspectedPaths);
     if (existing.isPresent() && !matchesRequest(request, record, existing.get())) {
       throw alreadyExists(existing.get());
@@ -213,7 +213,7 @@ public record AddVolumePlan(Head head, VolumeRecord record, List<String> servers
           .attempted("protect %s as %s".formatted(where, request.volume()))
           .next("specify the path of a file or block device on the storage server's host");
     }
-    if (info.sizeBytes() <= 0 || info.sizeBytes() % SizeChange.SECTOR_BYTES != 0) {
+    if (info.sizeBytes() <= 0 || info.sizeBytes() % VolumeResizeCheck.SECTOR_BYTES != 0) {
       throw ErrorCode.BAD_INPUT
           .exception("the size of a volume must be a multiple of 512 bytes")
           .attempted("protect %s as %s".formatted(where, request.volume()))
@@ -234,7 +234,8 @@ public record AddVolumePlan(Head head, VolumeRecord record, List<String> servers
         request.log().isEmpty()
             ? Optional.empty()
             : Optional.of(
-                LogSizes.plan(request.log().get(), inspectedPaths.log().orElseThrow(), sizeBytes));
+                WriteLogSizer.plan(
+                    request.log().get(), inspectedPaths.log().orElseThrow(), sizeBytes));
     List<String> copies = assignment.archives().stream().map(ServerRecord::name).toList();
     // Each backup of a plain volume goes to the primary archive, and is replicated from there to
     // the others.

@@ -113,8 +113,8 @@ public interface AddVolumeWorkflow {
       if (archive != null) Names.requireValid("server", archive);
       if (archive != null && archives != null)
         throw new IllegalArgumentException("specify \"archives\" or \"archive\", not both");
-      archives = names("archives", archives);
-      proxies = names("proxies", proxies);
+      archives = requireServerNames("archives", archives);
+      proxies = requireServerNames("proxies", proxies);
       checkCopies(archives, copies, spread);
     }
 
@@ -130,7 +130,7 @@ public interface AddVolumeWorkflow {
         throw new IllegalArgumentException("\"spread\" requires at least 2 copies");
     }
 
-    static List<String> names(String field, List<String> servers) {
+    static List<String> requireServerNames(String field, List<String> servers) {
       if (servers == null) return null;
       servers.forEach(server -> Names.requireValid("server", server));
       if (servers.isEmpty() || servers.stream().distinct().count() != servers.size())

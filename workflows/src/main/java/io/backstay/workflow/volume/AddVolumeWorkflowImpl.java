@@ -49,10 +49,11 @@ public final class AddVolumeWorkflowImpl implements AddVolumeWorkflow {
   }
 
   private void register(AddVolumePlan plan, long epoch) {
-    SignedContent signed = steps.writeRecord(epoch, plan.record());
+    SignedContent signed = steps.writeVolumeRecord(epoch, plan.record());
     for (String server : plan.servers()) {
       OperationRequest request =
-          steps.newRequest(server, Input.stepName(server), epoch, new Work.AddVolume(signed));
+          steps.newOperationRequest(
+              server, Input.stepName(server), epoch, new Work.AddVolume(signed));
       String description = "adding %s at %s".formatted(plan.volume(), server);
       taken.add(request);
       try {
@@ -66,7 +67,7 @@ public final class AddVolumeWorkflowImpl implements AddVolumeWorkflow {
 
   /** The rollback loses no data, because no server deletes points without a grant. */
   private void rollBack(AddVolumePlan plan, long epoch) {
-    steps.runDetached(() -> {
+    steps.runUncancellable(() -> {
       for (OperationRequest request : taken.reversed()) forget(plan, request.server(), epoch);
       steps.callVoid(
           ReservationActivities.class,
@@ -77,7 +78,8 @@ public final class AddVolumeWorkflowImpl implements AddVolumeWorkflow {
 
   private void forget(AddVolumePlan plan, String server, long epoch) {
     var work = new Work.DeleteVolume(Optional.empty());
-    OperationRequest request = steps.newRequest(server, "undo-add-volume/" + server, epoch, work);
+    OperationRequest request =
+        steps.newOperationRequest(server, "undo-add-volume/" + server, epoch, work);
     try {
       steps.execute(request, "undo: forgetting at " + server, WorkResult.VolumeDeleted.class);
     } catch (ApplicationFailure e) {

@@ -36,7 +36,7 @@ public final class DeleteVolumeWorkflowImpl implements DeleteVolumeWorkflow {
     long bytes = 0;
     for (String server : plan.servers()) {
       OperationRequest request =
-          steps.newRequest(server, "delete-volume/" + server, epoch, input.work());
+          steps.newOperationRequest(server, "delete-volume/" + server, epoch, input.work());
       String description = "deleting %s at %s".formatted(plan.volume(), server);
       var deleted = steps.execute(request, description, WorkResult.VolumeDeleted.class);
       points += deleted.pointsDestroyed();
@@ -47,9 +47,9 @@ public final class DeleteVolumeWorkflowImpl implements DeleteVolumeWorkflow {
     if (Names.isQuarantined(plan.volume()))
       return new Result(plan.volume(), points, bytes, null, null);
     if (plan.retired().isPresent()) {
-      SignedContent signed = steps.writeRecord(epoch, plan.retired().get());
+      SignedContent signed = steps.writeVolumeRecord(epoch, plan.retired().get());
       for (String archive : plan.retired().get().allArchives())
-        steps.sendRecord(archive, epoch, signed);
+        steps.sendVolumeRecord(archive, epoch, signed);
       return new Result(plan.volume(), 0, 0, data.orElse(null), null);
     }
     String removing = "remove the record of " + plan.volume();

@@ -3,9 +3,9 @@ package io.backstay.workflow.volume;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.model.SizeChange;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
+import io.backstay.model.VolumeResizeCheck;
 import io.backstay.platform.DeviceInfo;
 import io.backstay.policy.Plan;
 import io.backstay.wire.Reply;
@@ -63,10 +63,11 @@ public record ResizePlan(Head head, VolumeRecord record, long formerBytes, List<
     for (String server : all)
       requirePresent(record, server, currentState.infoByServer().get(server), sizeBytes);
     Reply.VolumeInfo source = currentState.infoByServer().get(record.storage());
-    SizeChange change = new SizeChange(record.volume(), source.sizeBytes(), sizeBytes);
+    VolumeResizeCheck change =
+        new VolumeResizeCheck(record.volume(), source.sizeBytes(), sizeBytes);
     change.requireNoShrink();
     if (currentState.userDevice().isPresent())
-      change.requireSpace(
+      change.requireDeviceLargeEnough(
           currentState.userDevice().get().path(), currentState.userDevice().get().sizeBytes());
     requireServed(record, source, change);
     VolumeRecord next = record.sizeBytes() == sizeBytes ? record : record.withSize(sizeBytes);
@@ -98,7 +99,7 @@ public record ResizePlan(Head head, VolumeRecord record, long formerBytes, List<
         source.info().kind() == DeviceInfo.Kind.FILE
             && record.source().matches(source.source())
             && sizeBytes >= record.sizeBytes()
-            && sizeBytes % SizeChange.SECTOR_BYTES == 0;
+            && sizeBytes % VolumeResizeCheck.SECTOR_BYTES == 0;
     if (!isLonger || !at.keySet().containsAll(servers)) return Optional.empty();
     VolumeRecord next = record.sizeBytes() == sizeBytes ? record : record.withSize(sizeBytes);
     List<String> behind =
@@ -117,7 +118,8 @@ public record ResizePlan(Head head, VolumeRecord record, long formerBytes, List<
     if (record.kind() != VolumeKind.LOGGED || sizeBytes % LogLayout.LOG_BLOCK == 0) return;
     throw ErrorCode.BAD_INPUT
         .exception("the size of a logged volume must be a multiple of " + LogLayout.LOG_BLOCK)
-        .attempted(new SizeChange(record.volume(), record.sizeBytes(), sizeBytes).attempted())
+        .attempted(
+            new VolumeResizeCheck(record.volume(), record.sizeBytes(), sizeBytes).describeAttempt())
         .found("%d bytes".formatted(sizeBytes))
         .next("give it %d".formatted((sizeBytes / LogLayout.LOG_BLOCK + 1) * LogLayout.LOG_BLOCK));
   }
@@ -127,11 +129,13 @@ public record ResizePlan(Head head, VolumeRecord record, long formerBytes, List<
       throws BackstayException {
     if (info != null) return;
     throw Plan.notAddedError(
-        server, new SizeChange(record.volume(), record.sizeBytes(), sizeBytes).attempted());
+        server,
+        new VolumeResizeCheck(record.volume(), record.sizeBytes(), sizeBytes).describeAttempt());
   }
 
   /** A volume can grow only while it is served. Checked before the archives are notified. */
-  private static void requireServed(VolumeRecord record, Reply.VolumeInfo source, SizeChange change)
+  private static void requireServed(
+      VolumeRecord record, Reply.VolumeInfo source, VolumeResizeCheck change)
       throws BackstayException {
     boolean logged = record.kind() == VolumeKind.LOGGED;
     if (READY.contains(source.state()) && (!logged || source.log().isPresent())) return;
@@ -143,7 +147,7 @@ public record ResizePlan(Head head, VolumeRecord record, long formerBytes, List<
         ErrorInfo.of(
                 opening ? ErrorCode.STARTING : ErrorCode.WRONG_STATE,
                 "the volume is not being served")
-            .attempted(change.attempted())
+            .attempted(change.describeAttempt())
             .found(
                 "state %s, %s"
                     .formatted(

@@ -19,10 +19,10 @@ public final class ResizeSteps {
    */
   public void run(ResizePlan plan, String step, long epoch) {
     if (plan.servers().isEmpty()) return;
-    SignedContent signed = steps.writeRecord(epoch, plan.record());
+    SignedContent signed = steps.writeVolumeRecord(epoch, plan.record());
     for (String server : plan.servers()) {
       OperationRequest request =
-          steps.newRequest(server, step + "/" + server, epoch, new Work.Resize(signed));
+          steps.newOperationRequest(server, step + "/" + server, epoch, new Work.Resize(signed));
       String description = "resizing %s at %s".formatted(plan.volume(), server);
       steps.execute(request, description, WorkResult.VolumeResized.class);
     }

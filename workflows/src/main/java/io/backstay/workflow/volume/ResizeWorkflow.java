@@ -2,7 +2,7 @@ package io.backstay.workflow.volume;
 
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
-import io.backstay.model.SizeChange;
+import io.backstay.model.VolumeResizeCheck;
 import io.backstay.workflow.core.RunInput;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;
@@ -21,7 +21,7 @@ public interface ResizeWorkflow {
       Names.requireValid("volume", volume);
       if (sizeBytes == null)
         throw new IllegalArgumentException("no size was specified: set \"sizeBytes\"");
-      if (sizeBytes <= 0 || sizeBytes % SizeChange.SECTOR_BYTES != 0)
+      if (sizeBytes <= 0 || sizeBytes % VolumeResizeCheck.SECTOR_BYTES != 0)
         throw new IllegalArgumentException(
             "the size of a volume must be a multiple of 4096 (512 for a plain volume), not "
                 + sizeBytes);

@@ -92,7 +92,7 @@ public record SetVolumePlan(
       VolumeSettings.Update update,
       Optional<Reply.VolumeInfo> source)
       throws BackstayException {
-    ArchiveSelector.requireLog(record, "change the log settings of");
+    ArchiveSelector.requireLoggedVolume(record, "change the log settings of");
     if (update.proxies().isPresent())
       new ServerResolver(view).byNames(update.proxies().get(), Role.PROXY);
     if (source.isEmpty())
@@ -119,7 +119,7 @@ public record SetVolumePlan(
    * @throws BackstayException {@code not-found}, {@code source-replaced}, {@code source-too-small}
    *     or {@code wrong-state}
    */
-  public static SetVolumePlan chooseDevice(
+  public static SetVolumePlan forDeviceChange(
       Head head,
       VolumeRecord record,
       String storage,

@@ -43,7 +43,7 @@ public interface SetVolumeWorkflow {
 
     public Input {
       Names.requireValid("volume", volume);
-      proxies = AddVolumeWorkflow.Input.names("proxies", proxies);
+      proxies = AddVolumeWorkflow.Input.requireServerNames("proxies", proxies);
       limit(rateLimit);
       limit(diffRateLimit);
       AddVolumeWorkflow.Input.cutSeconds(cutInterval);

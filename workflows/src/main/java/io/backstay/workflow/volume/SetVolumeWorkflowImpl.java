@@ -30,12 +30,12 @@ public final class SetVolumeWorkflowImpl implements SetVolumeWorkflow {
   }
 
   private void writeAndSendRecord(SetVolumePlan plan, long epoch) {
-    SignedContent signed = steps.writeRecord(epoch, plan.record());
+    SignedContent signed = steps.writeVolumeRecord(epoch, plan.record());
     // Notify the new storage server last: if it has the record, a rerun assumes the work is done.
-    for (String server : plan.recipients()) steps.sendRecord(server, epoch, signed);
+    for (String server : plan.recipients()) steps.sendVolumeRecord(server, epoch, signed);
     if (plan.isNewThere()) {
       OperationRequest add =
-          steps.newRequest(
+          steps.newOperationRequest(
               plan.server(), "add/" + plan.server(), epoch, new Work.AddVolume(signed));
       steps.execute(
           add,
@@ -44,7 +44,7 @@ public final class SetVolumeWorkflowImpl implements SetVolumeWorkflow {
       return;
     }
     OperationRequest request =
-        steps.newRequest(
+        steps.newOperationRequest(
             plan.server(), "set-volume/" + plan.server(), epoch, new Work.SetVolume(signed));
     String description =
         "changing the settings of %s on %s".formatted(plan.volume(), plan.server());

@@ -21,13 +21,14 @@ public interface UndeleteWorkflow {
   record Input(String volume, String copy) implements RunInput<Result> {
     public Input {
       Names.requireValidNew("volume", volume);
-      if (copy != null && !Names.originalVolume(Names.requireValid("volume", copy)).equals(volume))
+      if (copy != null
+          && !Names.nameBeforeQuarantine(Names.requireValid("volume", copy)).equals(volume))
         throw new IllegalArgumentException("%s is not a copy of %s".formatted(copy, volume));
     }
 
     /** Accepts the name of a volume or of one of its retained copies. */
     public static Input of(String name) {
-      return new Input(Names.originalVolume(name), Names.isQuarantined(name) ? name : null);
+      return new Input(Names.nameBeforeQuarantine(name), Names.isQuarantined(name) ? name : null);
     }
 
     /** The name as the user specifies it. */

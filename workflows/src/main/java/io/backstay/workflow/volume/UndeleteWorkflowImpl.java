@@ -51,7 +51,7 @@ public final class UndeleteWorkflowImpl implements UndeleteWorkflow {
 
   private void add(String server, SignedContent signed, long epoch) {
     OperationRequest request =
-        steps.newRequest(
+        steps.newOperationRequest(
             server, AddVolumeWorkflow.Input.stepName(server), epoch, new Work.AddVolume(signed));
     steps.execute(request, "undeleting the volume on " + server, WorkResult.VolumeAdded.class);
   }

@@ -86,7 +86,7 @@ public record VolumeSettings(
         record.shipping().orElseThrow().allProxies().stream()
             .filter(proxy -> !proxies.contains(proxy))
             .toList();
-    return record.withSettings(
+    return record.withLogSettings(
         record.log().orElseThrow().withOptions(onLogFull, cutSeconds),
         new ShippingSettings(
             proxies, releaseOn, compression, bytesPerSecondMax, diffBytesPerSecondMax, former));

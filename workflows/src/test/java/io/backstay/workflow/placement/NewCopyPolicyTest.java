@@ -13,11 +13,11 @@ import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.wire.CatalogView;
-import io.backstay.wire.DiskInfo;
+import io.backstay.wire.DiskSpaceInfo;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.placement.NewCopyPolicy.Decision;
+import io.backstay.workflow.placement.NewCopyPolicy.EligibilityCheck;
 import io.backstay.workflow.placement.NewCopyPolicy.GroupState;
-import io.backstay.workflow.placement.NewCopyPolicy.Permission;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -46,7 +46,7 @@ class NewCopyPolicyTest {
   private Instant now = NOW;
   private final Map<String, VolumeRecord> records = new HashMap<>();
   private final Map<String, Map<String, Reply.VolumeInfo>> copies = new HashMap<>();
-  private final Map<String, DiskInfo> disks = new HashMap<>();
+  private final Map<String, DiskSpaceInfo> disks = new HashMap<>();
   private final Map<String, Long> versionsAtStorage = new HashMap<>();
   private final Set<String> up = new HashSet<>(Set.of("s0", "p0"));
 
@@ -88,11 +88,11 @@ class NewCopyPolicyTest {
             .build();
     for (String word : words(layout)) {
       String archive = word.substring(0, 2);
-      if (word.contains("s")) record = record.withSubstitute(archive);
+      if (word.contains("s")) record = record.withSubstituteReplica(archive);
       if (!archive.equals(primary))
         record =
             isLogged && !word.contains("r")
-                ? record.withArchive(archive)
+                ? record.withAddedArchive(archive)
                 : record.withReplica(archive);
       Optional<Point> newest =
           Optional.of(
@@ -151,8 +151,8 @@ class NewCopyPolicyTest {
         versionsAtStorage);
   }
 
-  private static List<String> decided(GroupState groupState, Permission permission) {
-    return NewCopyPolicy.decideAll(groupState, _ -> true, permission).stream()
+  private static List<String> decided(GroupState groupState, EligibilityCheck eligibilityCheck) {
+    return NewCopyPolicy.decideAll(groupState, _ -> true, eligibilityCheck).stream()
         .map(NewCopyPolicyTest::text)
         .toList();
   }
@@ -246,12 +246,12 @@ class NewCopyPolicyTest {
   @Test
   void aSubstituteThatLacksAPointForLongIsCompleted() {
     volume("v", VolumeKind.LOGGED, "a0 a1 a3so");
-    assertThat(decided(infoWithout("a1"), Permission.ALWAYS))
+    assertThat(decided(infoWithout("a1"), EligibilityCheck.ALWAYS))
         .as("in transit")
         .containsExactly("v done");
 
     now = NOW.plusSeconds(60);
-    assertThat(decided(infoWithout("a1"), Permission.ALWAYS)).containsExactly("v a0>a3 log");
+    assertThat(decided(infoWithout("a1"), EligibilityCheck.ALWAYS)).containsExactly("v a0>a3 log");
   }
 
   @Test
@@ -259,8 +259,8 @@ class NewCopyPolicyTest {
     volume("v", VolumeKind.LOGGED, "a0 a1 a3s");
     versionsAtStorage.put("v", records.get("v").version() - 1);
 
-    assertThat(decided(infoWithout("a1"), Permission.ALWAYS)).containsExactly("v a0>a3 log");
-    assertThat(decided(infoWithout("a0"), Permission.ALWAYS)).containsExactly("v a3>a2 log");
+    assertThat(decided(infoWithout("a1"), EligibilityCheck.ALWAYS)).containsExactly("v a0>a3 log");
+    assertThat(decided(infoWithout("a0"), EligibilityCheck.ALWAYS)).containsExactly("v a3>a2 log");
   }
 
   @Test
@@ -272,7 +272,7 @@ class NewCopyPolicyTest {
     free("a3", 39);
     free("a4", 19);
 
-    assertThat(decided(infoWithout("a1"), Permission.ALWAYS))
+    assertThat(decided(infoWithout("a1"), EligibilityCheck.ALWAYS))
         .containsExactly("b a0>a3", "c a0>a3", "a no-target");
   }
 
@@ -284,7 +284,7 @@ class NewCopyPolicyTest {
         .forEach(archive ->
             disks.put(archive, RecordFixtures.diskInfo(1L << 50, 1L << 50, Optional.empty())));
 
-    List<String> decided = decided(infoWithout("a1"), Permission.ALWAYS);
+    List<String> decided = decided(infoWithout("a1"), EligibilityCheck.ALWAYS);
 
     for (String archive : List.of("a3", "a4"))
       assertThat(decided)

@@ -243,7 +243,7 @@ class AddVolumePlanTest {
             Optional.empty(),
             Optional.empty(),
             ShippingSettings.NONE);
-    assertThatThrownBy(() -> LogSizes.plan(wanted, DeviceInfo.absent("/log"), 1 << 30))
+    assertThatThrownBy(() -> WriteLogSizer.plan(wanted, DeviceInfo.absent("/log"), 1 << 30))
         .asInstanceOf(type(BackstayException.class))
         .satisfies(
             e -> assertThat(e.error().next()).isEqualTo("give a larger --log-size, 257M at least"));
@@ -252,8 +252,8 @@ class AddVolumePlanTest {
   @Test
   void aSmallVolumeTakesLittleMemoryAndDisk() throws Exception {
     AddVolumePlan.LogRequest wanted = log(null, ShippingSettings.NONE).orElseThrow();
-    WriteLogConfig small = LogSizes.plan(wanted, DeviceInfo.absent("/log"), 16L << 20);
-    WriteLogConfig large = LogSizes.plan(wanted, DeviceInfo.absent("/log"), 10L << 30);
+    WriteLogConfig small = WriteLogSizer.plan(wanted, DeviceInfo.absent("/log"), 16L << 20);
+    WriteLogConfig large = WriteLogSizer.plan(wanted, DeviceInfo.absent("/log"), 10L << 30);
     assertThat(List.of(small.tailBytes() >> 20, small.sizeBytes() >> 20)).containsExactly(8L, 128L);
     assertThat(List.of(large.tailBytes() >> 20, large.sizeBytes() >> 20))
         .containsExactly(64L, 1280L);

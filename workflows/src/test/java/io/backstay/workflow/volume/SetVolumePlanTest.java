@@ -162,7 +162,7 @@ class SetVolumePlanTest {
         sizeBytes == 0
             ? DeviceInfo.absent("/dev/y")
             : new DeviceInfo("/dev/y", Kind.BLOCK_DEVICE, sizeBytes, "", false);
-    return SetVolumePlan.chooseDevice(
+    return SetVolumePlan.forDeviceChange(
         new Plan.Head(true),
         record,
         "s0",

@@ -57,18 +57,18 @@ final class AttachedBucket {
       BucketSettings settings, EncryptedBucket bucket, PointIndex index) {}
 
   private final StateFileStore files;
-  private final BucketRegistry.GroupAccess group;
+  private final BucketRegistry.ArchiveServices group;
   private final Env env;
   private final MeteredObjectStore.UsageMeter meter;
-  private final Map<String, SeriesStore> series = new ConcurrentHashMap<>();
+  private final Map<String, SeriesMetadataStore> series = new ConcurrentHashMap<>();
   private final CloseableLock changeLock = new CloseableLock();
   private volatile State state;
   private volatile StoreConnection connection;
   private volatile String medium;
-  private volatile Optional<GroupFileUploader> copies = Optional.empty();
+  private volatile Optional<KitAndCatalogUploader> copies = Optional.empty();
 
   AttachedBucket(
-      StateFileStore files, BucketSettings settings, BucketRegistry.GroupAccess group, Env env)
+      StateFileStore files, BucketSettings settings, BucketRegistry.ArchiveServices group, Env env)
       throws IOException {
     this.files = files;
     this.group = group;
@@ -87,7 +87,7 @@ final class AttachedBucket {
     if (earlier.isEmpty()) files.write(STATE_FILE, state);
     this.medium = files.read(MEDIUM, String.class).orElse("");
     for (String name : files.names(SERIES))
-      SeriesStore.open(files.child(name), () -> medium, env)
+      SeriesMetadataStore.open(files.child(name), () -> medium, env)
           .ifPresent(store -> series.put(store.name().id(), store));
   }
 
@@ -116,7 +116,7 @@ final class AttachedBucket {
 
   /** Whether an operator has allowed the group to write in its current history. */
   boolean isWritable() {
-    return group.historyId().equals(Optional.of(settings().history()));
+    return group.groupHistoryId().equals(Optional.of(settings().history()));
   }
 
   /** Checks what every change needs, and returns the locks to use for it. */
@@ -147,19 +147,19 @@ final class AttachedBucket {
   }
 
   /** Uploads the kit and the catalog if they have changed. Data may go out only after this. */
-  GroupFileUploader updateGroupCopies(ObjectLockPolicy locks)
+  KitAndCatalogUploader uploadKitAndCatalog(ObjectLockPolicy locks)
       throws IOException, InterruptedException {
-    GroupFileUploader current = groupCopies();
+    KitAndCatalogUploader current = groupCopies();
     current.update(bucket(), locks, group.kit(), group.catalog());
     return current;
   }
 
-  GroupFileUploader groupCopies() throws IOException {
+  KitAndCatalogUploader groupCopies() throws IOException {
     String writer =
         bucket().key().pseudonym(String.join(" ", state.identity, settings().history(), medium));
     try (var _ = changeLock.acquire()) {
       if (copies.filter(uploader -> uploader.writer().equals(writer)).isEmpty())
-        copies = Optional.of(new GroupFileUploader(files, writer));
+        copies = Optional.of(new KitAndCatalogUploader(files, writer));
       return copies.orElseThrow();
     }
   }
@@ -177,12 +177,12 @@ final class AttachedBucket {
   }
 
   /** The series to which this archive uploads the volume, if it has begun one. */
-  Optional<SeriesStore> findSeries(VolumeRecord volume) {
+  Optional<SeriesMetadataStore> findSeries(VolumeRecord volume) {
     return Optional.ofNullable(series.get(nameOf(volume).id()));
   }
 
   /** Like {@link #findSeries}, but begins the series if necessary. */
-  SeriesStore findOrCreateSeries(VolumeRecord volume) throws IOException {
+  SeriesMetadataStore findOrCreateSeries(VolumeRecord volume) throws IOException {
     SeriesName name = nameOf(volume);
     try (var _ = changeLock.acquire()) {
       if (!series.containsKey(name.id())) {
@@ -190,7 +190,8 @@ final class AttachedBucket {
             SeriesState.initial(
                 name, volume.volume(), volume.createdVersion().orElse(0L), settings().history());
         series.put(
-            name.id(), SeriesStore.open(files.child(SERIES + name.id()), first, () -> medium, env));
+            name.id(),
+            SeriesMetadataStore.open(files.child(SERIES + name.id()), first, () -> medium, env));
       }
       return series.get(name.id());
     }
@@ -203,9 +204,9 @@ final class AttachedBucket {
   List<PointUploads> points(VolumeRecord volume)
       throws BackstayException, IOException, InterruptedException {
     StoreConnection now = connection;
-    recordMedium(now.bucket.findMedium().orElse(medium));
+    recordMedium(now.bucket.findMediumId().orElse(medium));
     SeriesName own = nameOf(volume);
-    Optional<SeriesStore> mine = findSeries(volume);
+    Optional<SeriesMetadataStore> mine = findSeries(volume);
     Set<String> best =
         mine.isEmpty()
             ? Set.of()
@@ -259,7 +260,7 @@ final class AttachedBucket {
     return meter.usage();
   }
 
-  void acknowledge(Instant now) throws IOException {
+  void acknowledgeHiddenObjects(Instant now) throws IOException {
     updateState(old -> new State(old.identity, now, old.check, old.volumes, meter.usage()));
   }
 

@@ -100,10 +100,10 @@ public final class BucketMetrics {
   private static void updateCopies(
       MultiGauge gauge,
       List<BucketInfo> all,
-      Function<BucketInfo.BucketCopy, Optional<? extends Number>> value) {
+      Function<BucketInfo.UploadedVolume, Optional<? extends Number>> value) {
     List<MultiGauge.Row<?>> rows = new ArrayList<>();
     for (BucketInfo bucket : all)
-      for (BucketInfo.BucketCopy copy : bucket.copies())
+      for (BucketInfo.UploadedVolume copy : bucket.copies())
         value
             .apply(copy)
             .ifPresent(number ->

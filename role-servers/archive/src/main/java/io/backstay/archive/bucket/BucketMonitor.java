@@ -86,7 +86,7 @@ final class BucketMonitor {
                 "check the bucket " + attached.settings().name(),
                 () -> error.isPresent() ? retryDelay : POLL_INTERVAL,
                 this::checkIfDue)
-            .longRunning();
+            .withoutHangDetection();
     this.since = env.now();
   }
 
@@ -99,7 +99,7 @@ final class BucketMonitor {
     task.startOnPlatformThread();
   }
 
-  void checkNow() {
+  void requestCheck() {
     requested.incrementAndGet();
     task.wake();
   }
@@ -214,8 +214,8 @@ final class BucketMonitor {
     ObjectLockPolicy locks = attached.beginWriting();
     List<Step> steps = new ArrayList<>();
     steps.add(() -> {
-      attached.updateGroupCopies(locks).cleanUp(attached.bucket());
-      attached.updateGroupCopies(locks);
+      attached.uploadKitAndCatalog(locks).verifyAndDeleteOldCopies(attached.bucket());
+      attached.uploadKitAndCatalog(locks);
     });
     volumes().forEach(record -> steps.add(() -> maintain(record, locks)));
     steps.add(() -> attached.bucket().deleteAll(EncryptedBucket.PROBES));
@@ -236,14 +236,14 @@ final class BucketMonitor {
 
   private void maintain(VolumeRecord record, ObjectLockPolicy locks)
       throws BackstayException, IOException, InterruptedException {
-    Optional<SeriesStore> series = attached.findSeries(record);
+    Optional<SeriesMetadataStore> series = attached.findSeries(record);
     // A series that is being uploaded waits for the next check. The upload extends its locks.
-    Optional<SeriesStore.Writer> opened =
+    Optional<SeriesMetadataStore.Writer> opened =
         series.isPresent() ? series.get().tryOpenWriter() : Optional.empty();
     if (opened.isEmpty()) return;
-    try (SeriesStore.Writer writer = opened.get()) {
+    try (SeriesMetadataStore.Writer writer = opened.get()) {
       var objects =
-          new SeriesObjectStore(writer, attached.bucket(), locks, memory, stoppableTransfer());
+          new SeriesObjectMaintainer(writer, attached.bucket(), locks, memory, stoppableTransfer());
       objects.inspect(sampleFraction());
       if (isCurrent(record, writer.series().state()))
         objects.renewLocks(
@@ -323,7 +323,7 @@ final class BucketMonitor {
       String[] parts = object.name().split("/");
       if (parts.length > 3 && ownSeries.contains(parts[2])) seriesBytes += object.bytes();
       if (entry.kind() == ObjectStore.Kind.COLD) cold++;
-      PointIndex.volumeOf(entry)
+      PointIndex.volumePseudonymOf(entry)
           .filter(volumes::contains)
           .ifPresent(volume ->
               uploaded.merge(volume, entry.received(), BinaryOperator.maxBy(Instant::compareTo)));
@@ -352,7 +352,7 @@ final class BucketMonitor {
     boolean isChecking = requested.get() > served;
 
     BucketSettings settings = attached.settings();
-    List<BucketInfo.BucketCopy> copies = ownSeries(which).map(this::info).toList();
+    List<BucketInfo.UploadedVolume> copies = ownSeries(which).map(this::info).toList();
     Map<String, Instant> volumes = new TreeMap<>(attached.volumes());
     volumes.keySet().removeIf(which.negate());
     return new BucketInfo(
@@ -369,7 +369,7 @@ final class BucketMonitor {
         volumes);
   }
 
-  private Stream<SeriesStore> ownSeries(Predicate<String> which) {
+  private Stream<SeriesMetadataStore> ownSeries(Predicate<String> which) {
     return volumes()
         .filter(record -> which.test(record.volume()))
         .flatMap(record -> attached.findSeries(record).stream());
@@ -382,10 +382,10 @@ final class BucketMonitor {
         .flatMap(volume -> volume.record().stream());
   }
 
-  private BucketInfo.BucketCopy info(SeriesStore series) {
-    SeriesStore.Summary summary = series.summary();
+  private BucketInfo.UploadedVolume info(SeriesMetadataStore series) {
+    SeriesMetadataStore.Summary summary = series.summary();
     SeriesState state = series.state();
-    return new BucketInfo.BucketCopy(
+    return new BucketInfo.UploadedVolume(
         state.volume(),
         summary.points(),
         summary
@@ -400,6 +400,6 @@ final class BucketMonitor {
         state.uploaded(),
         state.verified(),
         series.error,
-        state.policies().info(state.policy(), env.now()));
+        state.policies().retentionInfo(state.policy(), env.now()));
   }
 }

@@ -19,8 +19,8 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
 import io.backstay.model.PointBuilder;
-import io.backstay.model.RemovalDecision;
-import io.backstay.model.RemovalSummary;
+import io.backstay.model.PointRemovalDecision;
+import io.backstay.model.PointRemovalPreview;
 import io.backstay.model.VolumeRecord;
 import io.backstay.platform.CloseableLock;
 import io.backstay.server.CatalogCopy;
@@ -51,20 +51,20 @@ public final class BucketRegistry {
   private static final String SETTINGS = "settings";
 
   /** What a bucket needs from the rest of the archive. */
-  interface GroupAccess {
+  interface ArchiveServices {
     ObjectStore store(BucketSettings settings);
 
     /** The id of the group's current history; empty until the archive has reached the catalog. */
-    Optional<String> historyId();
+    Optional<String> groupHistoryId();
 
-    GroupFileUploader.SourceFile kit();
+    KitAndCatalogUploader.SourceFile kit();
 
-    Optional<GroupFileUploader.SourceFile> catalog() throws IOException, InterruptedException;
+    Optional<KitAndCatalogUploader.SourceFile> catalog() throws IOException, InterruptedException;
   }
 
   private final ArchiveContext archive;
   private final ServerContext context;
-  private final PieceBufferPool memory;
+  private final PieceBufferPool pieceBufferPool;
   private final SlowCommandRunner slowCommands;
   private final CloseableLock changeLock = new CloseableLock();
   private final Map<String, BucketMonitor> byName = new ConcurrentSkipListMap<>();
@@ -73,7 +73,7 @@ public final class BucketRegistry {
   public BucketRegistry(ArchiveContext archive) {
     this.archive = archive;
     this.context = archive.context();
-    this.memory = new PieceBufferPool(context.devices()::allocateBuffer);
+    this.pieceBufferPool = new PieceBufferPool(context.devices()::allocateBuffer);
     this.slowCommands = new SlowCommandRunner(context.env());
   }
 
@@ -104,8 +104,8 @@ public final class BucketRegistry {
     return new StateFileStore(context.directory()).child(DIRECTORY);
   }
 
-  PieceBufferPool memory() {
-    return memory;
+  PieceBufferPool pieceBufferPool() {
+    return pieceBufferPool;
   }
 
   BucketMonitor monitorOf(String name) throws BackstayException {
@@ -139,8 +139,9 @@ public final class BucketRegistry {
           slowCommands.execute(command, identify.address().toString(), () -> identify(identify));
       case BucketCommand.ConfigureBuckets use -> applySettings(use);
       case BucketCommand.CheckBucket check -> {
-        if (check.acknowledge()) require(check.bucket()).acknowledge(context.env().now());
-        monitorOf(check.bucket()).checkNow();
+        if (check.acknowledge())
+          require(check.bucket()).acknowledgeHiddenObjects(context.env().now());
+        monitorOf(check.bucket()).requestCheck();
         yield new Reply.Done();
       }
       case BucketCommand.ListBucketPoints(String bucket, Command.ListPoints list) ->
@@ -168,7 +169,7 @@ public final class BucketRegistry {
               .next("choose a directory on another disk"));
     try (ObjectStore store = ObjectStore.open(address, settings.credentials(), context.env())) {
       new BucketProbe(new EncryptedBucket(store, new BucketKey(settings.key()), context.env()))
-          .run(settings.lock());
+          .probeAndWriteMarker(settings.lock());
     }
     return new Reply.Done();
   }
@@ -183,7 +184,7 @@ public final class BucketRegistry {
       if (isSame) return new Reply.Done();
       files().write(SETTINGS, use);
       attach(use);
-      byName.values().forEach(BucketMonitor::checkNow);
+      byName.values().forEach(BucketMonitor::requestCheck);
       return new Reply.Done();
     }
   }
@@ -207,9 +208,9 @@ public final class BucketRegistry {
       StateFileStore own = files().child(new BucketKey(settings.key()).id());
       var monitor =
           new BucketMonitor(
-              new AttachedBucket(own, settings, new LocalGroupAccess(), context.env()),
+              new AttachedBucket(own, settings, new LocalArchiveServices(), context.env()),
               archive,
-              memory);
+              pieceBufferPool);
       byName.put(settings.name(), monitor);
       monitor.start();
     }
@@ -218,7 +219,7 @@ public final class BucketRegistry {
   private Reply list(AttachedBucket bucket, Command.ListPoints list)
       throws BackstayException, IOException, InterruptedException {
     VolumeRecord record = volumeRecord(list.volume());
-    Optional<SeriesStore> own = bucket.findSeries(record);
+    Optional<SeriesMetadataStore> own = bucket.findSeries(record);
     Map<String, UploadGraph.ChainInfo> needs =
         own.isPresent() ? own.get().readUploads().chainInfos() : Map.of();
     List<Point> all = new ArrayList<>();
@@ -244,8 +245,8 @@ public final class BucketRegistry {
 
   private Reply plan(AttachedBucket bucket, Command.PlanRetention plan)
       throws BackstayException, IOException, InterruptedException {
-    Optional<SeriesStore> series = bucket.findSeries(volumeRecord(plan.volume()));
-    if (series.isEmpty()) return new Reply.RemovalDecisionList(RemovalSummary.NONE);
+    Optional<SeriesMetadataStore> series = bucket.findSeries(volumeRecord(plan.volume()));
+    if (series.isEmpty()) return new Reply.RemovalDecisionList(PointRemovalPreview.NONE);
     Instant now = context.env().now();
     SeriesState known = series.get().state();
     // A proposed policy is shown alone, without the policies that it would replace.
@@ -256,31 +257,31 @@ public final class BucketRegistry {
                 .withPolicy(plan.policy(), now)
             : plan.shared().map(shared -> known.withSharedPolicy(shared, now)).orElse(known);
     if (state.effectivePolicy().isEmpty())
-      return new Reply.RemovalDecisionList(RemovalSummary.NONE);
+      return new Reply.RemovalDecisionList(PointRemovalPreview.NONE);
     Optional<RansomwareAlert> rewrite =
         archive.points().ransomwareAlert(archive.store().get(plan.volume()));
-    List<RemovalDecision> all =
+    List<PointRemovalDecision> all =
         new SeriesRetention(series.get().readUploads(), state, now).decisions();
     return Reply.RemovalDecisionList.from(
         plan.fromGid(),
-        rewrite.map(found -> all.stream().map(found::protect).toList()).orElse(all));
+        rewrite.map(found -> all.stream().map(found::forceRetained).toList()).orElse(all));
   }
 
-  private final class LocalGroupAccess implements GroupAccess {
+  private final class LocalArchiveServices implements ArchiveServices {
     @Override
     public ObjectStore store(BucketSettings settings) {
       return ObjectStore.open(settings.address(), settings.credentials(), context.env());
     }
 
     @Override
-    public Optional<String> historyId() {
+    public Optional<String> groupHistoryId() {
       return stored().map(copy -> copy.records().version().history().id());
     }
 
     @Override
-    public GroupFileUploader.SourceFile kit() {
+    public KitAndCatalogUploader.SourceFile kit() {
       BucketCommand.ConfigureBuckets use = configured.orElseThrow();
-      return new GroupFileUploader.SourceFile(use.kitDigest(), use.kit()::toArray);
+      return new KitAndCatalogUploader.SourceFile(use.kitDigest(), use.kit()::toArray);
     }
 
     private Optional<CatalogCopy> stored() {
@@ -291,13 +292,13 @@ public final class BucketRegistry {
 
     /** Reservations come and go with each run, so they do not call for a new copy. */
     @Override
-    public Optional<GroupFileUploader.SourceFile> catalog()
+    public Optional<KitAndCatalogUploader.SourceFile> catalog()
         throws IOException, InterruptedException {
       context.servers().catalog();
       return stored()
           .map(copy -> {
             Reply.CatalogRecords records = copy.records();
-            return new GroupFileUploader.SourceFile(
+            return new KitAndCatalogUploader.SourceFile(
                 Cbor.hash(
                     List.of(
                         records.servers(),

@@ -80,8 +80,12 @@ public final class BucketTaskRunner implements OperationTask<ArchiveVolume, Buck
     AttachedBucket bucket = buckets.require(work.bucket());
     VolumeRecord record = buckets.volumeRecord(operation.volume());
     var reads =
-        new BucketPointReader(
-            archive, buckets.monitorOf(work.bucket()), buckets.memory(), operation, record);
+        new BucketDownloadTasks(
+            archive,
+            buckets.monitorOf(work.bucket()),
+            buckets.pieceBufferPool(),
+            operation,
+            record);
     try {
       WorkResult result =
           switch (work) {
@@ -115,14 +119,14 @@ public final class BucketTaskRunner implements OperationTask<ArchiveVolume, Buck
   private WorkResult upload(
       RunningOperation operation,
       AttachedBucket bucket,
-      SeriesStore series,
+      SeriesMetadataStore series,
       BucketWork.UploadPoints work)
       throws BackstayException, IOException, InterruptedException {
     operation.step("connecting to " + work.bucket(), 0);
     try {
       ObjectLockPolicy locks = bucket.beginWriting();
-      try (SeriesStore.Writer writer = awaitSeriesLock(operation, series)) {
-        bucket.updateGroupCopies(locks);
+      try (SeriesMetadataStore.Writer writer = awaitSeriesLock(operation, series)) {
+        bucket.uploadKitAndCatalog(locks);
         TransferListener transfer = new UploadListener(operation, series, buckets, work.bucket());
         SeriesUploader.Listener listener =
             (record, offset) -> {
@@ -139,13 +143,13 @@ public final class BucketTaskRunner implements OperationTask<ArchiveVolume, Buck
         SeriesUploader.Result done =
             new SeriesUploader(
                     writer,
-                    new SeriesObjectStore(
-                        writer, bucket.bucket(), locks, buckets.memory(), operation),
+                    new SeriesObjectMaintainer(
+                        writer, bucket.bucket(), locks, buckets.pieceBufferPool(), operation),
                     new ArchiveUploadSource(
                         archive, operation.volume(), work.bucket() + "/" + writer.medium()),
                     new PieceUploader(
                         bucket.bucket(),
-                        buckets.memory(),
+                        buckets.pieceBufferPool(),
                         PieceUploader.Limits.DEFAULT,
                         locks,
                         transfer,
@@ -177,12 +181,15 @@ public final class BucketTaskRunner implements OperationTask<ArchiveVolume, Buck
    */
   private static final class UploadListener implements TransferListener {
     private final RunningOperation operation;
-    private final SeriesStore series;
+    private final SeriesMetadataStore series;
     private final BucketRegistry buckets;
     private final String bucket;
 
     UploadListener(
-        RunningOperation operation, SeriesStore series, BucketRegistry buckets, String bucket) {
+        RunningOperation operation,
+        SeriesMetadataStore series,
+        BucketRegistry buckets,
+        String bucket) {
       this.operation = operation;
       this.series = series;
       this.buckets = buckets;
@@ -210,7 +217,7 @@ public final class BucketTaskRunner implements OperationTask<ArchiveVolume, Buck
   private WorkResult retain(
       RunningOperation operation,
       AttachedBucket bucket,
-      SeriesStore series,
+      SeriesMetadataStore series,
       BucketWork.RetainInBucket work)
       throws BackstayException, IOException, InterruptedException {
     String volume = operation.volume();
@@ -228,28 +235,30 @@ public final class BucketTaskRunner implements OperationTask<ArchiveVolume, Buck
       series.updateState(state -> state.withSharedPolicy(shared, context().env().now()));
     }
     ObjectLockPolicy locks = bucket.beginWriting();
-    try (SeriesStore.Writer writer = awaitSeriesLock(operation, series)) {
+    try (SeriesMetadataStore.Writer writer = awaitSeriesLock(operation, series)) {
       new DestroyAuthoriser(context().servers())
           .authoriseExpiry(volume, operation.operationId(), context().env().now());
       operation.step("removing expired points from " + work.bucket(), 0);
       int before = writer.uploads().bestPerPoint().size();
       // After a suspicious rewrite, the old points may be the only good ones.
       if (archive.points().ransomwareAlert(archive.store().get(volume)).isEmpty())
-        new SeriesObjectStore(writer, bucket.bucket(), locks, buckets.memory(), operation)
+        new SeriesObjectMaintainer(
+                writer, bucket.bucket(), locks, buckets.pieceBufferPool(), operation)
             .applyRetention(context().env().now());
       int after = writer.uploads().bestPerPoint().size();
       return new WorkResult.Retained(after, before - after, operation.elapsedSeconds());
     } catch (BucketException e) {
       // The check tries the unfinished deletions again, and reports their failure to doctor.
-      if (!e.isTemporary()) buckets.monitorOf(work.bucket()).checkNow();
+      if (!e.isTemporary()) buckets.monitorOf(work.bucket()).requestCheck();
       throw e;
     }
   }
 
-  private SeriesStore.Writer awaitSeriesLock(RunningOperation operation, SeriesStore series)
+  private SeriesMetadataStore.Writer awaitSeriesLock(
+      RunningOperation operation, SeriesMetadataStore series)
       throws BackstayException, IOException, InterruptedException {
     while (true) {
-      Optional<SeriesStore.Writer> open = series.tryOpenWriter();
+      Optional<SeriesMetadataStore.Writer> open = series.tryOpenWriter();
       if (open.isPresent()) return open.get();
       operation.step("waiting for other work on the volume's copy in the bucket", 0);
       operation.throwIfStopped();

@@ -21,7 +21,7 @@ final class DiffChangeSource implements ChangeSource {
 
   @Override
   public Span spanAt(long offset) throws IOException {
-    long next = layer.nextCovered(offset).map(DiffChangeSource::floor).orElse(sizeBytes);
+    long next = layer.nextCoveredOffset(offset).map(DiffChangeSource::floor).orElse(sizeBytes);
     if (next > offset) return new Span(offset, Math.min(next, sizeBytes), true);
     // A diff may discard a whole file system in one extent.
     long end = Math.max(offset + RANGE_BYTES, floor(layer.endOfZeroes(offset)));

@@ -40,9 +40,9 @@ final class ImageChangeSource implements ChangeSource {
 
   @Override
   public Span spanAt(long offset) throws IOException {
-    long next = image.nextData(offset);
+    long next = image.nextDataOffset(offset);
     Optional<PointImage> earlier = baseAt(offset);
-    if (earlier.isPresent()) next = Math.min(next, earlier.get().nextData(offset));
+    if (earlier.isPresent()) next = Math.min(next, earlier.get().nextDataOffset(offset));
     if (next > offset)
       return new Span(
           offset, Math.min(image.sizeBytes(), Math.ceilDiv(next, RANGE_BYTES) * RANGE_BYTES), true);
@@ -75,11 +75,11 @@ final class ImageChangeSource implements ChangeSource {
 
   private boolean isKnownSame(PointImage earlier, long offset) throws IOException {
     try {
-      Optional<ImageSidecar.Entry> now =
-          image.storedChecksums(offset).filter(entry -> entry.dataBlocks() != 0);
+      Optional<ImageSidecar.RangeChecksums> now =
+          image.storedChecksums(offset).filter(rangeChecksums -> rangeChecksums.dataBlocks() != 0);
       return now.isPresent()
-          && now.map(ImageSidecar.Entry::sourceHash)
-              .equals(earlier.storedChecksums(offset).map(ImageSidecar.Entry::sourceHash));
+          && now.map(ImageSidecar.RangeChecksums::sourceHash)
+              .equals(earlier.storedChecksums(offset).map(ImageSidecar.RangeChecksums::sourceHash));
     } catch (DamagedDataException e) {
       return false;
     }

@@ -64,9 +64,9 @@ final class MeteredObjectStore implements ObjectStore {
   }
 
   @Override
-  public ObjectRef locate(ObjectRef object) throws IOException {
+  public ObjectRef requireExists(ObjectRef object) throws IOException {
     meter.add(0, 1, 0);
-    return store.locate(object);
+    return store.requireExists(object);
   }
 
   @Override

@@ -4,7 +4,7 @@ import io.backstay.archive.images.PolicyHistory;
 import io.backstay.archive.retention.RetentionEvaluator;
 import io.backstay.model.Point;
 import io.backstay.model.PointBuilder;
-import io.backstay.model.RemovalDecision;
+import io.backstay.model.PointRemovalDecision;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.wire.BucketInfo;
 import java.time.Instant;
@@ -60,13 +60,14 @@ final class SeriesRetention {
   private void keep(Optional<RetentionPolicy> policy, UnaryOperator<List<String>> explain) {
     for (List<UploadRecord> some : List.of(best, intact())) {
       List<Point> points = some.stream().map(UploadRecord::point).toList();
-      Iterable<RemovalDecision> decisions =
+      Iterable<PointRemovalDecision> decisions =
           policy.isPresent()
               ? RetentionEvaluator.decide(policy.get(), points, _ -> false)
               : points.stream()
-                  .map(point -> RemovalDecision.of(point, List.of("no retention policy is set")))
+                  .map(point ->
+                      PointRemovalDecision.of(point, List.of("no retention policy is set")))
                   .toList();
-      for (RemovalDecision decision : decisions)
+      for (PointRemovalDecision decision : decisions)
         if (decision.isRetained())
           reasons.putIfAbsent(decision.gid(), explain.apply(decision.reasons()));
     }
@@ -82,18 +83,18 @@ final class SeriesRetention {
   }
 
   /** What a retention run would do with each point now, oldest first. */
-  List<RemovalDecision> decisions() {
+  List<PointRemovalDecision> decisions() {
     Set<String> locked =
         uploads.withBases(
             uploads.all().stream().filter(this::isLocked).map(UploadRecord::id).toList());
-    List<RemovalDecision> all = new ArrayList<>();
+    List<PointRemovalDecision> all = new ArrayList<>();
     for (UploadRecord upload : best) {
       List<String> reason = reasons.get(upload.point().gid());
       if (reason == null && isLocked(upload))
         reason = List.of("locked until " + upload.lockedUntil().orElseThrow());
       if (reason == null && (retainedIds.contains(upload.id()) || locked.contains(upload.id())))
         reason = List.of("needed by a later point");
-      all.add(RemovalDecision.of(upload.point(), reason == null ? List.of() : reason));
+      all.add(PointRemovalDecision.of(upload.point(), reason == null ? List.of() : reason));
     }
     return all;
   }
@@ -102,7 +103,7 @@ final class SeriesRetention {
     return upload.lockedUntil().filter(now::isBefore).isPresent();
   }
 
-  SeriesStore.Summary summary() {
+  SeriesMetadataStore.Summary summary() {
     List<UploadRecord> intact = intact();
     Map<Boolean, Long> bytes =
         uploads.all().stream()
@@ -118,7 +119,7 @@ final class SeriesRetention {
                     .storedBytes(chainInfos.get(upload.id()).bytes())
                     .lockedUntil(chainInfos.get(upload.id()).lockedUntil())
                     .build());
-    return new SeriesStore.Summary(
+    return new SeriesMetadataStore.Summary(
         intact.size(), newest, bytes.get(true), bytes.get(false), damage());
   }
 

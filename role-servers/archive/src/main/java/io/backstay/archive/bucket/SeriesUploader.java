@@ -44,8 +44,8 @@ final class SeriesUploader {
   /** Below this size, diffs are not worth replacing with a new full image. */
   private static final long DIFF_BYTES_MIN = PieceBufferPool.PIECE_BYTES;
 
-  private final SeriesStore.Writer writer;
-  private final SeriesObjectStore objects;
+  private final SeriesMetadataStore.Writer writer;
+  private final SeriesObjectMaintainer objects;
   private final UploadSource local;
   private final PieceUploader pieces;
   private final Listener listener;
@@ -55,8 +55,8 @@ final class SeriesUploader {
    * @param archive the archive's name
    */
   SeriesUploader(
-      SeriesStore.Writer writer,
-      SeriesObjectStore objects,
+      SeriesMetadataStore.Writer writer,
+      SeriesObjectMaintainer objects,
       UploadSource local,
       PieceUploader pieces,
       Listener listener,
@@ -224,7 +224,7 @@ final class SeriesUploader {
         outline.record().base().flatMap(uploads()::find).filter(this::isIntact);
     boolean hasBase =
         outline.record().base().isEmpty() || base.isPresent() && local.contains(base.get().point());
-    if (hasBase && local.contains(outline.point())) finish(writer.loadFull(outline), base);
+    if (hasBase && local.contains(outline.point())) finish(writer.loadWithPieces(outline), base);
     else writer.update(outline, UploadRecord::asDiscarded);
   }
 
@@ -243,7 +243,7 @@ final class SeriesUploader {
                   UploadSource.HoldPurpose.UPLOAD, draft.point()); // An upload can outlast a hold.
             });
       }
-    UploadRecord complete = writer.loadFull(draft);
+    UploadRecord complete = writer.loadWithPieces(draft);
     Optional<UploadRecord.Damage> damage = objects.checkPieces(complete);
     if (damage.isPresent()) {
       writer.put(complete.asDiscarded());

@@ -73,7 +73,7 @@ record UploadRecord(
     return new UploadRecord(state, record, offset, object, until, damage);
   }
 
-  UploadRecord with(Optional<Damage> found) {
+  UploadRecord withDamage(Optional<Damage> found) {
     return new UploadRecord(state, record, offset, object, lockedUntil, found);
   }
 

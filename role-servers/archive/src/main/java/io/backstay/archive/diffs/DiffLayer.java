@@ -54,8 +54,8 @@ public final class DiffLayer implements Closeable {
    * Like {@link #open}, but reads the headers of all diffs instead of using stored indexes. Use
    * this if the caller will delete the diffs afterwards.
    */
-  public static DiffLayer openFromDiffs(DiffStore.Pin pin, DiffList chain, ChainCache chainCache)
-      throws IOException {
+  public static DiffLayer openWithoutStoredIndexes(
+      DiffStore.Pin pin, DiffList chain, ChainCache chainCache) throws IOException {
     return open(pin, chain, chainCache, ExtentIndexStore.Mode.TEMPORARY);
   }
 
@@ -81,7 +81,7 @@ public final class DiffLayer implements Closeable {
   }
 
   /** First byte at or after {@code offset} that is in a diff. Empty if there is none. */
-  public Optional<Long> nextCovered(long offset) throws IOException {
+  public Optional<Long> nextCoveredOffset(long offset) throws IOException {
     long next = Long.MAX_VALUE;
     for (ExtentIndexStore.OpenIndex openIndex : parts) {
       Optional<Long> sector = openIndex.nextCovered(offset / LogLayout.SECTOR_BYTES);

@@ -55,7 +55,8 @@ public final class DiffList extends AbstractList<StoredDiff> {
     if (diffs instanceof DiffSpan span) return ofSpans(List.of(span));
     List<DiffSpan> spans = new ArrayList<>();
     for (int from = 0, to = 1; to <= diffs.size(); to++) {
-      if (to < diffs.size() && DiffSegment.follows(diffs.get(to - 1), diffs.get(to))) continue;
+      if (to < diffs.size() && DiffSegment.canShareSegment(diffs.get(to - 1), diffs.get(to)))
+        continue;
       spans.add(DiffSegment.inMemory(diffs.subList(from, to)).asSpan());
       from = to;
     }
@@ -179,7 +180,7 @@ public final class DiffList extends AbstractList<StoredDiff> {
   }
 
   /** The spans whose gid range overlaps that of another span. Usually there are none. */
-  public DiffList overlapping() {
+  public DiffList overlappingSpans() {
     List<DiffSpan> sorted = byBegin();
     List<DiffSpan> found = new ArrayList<>();
     long reached = -1;

@@ -64,7 +64,7 @@ public final class DiffMatcher {
     Cut end = offered.endCut();
     if (reached(offered, images).gid() == end.gid())
       return new DiffPresence.AlreadyStored("all its parts are already stored");
-    if (isContradicted(end, images))
+    if (isLogDiverged(end, images))
       return new DiffPresence.Conflict(
           "gid %d arrived with time %s, but this archive's data from that gid onward belongs to another log"
               .formatted(end.gid(), end.time()));
@@ -136,7 +136,7 @@ public final class DiffMatcher {
    *
    * @param images the cuts of the archive's images
    */
-  public boolean isContradicted(Cut cut, List<Cut> images) throws IOException {
+  public boolean isLogDiverged(Cut cut, List<Cut> images) throws IOException {
     // In the same log, a later gid never has an earlier time.
     for (Cut image : images) {
       boolean later = image.session() == cut.session() && image.gid() > cut.gid();
@@ -212,7 +212,7 @@ public final class DiffMatcher {
   }
 
   /** Whether the end of this diff was applied to an image, or is in another diff. */
-  boolean isStoredElsewhere(DiffSidecar sidecar) throws IOException {
+  boolean isEndAlreadyStored(DiffSidecar sidecar) throws IOException {
     Cut end = sidecar.endCut();
     OptionalLong mark = applied.markOf(end.session(), end.gid());
     if (mark.isPresent() && end.hasFingerprint(mark.getAsLong())) return true;

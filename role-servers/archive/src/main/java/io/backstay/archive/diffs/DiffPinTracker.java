@@ -46,7 +46,7 @@ final class DiffPinTracker {
    *
    * @param removed at most a few thousand
    */
-  List<StoredDiff> remove(List<StoredDiff> removed) {
+  List<StoredDiff> markRemoved(List<StoredDiff> removed) {
     Map<String, StoredDiff> unread = new LinkedHashMap<>();
     for (StoredDiff storedDiff : removed) unread.put(storedDiff.sidecarName(), storedDiff);
     Set<String> names = Set.copyOf(unread.keySet());
@@ -69,7 +69,7 @@ final class DiffPinTracker {
     long gid = diff.to().begin();
     return readers.stream()
         .flatMap(reader -> reader.pendingDelete.endingBetween(gid - 1, gid).stream())
-        .anyMatch(storedDiff -> storedDiff.diff().gids().equals(diff.gids()));
+        .anyMatch(storedDiff -> storedDiff.diff().formatGids().equals(diff.formatGids()));
   }
 
   private boolean isPendingDelete(StoredDiff storedDiff) {

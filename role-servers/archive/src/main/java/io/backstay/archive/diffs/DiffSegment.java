@@ -12,8 +12,8 @@ import java.util.Optional;
  * Up to {@link #DIFFS_MAX} consecutive diffs. A volume's list of diffs is stored and read in
  * segments. Only the summary of a stored segment is in memory. A segment's diffs never change.
  *
- * <p>A segment has no discontinuities (see {@link #follows}), so most queries need only its first
- * and last diffs.
+ * <p>A segment has no discontinuities (see {@link #canShareSegment}), so most queries need only its
+ * first and last diffs.
  */
 final class DiffSegment {
   static final int DIFFS_MAX = 1024;
@@ -24,7 +24,7 @@ final class DiffSegment {
   private final Summary summary;
   private final Optional<String> file;
   private final Loader loader;
-  private volatile boolean hasFailed;
+  private volatile boolean hasLoadFailed;
 
   interface Loader {
     List<StoredDiff> load(DiffSegment segment) throws IOException;
@@ -35,7 +35,7 @@ final class DiffSegment {
    * @param incompressibleBytes total size of the wdiffs that are {@link
    *     StoredDiff#isIncompressible}
    * @param fingerprint sum of the {@link StoredDiff#fingerprint} of each diff
-   * @param namesHash sum of the {@link DiffFileNames#hash} of each wdiff and sidecar
+   * @param namesHash sum of the {@link DiffFileNameScanner#hash} of each wdiff and sidecar
    */
   record Summary(
       StoredDiff first,
@@ -55,8 +55,8 @@ final class DiffSegment {
         incompressible += storedDiff.incompressibleBytes();
         fingerprint += storedDiff.fingerprint();
         namesHash +=
-            DiffFileNames.hash(storedDiff.diff().fileName())
-                + DiffFileNames.hash(storedDiff.sidecarName());
+            DiffFileNameScanner.hash(storedDiff.diff().fileName())
+                + DiffFileNameScanner.hash(storedDiff.sidecarName());
       }
       return new Summary(
           diffs.getFirst(),
@@ -84,7 +84,7 @@ final class DiffSegment {
    * Whether two diffs may be neighbours in a segment: both are clean and of the same kind, the
    * second begins at the cut where the first ends, and the clock was not changed between them.
    */
-  static boolean follows(StoredDiff earlier, StoredDiff later) {
+  static boolean canShareSegment(StoredDiff earlier, StoredDiff later) {
     boolean compared = earlier.diff().compared();
     // Each point of a plain volume has its own session, but all these sessions have the same
     // number.
@@ -114,7 +114,9 @@ final class DiffSegment {
     Map<Long, List<StoredDiff>> byEnd = new HashMap<>();
     for (StoredDiff storedDiff : diffs) {
       List<StoredDiff> list = byEnd.remove(storedDiff.fromGid());
-      if (list == null || list.size() == DIFFS_MAX || !follows(list.getLast(), storedDiff)) {
+      if (list == null
+          || list.size() == DIFFS_MAX
+          || !canShareSegment(list.getLast(), storedDiff)) {
         list = new ArrayList<>();
         all.add(list);
       }
@@ -145,7 +147,7 @@ final class DiffSegment {
     return file;
   }
 
-  boolean spans(long fromGid, long toGid) {
+  boolean coversGids(long fromGid, long toGid) {
     return first().fromGid() <= fromGid && toGid <= last().toGid();
   }
 
@@ -156,14 +158,14 @@ final class DiffSegment {
     try {
       return loader.load(this);
     } catch (IOException e) {
-      hasFailed = true;
+      hasLoadFailed = true;
       throw new UncheckedIOException(e.getMessage(), e);
     }
   }
 
   /** Whether {@link #diffs} has ever failed. */
-  boolean hasFailed() {
-    return hasFailed;
+  boolean hasLoadFailed() {
+    return hasLoadFailed;
   }
 
   /** False if the segment's file is lost and cannot be rebuilt because the diffs have changed. */

@@ -87,7 +87,7 @@ final class DiffSet {
   /** Whether any session has a diff with these gids. */
   boolean hasGids(Diff diff) {
     return all.endingBetween(diff.to().begin() - 1, diff.to().begin()).stream()
-        .anyMatch(storedDiff -> storedDiff.diff().gids().equals(diff.gids()));
+        .anyMatch(storedDiff -> storedDiff.diff().formatGids().equals(diff.formatGids()));
   }
 
   /** The diffs from one session's log that overlap or adjoin a gid range. */
@@ -142,10 +142,10 @@ final class DiffSet {
   private void insert(List<DiffSegment> segments, List<StoredDiff> consecutive) {
     List<StoredDiff> joined = new ArrayList<>(consecutive);
     Optional<DiffSegment> after =
-        find(segments, segment -> DiffSegment.follows(joined.getLast(), segment.first()));
+        find(segments, segment -> DiffSegment.canShareSegment(joined.getLast(), segment.first()));
     after.flatMap(segment -> take(segments, segment, joined.size())).ifPresent(joined::addAll);
     Optional<DiffSegment> before =
-        find(segments, segment -> DiffSegment.follows(segment.last(), joined.getFirst()));
+        find(segments, segment -> DiffSegment.canShareSegment(segment.last(), joined.getFirst()));
     while (before.isPresent()) {
       // Collect the newest diffs in memory, to avoid rewriting a file for each one.
       boolean isEarly = after.isEmpty() && joined.size() < DiffSegment.STORED_DIFFS_MIN;
@@ -153,7 +153,8 @@ final class DiffSet {
       Optional<List<StoredDiff>> earlier = take(segments, before.get(), joined.size());
       if (earlier.isEmpty()) break;
       joined.addAll(0, earlier.get());
-      before = find(segments, segment -> DiffSegment.follows(segment.last(), joined.getFirst()));
+      before =
+          find(segments, segment -> DiffSegment.canShareSegment(segment.last(), joined.getFirst()));
     }
     segments.add(store.apply(joined));
   }

@@ -57,12 +57,13 @@ final class DiffSetLoader {
     // An earlier process may have renamed files without an fsync. The names must be durable before
     // they are used.
     directory.sync();
-    DiffFileNames.SegmentMatcher segmentMatcher = new DiffFileNames.SegmentMatcher(stored);
-    DiffFileNames.Window first = new DiffFileNames.Window();
+    DiffFileNameScanner.SegmentMatcher segmentMatcher =
+        new DiffFileNameScanner.SegmentMatcher(stored);
+    DiffFileNameScanner.NameBatch first = new DiffFileNameScanner.NameBatch();
     List<String> drafts = new ArrayList<>();
     directory.scan(text -> {
       if (text.endsWith(TEMPORARY) || text.endsWith(DRAFT)) drafts.add(text);
-      DiffFileNames.ParsedName.parse(text)
+      DiffFileNameScanner.ParsedName.parse(text)
           .filter(name -> !segmentMatcher.add(name))
           .ifPresent(first::add);
     });
@@ -72,30 +73,36 @@ final class DiffSetLoader {
     }
     List<DiffSegment> matching = segmentMatcher.matchingSegments();
     diffs.initialize(matching);
-    DiffFileNames.SegmentMatcher known = new DiffFileNames.SegmentMatcher(matching);
-    Predicate<DiffFileNames.ParsedName> isNew = name -> !known.covers(name);
+    DiffFileNameScanner.SegmentMatcher known = new DiffFileNameScanner.SegmentMatcher(matching);
+    Predicate<DiffFileNameScanner.ParsedName> isNew = name -> !known.covers(name);
     read(
-        matching.size() == segmentMatcher.size() ? first : list(new DiffFileNames.Window(), isNew),
+        matching.size() == segmentMatcher.size()
+            ? first
+            : list(new DiffFileNameScanner.NameBatch(), isNew),
         isNew);
     for (String name : orphans) checkOrphan(name);
   }
 
-  private DiffFileNames.Window list(
-      DiffFileNames.Window window, Predicate<DiffFileNames.ParsedName> which) throws IOException {
+  private DiffFileNameScanner.NameBatch list(
+      DiffFileNameScanner.NameBatch nameBatch, Predicate<DiffFileNameScanner.ParsedName> which)
+      throws IOException {
     directory.scan(text -> {
-      DiffFileNames.ParsedName.parse(text).filter(which).ifPresent(window::add);
+      DiffFileNameScanner.ParsedName.parse(text).filter(which).ifPresent(nameBatch::add);
     });
-    return window;
+    return nameBatch;
   }
 
-  private void read(DiffFileNames.Window first, Predicate<DiffFileNames.ParsedName> which)
+  private void read(
+      DiffFileNameScanner.NameBatch first, Predicate<DiffFileNameScanner.ParsedName> which)
       throws IOException {
-    for (DiffFileNames.Window window = first; ; window = list(window.next().get(), which)) {
-      if (window.size() > DiffSegment.DIFFS_MAX)
-        LOG.info("{}: indexing {} files", directory.description(), window.size());
-      window.forEach(this::read);
-      window.clear();
-      if (window.next().isEmpty()) break;
+    for (DiffFileNameScanner.NameBatch nameBatch = first;
+        ;
+        nameBatch = list(nameBatch.next().get(), which)) {
+      if (nameBatch.size() > DiffSegment.DIFFS_MAX)
+        LOG.info("{}: indexing {} files", directory.description(), nameBatch.size());
+      nameBatch.forEach(this::read);
+      nameBatch.clear();
+      if (nameBatch.next().isEmpty()) break;
     }
     diffs.add(found);
   }
@@ -106,7 +113,7 @@ final class DiffSetLoader {
     for (String name : names) {
       Optional<Diff> diff = Diff.parse(name);
       if (diff.isEmpty()) continue;
-      Optional<String> gids = Optional.of(diff.get().gids());
+      Optional<String> gids = Optional.of(diff.get().formatGids());
       List<String> sidecars =
           names.stream().filter(other -> DiffSidecar.parseGids(other).equals(gids)).toList();
       if (!seen.add(gids.get()))
@@ -140,7 +147,7 @@ final class DiffSetLoader {
     boolean isLost =
         sidecar.isPresent()
             && !draftSizes.contains(sidecar.get().fileBytes())
-            && !matcher.isStoredElsewhere(sidecar.get());
+            && !matcher.isEndAlreadyStored(sidecar.get());
     if (isLost) unreadable.recordDamaged(name, sidecar.get().toDiff(true), "its data is missing");
     else deleteOrphan(name);
   }
@@ -153,8 +160,10 @@ final class DiffSetLoader {
   /** Replaces an unreadable segment that cannot be rebuilt, keeping its surviving diffs. */
   void reload(DiffSegment segment, Predicate<Diff> isPendingDelete) throws IOException {
     int session = segment.first().session().number();
-    DiffFileNames.Window names =
-        list(new DiffFileNames.Window(), name -> segment.spans(name.fromGid(), name.toGid()));
+    DiffFileNameScanner.NameBatch names =
+        list(
+            new DiffFileNameScanner.NameBatch(),
+            name -> segment.coversGids(name.fromGid(), name.toGid()));
     diffs.drop(segment);
     names.forEach(duplicates -> {
       for (String name : duplicates)

@@ -83,7 +83,7 @@ public final class DiffSpan extends AbstractList<StoredDiff> {
 
   /** The diff that has the same files as this one, if any. Its mergeable flag may differ. */
   Optional<StoredDiff> find(StoredDiff storedDiff) {
-    if (!segment.spans(storedDiff.fromGid(), storedDiff.toGid())) return Optional.empty();
+    if (!segment.coversGids(storedDiff.fromGid(), storedDiff.toGid())) return Optional.empty();
     int count = countEndingUpTo(storedDiff.toGid());
     return count == 0
         ? Optional.empty()

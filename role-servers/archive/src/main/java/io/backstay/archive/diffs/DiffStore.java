@@ -7,7 +7,7 @@ import io.backstay.platform.BlockDevice;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Directory;
 import io.backstay.wdiff.DiffSidecar;
-import io.backstay.wire.DiskInfo;
+import io.backstay.wire.DiskSpaceInfo;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -107,7 +107,7 @@ public final class DiffStore {
   }
 
   /** Whether {@link #open} may take long, because the directory has many files. */
-  public static boolean isLarge(Directory volume) throws IOException {
+  public static boolean hasManyFiles(Directory volume) throws IOException {
     class Enough extends IOException {}
     AtomicLong names = new AtomicLong();
     try {
@@ -127,7 +127,7 @@ public final class DiffStore {
 
   /** Deletes leftover diffs that a completed merge has already replaced. */
   private void removeMergedParts() throws IOException {
-    for (DiffSpan span : diffs.all().overlapping().spans())
+    for (DiffSpan span : diffs.all().overlappingSpans().spans())
       for (StoredDiff merged : span) {
         if (merged.cuts() < 2) continue;
         DiffList within = diffs.all().within(merged.fromGid(), merged.toGid());
@@ -186,12 +186,13 @@ public final class DiffStore {
    */
   public void excludeMissing() throws IOException {
     List<DiffSegment> listed = diffs.segments();
-    DiffFileNames.SegmentMatcher segmentMatcher = new DiffFileNames.SegmentMatcher(listed);
+    DiffFileNameScanner.SegmentMatcher segmentMatcher =
+        new DiffFileNameScanner.SegmentMatcher(listed);
     directory.scan(name -> {
-      DiffFileNames.ParsedName.parse(name).ifPresent(segmentMatcher::add);
+      DiffFileNameScanner.ParsedName.parse(name).ifPresent(segmentMatcher::add);
     });
     Set<DiffSegment> matching = Set.copyOf(segmentMatcher.matchingSegments());
-    listed.removeIf(segment -> matching.contains(segment) && !segment.hasFailed());
+    listed.removeIf(segment -> matching.contains(segment) && !segment.hasLoadFailed());
     for (DiffSegment segment : listed)
       try (var _ = changeLock.acquire()) {
         if (!isReadable(segment)) continue;
@@ -263,13 +264,13 @@ public final class DiffStore {
   // ---- the index
 
   /** Whether the history is long or large enough to have an index. */
-  public boolean hasIndex() {
-    return all().size() >= DiffSegment.STORED_DIFFS_MIN || indexes.isApplicable(all());
+  public boolean needsIndex() {
+    return all().size() >= DiffSegment.STORED_DIFFS_MIN || indexes.needsIndex(all());
   }
 
   /** Whether a cache file fits. Unlike {@link Directory#requireSpace}, this deletes nothing. */
-  static boolean hasSpace(Directory directory, long bytes) throws IOException {
-    return directory.usableBytes() - bytes > DiskInfo.freeBytesMin(directory.totalBytes());
+  static boolean hasSpaceForCacheFile(Directory directory, long bytes) throws IOException {
+    return directory.usableBytes() - bytes > DiskSpaceInfo.freeBytesMin(directory.totalBytes());
   }
 
   /** Increases whenever diffs leave the set, which may make indexes obsolete. */
@@ -282,7 +283,7 @@ public final class DiffStore {
    *
    * @return false if no index is missing, or if there is no space for it
    */
-  public boolean buildIndex(DiffList chain) throws IOException {
+  public boolean buildNextMissingIndex(DiffList chain) throws IOException {
     Optional<DiffList> missing = indexes.nextMissing(chain);
     Optional<Pin> pinned = missing.flatMap(this::pin);
     if (pinned.isEmpty()) return false;
@@ -373,7 +374,7 @@ public final class DiffStore {
       throw new IOException(
           "received a wdiff of %d bytes for %s, but its sidecar says %d"
               .formatted(draft.sizeBytes(), sidecar.toDiff(mergeable), sidecar.fileBytes()));
-    draft.sync();
+    draft.finishAndFlush();
     StoredDiff stored = StoredDiff.of(sidecar, sidecar.toDiff(mergeable));
     try (var _ = changeLock.acquire()) {
       Optional<StoredDiff> known = diffs.find(stored);
@@ -395,7 +396,7 @@ public final class DiffStore {
     if (diffs.hasGids(stored.diff()))
       throw new IOException(
           "another diff already has gids %s: cannot store %s"
-              .formatted(stored.diff().gids(), stored));
+              .formatted(stored.diff().formatGids(), stored));
     try (var _ = pinLock.acquire()) {
       if (pins.isPendingDelete(stored.diff()))
         throw new IOException("%s is being deleted but still has readers".formatted(stored));
@@ -453,7 +454,7 @@ public final class DiffStore {
    * before it is renamed.
    */
   public void heal(StoredDiff stored, DiffDraft draft) throws IOException {
-    draft.sync();
+    draft.finishAndFlush();
     try (var _ = changeLock.acquire()) {
       Optional<StoredDiff> now = diffs.find(stored);
       draft.rename(now.orElseThrow(() -> new IOException(stored + " is gone")).diff().fileName());
@@ -540,7 +541,7 @@ public final class DiffStore {
       List<StoredDiff> unread;
       try (var _ = pinLock.acquire()) {
         unlist(now, List.of());
-        unread = pins.remove(now);
+        unread = pins.markRemoved(now);
       }
       delete(unread, stored -> List.of(stored.diff()));
     }

@@ -106,7 +106,7 @@ final class ExtentIndexStore {
   }
 
   /** Whether a volume with these diffs may have indexes. */
-  boolean isApplicable(DiffList all) {
+  boolean needsIndex(DiffList all) {
     return isIndexed(all);
   }
 
@@ -312,7 +312,7 @@ final class ExtentIndexStore {
   }
 
   private boolean hasSpace() throws IOException {
-    return DiffStore.hasSpace(directory, FREE_BYTES_MIN);
+    return DiffStore.hasSpaceForCacheFile(directory, FREE_BYTES_MIN);
   }
 
   // ---- deleting

@@ -21,11 +21,11 @@ final class PayloadReader implements AutoCloseable {
   private final PayloadStager staging;
 
   /** Idle instances; at most one per concurrent reader. */
-  private final ConcurrentLinkedQueue<Workspace> idle = new ConcurrentLinkedQueue<>();
+  private final ConcurrentLinkedQueue<DecompressionBuffers> idle = new ConcurrentLinkedQueue<>();
 
   record CacheKey(int rank, long position) {}
 
-  private static final class Workspace {
+  private static final class DecompressionBuffers {
     final CodecSet codecs = new CodecSet();
     private ByteBuffer stored = ByteBuffer.allocateDirect(0);
     private ByteBuffer raw = ByteBuffer.allocateDirect(0);
@@ -80,30 +80,33 @@ final class PayloadReader implements AutoCloseable {
 
   private byte[] unpackedWhole(ChainExtent extent, ChainExtent.PayloadRef payload)
       throws IOException {
-    Workspace workspace = acquireWorkspace();
+    DecompressionBuffers decompressionBuffers = acquireWorkspace();
     try {
-      ByteBuffer raw = workspace.raw(payload.sectors() * LogLayout.SECTOR_BYTES);
-      unpack(workspace, extent, payload, raw);
+      ByteBuffer raw = decompressionBuffers.raw(payload.sectors() * LogLayout.SECTOR_BYTES);
+      unpack(decompressionBuffers, extent, payload, raw);
       byte[] whole = new byte[raw.limit()];
       raw.flip().get(whole);
       return whole;
     } finally {
-      idle.add(workspace);
+      idle.add(decompressionBuffers);
     }
   }
 
   private void unpack(ChainExtent extent, ChainExtent.PayloadRef payload, ByteBuffer into)
       throws IOException {
-    Workspace workspace = acquireWorkspace();
+    DecompressionBuffers decompressionBuffers = acquireWorkspace();
     try {
-      unpack(workspace, extent, payload, into);
+      unpack(decompressionBuffers, extent, payload, into);
     } finally {
-      idle.add(workspace);
+      idle.add(decompressionBuffers);
     }
   }
 
   private void unpack(
-      Workspace workspace, ChainExtent extent, ChainExtent.PayloadRef payload, ByteBuffer into)
+      DecompressionBuffers decompressionBuffers,
+      ChainExtent extent,
+      ChainExtent.PayloadRef payload,
+      ByteBuffer into)
       throws IOException {
     DiffRecord record =
         new DiffRecord(
@@ -114,7 +117,7 @@ final class PayloadReader implements AutoCloseable {
             0,
             payload.storedBytes(),
             payload.checksum());
-    ByteBuffer stored = workspace.stored(payload.storedBytes());
+    ByteBuffer stored = decompressionBuffers.stored(payload.storedBytes());
     if (!staging.read(extent, stored)) files.read(extent.rank(), payload.position(), stored);
     if (!record.matchesPayload(stored))
       throw new DamagedDiffException(
@@ -122,19 +125,20 @@ final class PayloadReader implements AutoCloseable {
           payload.position(),
           "checksum mismatch in %s".formatted(record));
     try {
-      workspace.codecs.decompress(record, stored, into);
+      decompressionBuffers.codecs.decompress(record, stored, into);
     } catch (MalformedDiffException e) {
       throw new DamagedDiffException(files.diff(extent.rank()), payload.position(), e.getMessage());
     }
   }
 
-  private Workspace acquireWorkspace() {
-    Workspace workspace = idle.poll();
-    return workspace == null ? new Workspace() : workspace;
+  private DecompressionBuffers acquireWorkspace() {
+    DecompressionBuffers decompressionBuffers = idle.poll();
+    return decompressionBuffers == null ? new DecompressionBuffers() : decompressionBuffers;
   }
 
   @Override
   public void close() {
-    for (Workspace workspace; (workspace = idle.poll()) != null; ) workspace.codecs.close();
+    for (DecompressionBuffers decompressionBuffers; (decompressionBuffers = idle.poll()) != null; )
+      decompressionBuffers.codecs.close();
   }
 }

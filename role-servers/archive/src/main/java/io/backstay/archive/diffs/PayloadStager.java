@@ -153,7 +153,8 @@ final class PayloadStager implements Closeable {
 
     Plan(long from) throws IOException {
       for (end = from; count < EXTENTS_MAX && bytes < WINDOW_BYTES; end += STEP_SECTORS) {
-        Optional<Long> next = layer.nextCovered(layer.endOfZeroes(end * LogLayout.SECTOR_BYTES));
+        Optional<Long> next =
+            layer.nextCoveredOffset(layer.endOfZeroes(end * LogLayout.SECTOR_BYTES));
         if (next.isEmpty()) {
           end = Long.MAX_VALUE;
           break;
@@ -214,7 +215,7 @@ final class PayloadStager implements Closeable {
       this.offsets = new int[plan.count];
       Directory directory = pin.scratchDirectory();
       String name = pin.scratchName("staged");
-      if (!DiffStore.hasSpace(directory, plan.bytes + RUN_BYTES))
+      if (!DiffStore.hasSpaceForCacheFile(directory, plan.bytes + RUN_BYTES))
         throw new NoSpaceException("no space left in " + directory.description());
       try (AppendFile out = directory.openForAppend(name)) {
         for (int from = 0; from < plan.count; ) from = writeRun(plan, from, run, out, env);

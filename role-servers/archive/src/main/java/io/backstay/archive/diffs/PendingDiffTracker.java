@@ -28,7 +28,7 @@ final class PendingDiffTracker {
    *     process did not create
    */
   void begin(StoredDiff storedDiff) throws IOException {
-    String gids = storedDiff.diff().gids();
+    String gids = storedDiff.diff().formatGids();
     if (!sidecars.containsKey(gids)) {
       for (String name : List.of(storedDiff.sidecarName(), storedDiff.diff().fileName()))
         if (directory.exists(name)) throw new FileAlreadyExistsException(name);
@@ -39,6 +39,6 @@ final class PendingDiffTracker {
 
   /** Called once the diff's final name is durable. */
   void complete(StoredDiff storedDiff) {
-    sidecars.remove(storedDiff.diff().gids());
+    sidecars.remove(storedDiff.diff().formatGids());
   }
 }

@@ -126,8 +126,8 @@ final class SegmentStore {
   private List<StoredDiff> fromSidecars(DiffSegment segment) throws IOException {
     List<Diff> wdiffs = new ArrayList<>();
     diffs.scan(text -> {
-      if (DiffFileNames.ParsedName.parse(text)
-          .filter(name -> segment.spans(name.fromGid(), name.toGid()))
+      if (DiffFileNameScanner.ParsedName.parse(text)
+          .filter(name -> segment.coversGids(name.fromGid(), name.toGid()))
           .isPresent()) Diff.parse(text).ifPresent(wdiffs::add);
     });
     // Sort shortest first: if a merged diff starts at the same gid, it is newer than the segment.

@@ -86,7 +86,7 @@ public record StoredDiff(
   }
 
   /** Whether nothing was written between the diff's start and end. */
-  public boolean isQuiet() {
+  public boolean hasNoWrites() {
     return begin.lsid() == end.lsid();
   }
 
@@ -129,7 +129,7 @@ public record StoredDiff(
     for (long part :
         new long[] {
           fromGid(), toGid(), begin.fingerprint(), end.fingerprint(), fileBytes, checksum
-        }) hash = DiffFileNames.mix(hash + part);
+        }) hash = DiffFileNameScanner.mix(hash + part);
     return hash;
   }
 

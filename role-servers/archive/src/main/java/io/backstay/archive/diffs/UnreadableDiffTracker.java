@@ -138,20 +138,20 @@ final class UnreadableDiffTracker {
 
   /** Frees this intact diff's file names by quarantining damaged files with the same gids. */
   void quarantineConflicts(StoredDiff good) throws IOException {
-    String gids = good.diff().gids();
+    String gids = good.diff().formatGids();
     Set<String> names = new TreeSet<>();
-    if (all.stream().anyMatch(diff -> diff.diff().gids().equals(gids)))
+    if (all.stream().anyMatch(diff -> diff.diff().formatGids().equals(gids)))
       directory.scan(name -> {
         if (name.contains(gids) && gidsIn(name).equals(Optional.of(gids))) names.add(name);
       });
     else if (hasUntracked)
       for (String name : good.fileNames()) if (directory.exists(name)) names.add(name);
     for (String name : names) directory.rename(name, name + QUARANTINE_SUFFIX);
-    if (!all.isEmpty()) untrack(diff -> diff.gids().equals(gids));
+    if (!all.isEmpty()) untrack(diff -> diff.formatGids().equals(gids));
   }
 
   private static Optional<String> gidsIn(String name) {
-    return Diff.parse(name).map(Diff::gids).or(() -> DiffSidecar.parseGids(name));
+    return Diff.parse(name).map(Diff::formatGids).or(() -> DiffSidecar.parseGids(name));
   }
 
   /** Stops tracking diffs that are no longer needed. Damaged wdiffs stay on disk. */

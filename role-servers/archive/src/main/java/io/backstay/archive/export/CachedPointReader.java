@@ -1,7 +1,7 @@
 package io.backstay.archive.export;
 
 import io.backstay.nbd.Export;
-import io.backstay.nbd.Export.Callback;
+import io.backstay.nbd.Export.ReplyCallback;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
@@ -42,7 +42,7 @@ final class CachedPointReader {
   }
 
   /** See {@link Export#read}. Called on the event loop. */
-  int read(long offset, ByteBuffer into, Callback callback) {
+  int read(long offset, ByteBuffer into, ReplyCallback callback) {
     return cache.read(this, offset, into, callback);
   }
 

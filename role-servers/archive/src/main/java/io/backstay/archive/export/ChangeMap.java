@@ -52,12 +52,12 @@ final class ChangeMap {
     this.unflushed = unflushed;
   }
 
-  static long blocksOf(long sizeBytes) {
+  static long blockCount(long sizeBytes) {
     return (sizeBytes + BLOCK_BYTES - 1) / BLOCK_BYTES;
   }
 
-  static int pagesOf(long sizeBytes) {
-    return pageOf(blocksOf(sizeBytes) + BLOCKS_PER_PAGE - 1);
+  static int pageCount(long sizeBytes) {
+    return pageOf(blockCount(sizeBytes) + BLOCKS_PER_PAGE - 1);
   }
 
   private static int pageOf(long block) {

@@ -101,8 +101,8 @@ final class CopyOnWriteLayer implements Closeable {
 
   /** Creates the files with no changes recorded. They are durable when this returns. */
   static void create(Directory directory, long sizeBytes) throws IOException {
-    int pages = ChangeMap.pagesOf(sizeBytes);
-    directory.createDevice(DATA, ChangeMap.blocksOf(sizeBytes) * ChangeMap.BLOCK_BYTES).close();
+    int pages = ChangeMap.pageCount(sizeBytes);
+    directory.createDevice(DATA, ChangeMap.blockCount(sizeBytes) * ChangeMap.BLOCK_BYTES).close();
     directory.createDevice(MAP, DurableChangeMapFile.sizeBytes(pages)).close();
     directory.sync();
   }
@@ -119,9 +119,9 @@ final class CopyOnWriteLayer implements Closeable {
       throws IOException {
     List<Closeable> opened = new ArrayList<>();
     try {
-      int pages = ChangeMap.pagesOf(backing.sizeBytes());
+      int pages = ChangeMap.pageCount(backing.sizeBytes());
       BlockDevice data = open(directory, devices, DATA, opened);
-      requireSize(data, ChangeMap.blocksOf(backing.sizeBytes()) * ChangeMap.BLOCK_BYTES);
+      requireSize(data, ChangeMap.blockCount(backing.sizeBytes()) * ChangeMap.BLOCK_BYTES);
       BlockDevice flushed = open(directory, devices, MAP, opened);
       requireSize(flushed, DurableChangeMapFile.sizeBytes(pages));
       DurableChangeMapFile file = DurableChangeMapFile.open(flushed);
@@ -143,12 +143,14 @@ final class CopyOnWriteLayer implements Closeable {
       throws IOException {
     if (directory.exists(LIVE)) {
       BlockDevice found = open(directory, devices, LIVE, opened);
-      requireSize(found, LiveChangeMapFile.sizeBytes(ChangeMap.pagesOf(sizeBytes)));
+      requireSize(found, LiveChangeMapFile.sizeBytes(ChangeMap.pageCount(sizeBytes)));
       Optional<LiveChangeMapFile> adopted = LiveChangeMapFile.recover(found, bootId);
       if (adopted.isPresent()) return adopted.get();
       found.close();
     }
-    directory.createDevice(LIVE, LiveChangeMapFile.sizeBytes(ChangeMap.pagesOf(sizeBytes))).close();
+    directory
+        .createDevice(LIVE, LiveChangeMapFile.sizeBytes(ChangeMap.pageCount(sizeBytes)))
+        .close();
     return LiveChangeMapFile.create(open(directory, devices, LIVE, opened), bootId);
   }
 
@@ -270,7 +272,7 @@ final class CopyOnWriteLayer implements Closeable {
   }
 
   private void mark(long offset, long end) throws IOException {
-    map.markChanged(offset / ChangeMap.BLOCK_BYTES, ChangeMap.blocksOf(end));
+    map.markChanged(offset / ChangeMap.BLOCK_BYTES, ChangeMap.blockCount(end));
   }
 
   /** All earlier writes are durable when this returns. */
@@ -303,11 +305,11 @@ final class CopyOnWriteLayer implements Closeable {
     if (!changed.isEmpty()) flushOrFail(file::flush);
   }
 
-  private interface Flush {
+  private interface FlushAction {
     void run() throws IOException;
   }
 
-  private void flushOrFail(Flush flush) throws IOException {
+  private void flushOrFail(FlushAction flush) throws IOException {
     try {
       flush.run();
     } catch (IOException e) {
@@ -341,7 +343,7 @@ final class CopyOnWriteLayer implements Closeable {
   }
 
   /** Like {@link BlockDevice#readCached}, for changed blocks. */
-  boolean readNow(long offset, ByteBuffer into) throws IOException {
+  boolean readCached(long offset, ByteBuffer into) throws IOException {
     return data.readCached(offset, into);
   }
 

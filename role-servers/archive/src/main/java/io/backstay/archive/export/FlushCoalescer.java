@@ -2,7 +2,7 @@ package io.backstay.archive.export;
 
 import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
-import io.backstay.nbd.Export.Callback;
+import io.backstay.nbd.Export.ReplyCallback;
 import io.backstay.platform.CloseableLock;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -18,7 +18,7 @@ final class FlushCoalescer {
   private final CopyOnWriteLayer layer;
   private final ExportExecutor flusher;
   private final CloseableLock lock = new CloseableLock();
-  private List<Callback> waiting = new ArrayList<>();
+  private List<ReplyCallback> waiting = new ArrayList<>();
 
   /**
    * @param flusher must have exactly one thread
@@ -30,7 +30,7 @@ final class FlushCoalescer {
   }
 
   /** Adds a flush request, which completes when all earlier writes are durable. */
-  void submit(Callback callback) {
+  void submit(ReplyCallback callback) {
     try (var _ = lock.acquire()) {
       waiting.add(callback);
       if (waiting.size() > 1) return;
@@ -39,7 +39,7 @@ final class FlushCoalescer {
   }
 
   private void flush() {
-    List<Callback> now = takeWaiting();
+    List<ReplyCallback> now = takeWaiting();
     int error = Export.DONE;
     try {
       layer.flush();
@@ -47,12 +47,12 @@ final class FlushCoalescer {
       LOG.error("export {}: a flush failed", export, e);
       error = Errno.EIO;
     }
-    for (Callback callback : now) callback.complete(error);
+    for (ReplyCallback callback : now) callback.complete(error);
   }
 
-  private List<Callback> takeWaiting() {
+  private List<ReplyCallback> takeWaiting() {
     try (var _ = lock.acquire()) {
-      List<Callback> now = waiting;
+      List<ReplyCallback> now = waiting;
       waiting = new ArrayList<>();
       return now;
     }

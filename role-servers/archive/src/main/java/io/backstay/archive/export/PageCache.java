@@ -2,7 +2,7 @@ package io.backstay.archive.export;
 
 import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
-import io.backstay.nbd.Export.Callback;
+import io.backstay.nbd.Export.ReplyCallback;
 import io.backstay.platform.BufferPool;
 import io.backstay.platform.CloseableLock;
 import java.io.IOException;
@@ -46,7 +46,7 @@ final class PageCache {
   }
 
   /** Where to copy a page's data once the page has been read. */
-  private record Waiter(int from, ByteBuffer into, Callback callback) {}
+  private record Waiter(int from, ByteBuffer into, ReplyCallback callback) {}
 
   /** A page that is being read, on demand or as read-ahead. */
   private record PendingPage(List<Waiter> waiters) {
@@ -90,7 +90,7 @@ final class PageCache {
   }
 
   /** See {@link Export#read}. */
-  int read(CachedPointReader point, long offset, ByteBuffer into, Callback callback) {
+  int read(CachedPointReader point, long offset, ByteBuffer into, ReplyCallback callback) {
     SplitRequest gather = new SplitRequest(callback);
     long end = offset + into.remaining();
     try (var _ = lock.acquire()) {

@@ -5,7 +5,7 @@ import io.backstay.metadata.DamagedMetadataException;
 import io.backstay.metadata.MetadataFile;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.nbd.ExportEndpoint;
+import io.backstay.nbd.ExportPublisher;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.DeviceProvider;
 import io.backstay.platform.Directory;
@@ -13,9 +13,9 @@ import io.backstay.platform.Env;
 import io.backstay.platform.SharedMemoryStore;
 import io.backstay.server.CrashLoopBreaker;
 import io.backstay.wire.Command;
+import io.backstay.wire.CrashStatus;
 import io.backstay.wire.ExportInfo;
 import io.backstay.wire.ReportedProblem;
-import io.backstay.wire.StabilityInfo;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -54,7 +54,7 @@ public final class PointExportRegistry {
   /** Directory with one subdirectory per export, named after the export. */
   private static final String FILES = "export-files";
 
-  private final ExportEndpoint endpoint;
+  private final ExportPublisher endpoint;
   private final PointProvider points;
   private final Env env;
   private final ExportedPoint.Factory factory;
@@ -80,7 +80,7 @@ public final class PointExportRegistry {
       DeviceProvider devices,
       SharedMemoryStore memories,
       Env env,
-      ExportEndpoint endpoint,
+      ExportPublisher endpoint,
       CrashLoopBreaker crashes,
       PointProvider points)
       throws IOException {
@@ -95,7 +95,7 @@ public final class PointExportRegistry {
       DeviceProvider devices,
       SharedMemoryStore memories,
       Env env,
-      ExportEndpoint endpoint,
+      ExportPublisher endpoint,
       CrashLoopBreaker crashes,
       PointProvider points,
       int frames)
@@ -170,8 +170,7 @@ public final class PointExportRegistry {
   /** Backs off if the archive keeps crashing while opening this export. */
   private void scheduleReopen(ExportEntry entry) {
     var work =
-        new StabilityInfo.ResumedWork(
-            StabilityInfo.ResumedWork.EXPORT, entry.volume(), entry.name());
+        new CrashStatus.ResumedWork(CrashStatus.ResumedWork.EXPORT, entry.volume(), entry.name());
     CrashLoopBreaker.TrackedWork opening = crashes.trackResumed(entry.holder(), work, 0);
     reopening.put(entry.name(), opening);
     env.fork(
@@ -179,7 +178,7 @@ public final class PointExportRegistry {
         () -> {
           try {
             for (Optional<CrashLoopBreaker.RunDelay> wait;
-                (wait = opening.tryToRun()).isPresent(); ) env.sleep(wait.get().duration());
+                (wait = opening.tryBeginAttempt()).isPresent(); ) env.sleep(wait.get().duration());
             reopen(entry);
           } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -421,6 +420,6 @@ public final class PointExportRegistry {
                 Optional.ofNullable(reopening.get(entry.name()))
                     .flatMap(CrashLoopBreaker.TrackedWork::currentDelay)
                     .map(runDelay -> "it is not being served: its archive " + runDelay.reason())),
-        now.isPresent() ? endpoint.clients(entry.name()) : List.of());
+        now.isPresent() ? endpoint.clientDescriptions(entry.name()) : List.of());
   }
 }

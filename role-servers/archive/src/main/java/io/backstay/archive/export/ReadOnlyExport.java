@@ -57,24 +57,28 @@ final class ReadOnlyExport implements Export {
   }
 
   @Override
-  public int read(long offset, ByteBuffer into, Callback callback) {
+  public int read(long offset, ByteBuffer into, ReplyCallback callback) {
     return point.read(offset, into, callback);
   }
 
   @Override
   public int write(
-      long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Callback callback) {
+      long offset,
+      List<ByteBuffer> data,
+      int lengthBytes,
+      boolean durable,
+      ReplyCallback callback) {
     return Errno.EPERM;
   }
 
   /** There are no writes to flush. */
   @Override
-  public int flush(Callback callback) {
+  public int flush(ReplyCallback callback) {
     return DONE;
   }
 
   @Override
-  public int trim(long offset, long lengthBytes, boolean durable, Callback callback) {
+  public int trim(long offset, long lengthBytes, boolean durable, ReplyCallback callback) {
     return Errno.EPERM;
   }
 
@@ -85,12 +89,12 @@ final class ReadOnlyExport implements Export {
       boolean keepSpace,
       boolean onlyIfFast,
       boolean durable,
-      Callback callback) {
+      ReplyCallback callback) {
     return Errno.EPERM;
   }
 
   @Override
-  public int extents(long offset, long lengthBytes, ExtentConsumer into, Callback callback) {
+  public int extents(long offset, long lengthBytes, ExtentConsumer into, ReplyCallback callback) {
     long end = offset + Math.min(lengthBytes, ExtentWalker.RANGE_BYTES_MAX);
     point
         .executor()

@@ -1,30 +1,30 @@
 package io.backstay.archive.export;
 
 import io.backstay.nbd.Export;
-import io.backstay.nbd.Export.Callback;
+import io.backstay.nbd.Export.ReplyCallback;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** Collects the results of the parts of a split request, and responds when all are done. */
-final class SplitRequest implements Callback {
-  private final Callback whole;
+final class SplitRequest implements ReplyCallback {
+  private final ReplyCallback whole;
 
   /** Number of unfinished parts, plus one while parts are still being started. */
   private final AtomicInteger outstanding = new AtomicInteger(1);
 
   private final AtomicInteger error = new AtomicInteger(Export.DONE);
 
-  SplitRequest(Callback whole) {
+  SplitRequest(ReplyCallback whole) {
     this.whole = whole;
   }
 
   /** Adds a part, and returns the callback for its result. */
-  Callback addPart() {
+  ReplyCallback addPart() {
     outstanding.incrementAndGet();
     return this;
   }
 
   /** Handles the return value of an export method that was passed a {@link #addPart}. */
-  void onReturned(int result) {
+  void onPartReturned(int result) {
     if (result != Export.DEFERRED) complete(result);
   }
 

@@ -71,18 +71,22 @@ final class WritableExport implements Export {
 
   // ---- changes
 
-  private interface Change {
+  private interface WriteAction {
     void run() throws IOException;
   }
 
   @Override
   public int write(
-      long offset, List<ByteBuffer> data, int lengthBytes, boolean durable, Callback callback) {
+      long offset,
+      List<ByteBuffer> data,
+      int lengthBytes,
+      boolean durable,
+      ReplyCallback callback) {
     return submitChange(durable, callback, () -> layer.write(offset, data));
   }
 
   @Override
-  public int trim(long offset, long lengthBytes, boolean durable, Callback callback) {
+  public int trim(long offset, long lengthBytes, boolean durable, ReplyCallback callback) {
     return submitChange(durable, callback, () -> layer.trim(offset, lengthBytes));
   }
 
@@ -93,24 +97,24 @@ final class WritableExport implements Export {
       boolean keepSpace,
       boolean onlyIfFast,
       boolean durable,
-      Callback callback) {
+      ReplyCallback callback) {
     if (!keepSpace) return trim(offset, lengthBytes, durable, callback);
     if (onlyIfFast) return Errno.ENOTSUP;
     return submitChange(durable, callback, () -> layer.writeZeroes(offset, lengthBytes));
   }
 
-  private int submitChange(boolean durable, Callback callback, Change change) {
+  private int submitChange(boolean durable, ReplyCallback callback, WriteAction writeAction) {
     writer.submit(() -> {
-      int error = errno(change);
+      int error = errno(writeAction);
       if (durable && error == DONE) flushes.submit(callback);
       else callback.complete(error);
     });
     return DEFERRED;
   }
 
-  private int errno(Change change) {
+  private int errno(WriteAction writeAction) {
     try {
-      change.run();
+      writeAction.run();
       return DONE;
     } catch (NoSpaceException e) {
       LOG.warn("export {}: a write failed", name, e);
@@ -122,7 +126,7 @@ final class WritableExport implements Export {
   }
 
   @Override
-  public int flush(Callback callback) {
+  public int flush(ReplyCallback callback) {
     flushes.submit(callback);
     return DEFERRED;
   }
@@ -130,8 +134,8 @@ final class WritableExport implements Export {
   // ---- reading
 
   @Override
-  public int read(long offset, ByteBuffer into, Callback callback) {
-    long end = ChangeMap.blocksOf(offset + into.remaining());
+  public int read(long offset, ByteBuffer into, ReplyCallback callback) {
+    long end = ChangeMap.blockCount(offset + into.remaining());
     Optional<ChangedBlocks> known =
         layer.map().changedBlocksIfCached(offset / ChangeMap.BLOCK_BYTES, end);
     if (known.isPresent()) return read(offset, into, known.get(), callback);
@@ -140,7 +144,7 @@ final class WritableExport implements Export {
   }
 
   /** For reads that must first load the map of changed blocks from disk. */
-  private void readAsync(long offset, ByteBuffer into, Callback callback) {
+  private void readAsync(long offset, ByteBuffer into, ReplyCallback callback) {
     int[] result = {DEFERRED};
     int error =
         errno(() -> result[0] = read(offset, into, changed(offset, into.remaining()), callback));
@@ -151,10 +155,10 @@ final class WritableExport implements Export {
   private ChangedBlocks changed(long offset, long lengthBytes) throws IOException {
     return layer
         .map()
-        .changedBlocks(offset / ChangeMap.BLOCK_BYTES, ChangeMap.blocksOf(offset + lengthBytes));
+        .changedBlocks(offset / ChangeMap.BLOCK_BYTES, ChangeMap.blockCount(offset + lengthBytes));
   }
 
-  private int read(long offset, ByteBuffer into, ChangedBlocks blocks, Callback callback) {
+  private int read(long offset, ByteBuffer into, ChangedBlocks blocks, ReplyCallback callback) {
     SplitRequest gather = new SplitRequest(callback);
     forEachPiece(
         offset,
@@ -163,7 +167,7 @@ final class WritableExport implements Export {
         (from, to, changed) -> {
           int at = into.position() + (int) (from - offset);
           ByteBuffer piece = into.slice(at, (int) (to - from));
-          gather.onReturned(
+          gather.onPartReturned(
               changed
                   ? readChanged(from, piece, gather.addPart())
                   : point.read(from, piece, gather.addPart()));
@@ -171,9 +175,9 @@ final class WritableExport implements Export {
     return gather.result();
   }
 
-  private int readChanged(long from, ByteBuffer into, Callback part) {
+  private int readChanged(long from, ByteBuffer into, ReplyCallback part) {
     try {
-      if (layer.readNow(from, into)) return DONE;
+      if (layer.readCached(from, into)) return DONE;
     } catch (IOException e) {
       LOG.error("export {}: a read at offset {} failed", name, from, e);
       return Errno.EIO;
@@ -183,14 +187,14 @@ final class WritableExport implements Export {
   }
 
   /** Receives the parts of a range in order. */
-  private interface PieceConsumer<E extends Exception> {
+  private interface SubrangeConsumer<E extends Exception> {
     void accept(long from, long to, boolean changed) throws E;
   }
 
   private static <E extends Exception> void forEachPiece(
-      long offset, long lengthBytes, ChangedBlocks blocks, PieceConsumer<E> into) throws E {
+      long offset, long lengthBytes, ChangedBlocks blocks, SubrangeConsumer<E> into) throws E {
     long end = offset + lengthBytes;
-    long endBlock = ChangeMap.blocksOf(end);
+    long endBlock = ChangeMap.blockCount(end);
     for (long at = offset; at < end; ) {
       long block = at / ChangeMap.BLOCK_BYTES;
       boolean changed = blocks.isChanged(block);
@@ -203,7 +207,7 @@ final class WritableExport implements Export {
   }
 
   @Override
-  public int extents(long offset, long lengthBytes, ExtentConsumer into, Callback callback) {
+  public int extents(long offset, long lengthBytes, ExtentConsumer into, ReplyCallback callback) {
     long length = Math.min(lengthBytes, ExtentWalker.RANGE_BYTES_MAX);
     point
         .executor()

@@ -61,7 +61,7 @@ final class DownloadSession implements FileSink {
   }
 
   /** Called regularly by another thread, because the sending thread may be blocked. */
-  void check(AccessCheck check) throws InterruptedException {
+  void checkAccessAndStall(AccessCheck check) throws InterruptedException {
     if (ended.isPresent()) disconnect(); // It has had time to receive the reason.
     if (env.nanoTime() - sentNanos > STALL_MAX.toNanos()) {
       LOG.warn(

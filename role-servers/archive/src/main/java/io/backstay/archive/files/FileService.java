@@ -121,14 +121,15 @@ public final class FileService {
   }
 
   private void checkReaders() throws IOException, InterruptedException {
-    for (DownloadSession downloadSession : readers) downloadSession.check(this::authorise);
+    for (DownloadSession downloadSession : readers)
+      downloadSession.checkAccessAndStall(this::authorise);
     points.closeIdle();
     for (DownloadSession downloadSession : readers) downloadSession.requireProgress();
   }
 
   public void serve(Channel channel, Message.OpenFiles open)
       throws BackstayException, IOException, InterruptedException {
-    CommandAuthoriser.requireReader(channel.peer(), open, context.config().name());
+    CommandAuthoriser.requirePointReadAccess(channel.peer(), open, context.config().name());
     String user = authorise(open).map(AccessToken::displayName).orElse(channel.peer().name());
     acquireSlot(readerSlots, "requests for files", READERS_MAX);
     DownloadSession downloadSession = new DownloadSession(channel, open, env);
@@ -147,7 +148,7 @@ public final class FileService {
       throws BackstayException, IOException, InterruptedException {
     if (open.token().isEmpty()) return Optional.empty();
     AccessToken token = context.grantVerifier().verifyToken(open.token().get());
-    token.requireAccess(
+    token.requireCoversVolume(
         AccessToken.Right.FILES,
         open.volume(),
         context.servers().catalog().revocations(),
@@ -198,7 +199,7 @@ public final class FileService {
       throws BackstayException, IOException, InterruptedException {
     try (PointMountCache.SharedMount point = points.acquire(open.volume(), open.gid())) {
       downloadSession.onStall(point::discard);
-      FileSystemProvider.Disk disk = point.disk();
+      FileSystemProvider.GuestDisk disk = point.disk();
       if (open.path().isEmpty()
           && open.partition().isEmpty()
           && disk.readablePartitions().size() != 1) {
@@ -224,7 +225,7 @@ public final class FileService {
 
   private static FileSystemProvider.LookupResult find(
       DownloadSession downloadSession,
-      FileSystemProvider.Disk disk,
+      FileSystemProvider.GuestDisk disk,
       Message.OpenFiles open,
       int entriesMax)
       throws BackstayException, IOException, InterruptedException {
@@ -323,16 +324,16 @@ public final class FileService {
   private static final class ExportMount implements PointMountCache.MountedPoint {
     private final PointExportRegistry exports;
     private final ExportInfo export;
-    private final FileSystemProvider.Disk disk;
+    private final FileSystemProvider.GuestDisk disk;
 
-    ExportMount(PointExportRegistry exports, ExportInfo export, FileSystemProvider.Disk disk) {
+    ExportMount(PointExportRegistry exports, ExportInfo export, FileSystemProvider.GuestDisk disk) {
       this.exports = exports;
       this.export = export;
       this.disk = disk;
     }
 
     @Override
-    public FileSystemProvider.Disk disk() {
+    public FileSystemProvider.GuestDisk disk() {
       return disk;
     }
 

@@ -14,7 +14,7 @@ public interface FileSystemProvider {
   /** Removes whatever a killed archive left behind. */
   void cleanUp() throws IOException;
 
-  Disk open(String nbdUri) throws BackstayException, IOException, InterruptedException;
+  GuestDisk open(String nbdUri) throws BackstayException, IOException, InterruptedException;
 
   /**
    * A path in one of the file systems.
@@ -34,7 +34,7 @@ public interface FileSystemProvider {
   }
 
   /** Thread-safe. Closing it makes the calls in progress fail. */
-  interface Disk extends Closeable {
+  interface GuestDisk extends Closeable {
     /** Includes logical volumes and subvolumes once another call has had to look for them. */
     List<Partition> partitions();
 

@@ -28,7 +28,7 @@ final class PointMountCache {
 
   /** A point's file systems, and the export that they are read from. */
   interface MountedPoint extends Closeable {
-    FileSystemProvider.Disk disk();
+    FileSystemProvider.GuestDisk disk();
 
     /** False if an operator has closed the export. */
     boolean isServed();
@@ -136,7 +136,7 @@ final class PointMountCache {
       }
     }
 
-    FileSystemProvider.Disk disk() throws IOException {
+    FileSystemProvider.GuestDisk disk() throws IOException {
       MountedPoint known = opened.get();
       if (known == null) throw new IOException("the restore point was closed");
       return known.disk();

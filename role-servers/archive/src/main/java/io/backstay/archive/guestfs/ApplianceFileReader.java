@@ -145,7 +145,7 @@ final class ApplianceFileReader implements FileSystemReader {
             case "l" -> Kind.LINK;
             default -> Kind.FILE;
           };
-      long size = TarStreamReader.number(field(in));
+      long size = TarStreamReader.parseNumber(field(in));
       Optional<Instant> modified = TarStreamReader.parseTime(field(in));
       String link = field(in);
       entries.add(
@@ -173,7 +173,7 @@ final class ApplianceFileReader implements FileSystemReader {
     GuestfsAppliance appliance = slot.ensureStarted();
     String full = root(appliance) + "/" + path;
     return appliance.testPath("is-symlink", full)
-        ? Optional.of(appliance.query("readlink", full))
+        ? Optional.of(appliance.runPathCommand("readlink", full))
         : Optional.empty();
   }
 

@@ -140,11 +140,11 @@ final class GuestfsAppliance implements Closeable {
    * @return false also if the path does not exist
    */
   boolean testPath(String question, String path) throws IOException, InterruptedException {
-    return Boolean.parseBoolean(query(question, path));
+    return Boolean.parseBoolean(runPathCommand(question, path));
   }
 
   /** The result of a guestfish command that takes a path. */
-  String query(String command, String path) throws IOException, InterruptedException {
+  String runPathCommand(String command, String path) throws IOException, InterruptedException {
     // The dash lets guestfish continue after an error; the ping ends it if the appliance has died.
     String response =
         GuestPaths.decode(call("-%s %s".formatted(command, literal(path)), "ping-daemon"));

@@ -30,7 +30,7 @@ import java.util.stream.Stream;
  * The file systems of a point that is served over NBD. 7-Zip reads those that it reads exactly,
  * because it starts at once. The others are mounted in an appliance.
  */
-final class PointFileBrowser implements FileSystemProvider.Disk {
+final class PointFileBrowser implements FileSystemProvider.GuestDisk {
   /** Linux's limit on symbolic links in one path; it prevents endless loops. */
   private static final int LINKS_MAX = 40;
 

@@ -71,7 +71,7 @@ final class TarStreamReader {
       int mode = (int) octal(header, 100, 8) & 0777;
       if (name(fields).length() > GuestPaths.CHARACTERS_MAX) {
         if (skipped.isEmpty()) skipped = Optional.of(name(fields));
-        long size = number(fields.get("size"));
+        long size = parseNumber(fields.get("size"));
         in.skipNBytes(size);
         skipPadding(size);
         fields.clear();
@@ -91,7 +91,7 @@ final class TarStreamReader {
 
   private void sendFile(Map<String, String> fields, int mode, FileSink sink)
       throws BackstayException, IOException, InterruptedException {
-    long size = number(fields.getOrDefault("GNU.sparse.size", fields.get("size")));
+    long size = parseNumber(fields.getOrDefault("GNU.sparse.size", fields.get("size")));
     FileEntry entry = entry(fields, Kind.FILE, size);
     String inode = inodes.get(name(fields));
     if (inode == null) sink.begin(entry, mode);
@@ -100,8 +100,8 @@ final class TarStreamReader {
     StringTokenizer map =
         new StringTokenizer(fields.getOrDefault("GNU.sparse.map", "0," + size), ",");
     while (map.hasMoreTokens()) {
-      long offset = number(map.nextToken());
-      long length = number(map.hasMoreTokens() ? map.nextToken() : "");
+      long offset = parseNumber(map.nextToken());
+      long length = parseNumber(map.hasMoreTokens() ? map.nextToken() : "");
       if (offset < position || length > size - offset)
         throw invalidError("the holes of " + name(fields));
       if (offset > position) sink.writeZeroes(offset - position);
@@ -140,7 +140,7 @@ final class TarStreamReader {
     for (int at = 0; at < size; ) {
       int space = raw.indexOf(' ', at);
       int equals = raw.indexOf('=', at);
-      long length = space < 0 ? 0 : number(raw.substring(at, space));
+      long length = space < 0 ? 0 : parseNumber(raw.substring(at, space));
       if (equals <= space || length > size - at || at + length - 1 <= equals)
         throw invalidError("a record");
       at += (int) length;
@@ -173,7 +173,7 @@ final class TarStreamReader {
     return Long.parseLong(digits, 8);
   }
 
-  static long number(String text) throws IOException {
+  static long parseNumber(String text) throws IOException {
     if (!text.matches("\\d{1,18}")) throw invalidError("a number");
     return Long.parseLong(text);
   }

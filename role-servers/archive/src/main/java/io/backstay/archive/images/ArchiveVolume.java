@@ -63,7 +63,7 @@ public record ArchiveVolume(
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<DeletionMarker> deletion,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<Long, DeletionMarker> deletedPoints)
     implements VolumeMetadata<ArchiveVolume> {
-  /** No volume will reach either limit in its lifetime (see {@link #isPlausible}). */
+  /** No volume will reach either limit in its lifetime (see {@link #isPlausibleSessionAndGid}). */
   private static final int SESSIONS_AHEAD_MAX = 100_000;
 
   private static final long GIDS_AHEAD_MAX = 1L << 48;
@@ -225,12 +225,12 @@ public record ArchiveVolume(
    * new size before its storage server does.
    */
   public boolean isValidSize(long sizeBytes) {
-    return sizeBytes >= newestBytes()
+    return sizeBytes >= newestPointSizeBytes()
         && sizeBytes <= record.map(VolumeRecord::sizeBytes).orElse(0L);
   }
 
   /** Size of the newest point; 0 if there is none. */
-  public long newestBytes() {
+  public long newestPointSizeBytes() {
     return newest().map(image -> image.point().sizeBytes()).orElse(0L);
   }
 
@@ -298,7 +298,7 @@ public record ArchiveVolume(
   }
 
   /** Turns the partial image into a point that is older than the newest. Sessions do not change. */
-  public ArchiveVolume insertImage(ImageRecord image) {
+  public ArchiveVolume commitOlderImage(ImageRecord image) {
     return withLedger(Stream.concat(images.stream(), Stream.of(image)).toList())
         .change(builder -> builder.partial = Optional.empty());
   }
@@ -329,7 +329,7 @@ public record ArchiveVolume(
    * Whether a group member may use this session number and gid. Neither ever decreases, so a huge
    * value would exhaust the number range and block all later sessions.
    */
-  public boolean isPlausible(int session, long gid) {
+  public boolean isPlausibleSessionAndGid(int session, long gid) {
     return session - (long) sessions.nextNumber() <= SESSIONS_AHEAD_MAX
         && gid - nextGid <= GIDS_AHEAD_MAX;
   }
@@ -358,7 +358,7 @@ public record ArchiveVolume(
   }
 
   public Reply.RetentionInfo retentionInfo(Instant now) {
-    return policies.info(retention, now);
+    return policies.retentionInfo(retention, now);
   }
 
   /** Records that a run uses this shared policy, unless the volume has a policy of its own. */
@@ -378,7 +378,8 @@ public record ArchiveVolume(
   public ArchiveVolume withHold(Hold hold) {
     List<Hold> next = new ArrayList<>(holds);
     Predicate<Hold> same =
-        h -> h.operation().equals(hold.operation()) && h.isLock() == hold.isLock();
+        h ->
+            h.operation().equals(hold.operation()) && h.isRetentionLock() == hold.isRetentionLock();
     boolean longer = next.stream().anyMatch(same.and(h -> !h.expiry().isBefore(hold.expiry())));
     if (longer) return this;
     next.removeIf(same);
@@ -394,7 +395,7 @@ public record ArchiveVolume(
   public ArchiveVolume withoutHold(String operation) {
     List<Hold> next =
         holds.stream()
-            .filter(hold -> hold.isLock() || !hold.operation().equals(operation))
+            .filter(hold -> hold.isRetentionLock() || !hold.operation().equals(operation))
             .toList();
     return change(builder -> builder.holds = next);
   }

@@ -82,10 +82,10 @@ public final class ImageSidecar implements Closeable {
 
   /** The checksums of one range. {@code dataBlocks} is 0 for a range of zeroes. */
   @SuppressWarnings("ArrayRecordComponent") // never compared, never shared
-  public record Entry(int dataBlocks, int[] checksums, Bytes sourceHash) {
+  public record RangeChecksums(int dataBlocks, int[] checksums, Bytes sourceHash) {
     /** An entry whose hash matches no range. */
-    public static final Entry EMPTY =
-        new Entry(0, new int[0], Bytes.of(new byte[ImageChunk.HASH_BYTES]));
+    public static final RangeChecksums EMPTY =
+        new RangeChecksums(0, new int[0], Bytes.of(new byte[ImageChunk.HASH_BYTES]));
 
     private static final int CHECKSUMS_OFFSET = 8;
     private static final int HASH_OFFSET = 72;
@@ -93,7 +93,7 @@ public final class ImageSidecar implements Closeable {
     /**
      * @throws SidecarDamagedException if the entry's own checksum is wrong
      */
-    static Entry of(SidecarSlots entries, long range) throws SidecarDamagedException {
+    static RangeChecksums of(SidecarSlots entries, long range) throws SidecarDamagedException {
       if (!entries.isValid(range))
         throw new SidecarDamagedException("checksum mismatch in the sidecar entry");
       ByteBuffer slot = entries.slot(range);
@@ -104,7 +104,7 @@ public final class ImageSidecar implements Closeable {
         if ((dataBlocks >>> i & 1) == 1) checksums[next++] = slot.getInt(CHECKSUMS_OFFSET + 4 * i);
       byte[] hash = new byte[ImageChunk.HASH_BYTES];
       slot.get(HASH_OFFSET, hash);
-      return new Entry(dataBlocks, checksums, Bytes.of(hash));
+      return new RangeChecksums(dataBlocks, checksums, Bytes.of(hash));
     }
 
     static void put(SidecarSlots entries, long range, ImageChunk chunk, int[] checksums) {
@@ -218,7 +218,7 @@ public final class ImageSidecar implements Closeable {
 
   /** Total size of the data blocks that the entries record for an image of this size. */
   public long storedBytes(long ofImageBytes) throws IOException {
-    long ranges = SidecarFormat.ranges(ofImageBytes);
+    long ranges = SidecarFormat.rangeCount(ofImageBytes);
     SidecarReader entries = new SidecarReader(this, ranges);
     long blocks = 0;
     for (long range = 0; (range = entries.nextData(range, ranges)) < ranges; range++)
@@ -286,7 +286,7 @@ public final class ImageSidecar implements Closeable {
   private List<Page> pages(long first) {
     List<Page> pages = new ArrayList<>();
     pages.add(page(SidecarFormat.mapPosition(first), HoleMap.firstSlot(first)));
-    long end = Math.min(first + ENTRIES_MAX, SidecarFormat.ranges(imageBytes));
+    long end = Math.min(first + ENTRIES_MAX, SidecarFormat.rangeCount(imageBytes));
     for (long range = first; range < end; range += SidecarSlots.SLOTS_PER_PAGE)
       pages.add(page(SidecarFormat.entryPosition(range), range));
     return pages;

@@ -39,8 +39,8 @@ public record PartialImage(
         open.stamp(),
         0,
         0,
-        open.moment().orElse(now),
-        open.origin(),
+        open.frozenAt().orElse(now),
+        open.logOrigin(),
         0L);
   }
 
@@ -70,7 +70,7 @@ public record PartialImage(
         0,
         0,
         now,
-        open.origin(),
+        open.logOrigin(),
         Math.max(olderBelow, durable));
   }
 }

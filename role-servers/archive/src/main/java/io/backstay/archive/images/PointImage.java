@@ -17,8 +17,8 @@ public interface PointImage extends RangeSource, Closeable {
    * returned position may therefore contain no data.
    */
   @Override
-  default long nextData(long offset) throws IOException {
-    return nextData(offset, Math.min(sizeBytes(), offset + SCAN_BYTES));
+  default long nextDataOffset(long offset) throws IOException {
+    return nextDataOffset(offset, Math.min(sizeBytes(), offset + SCAN_BYTES));
   }
 
   /**
@@ -27,7 +27,7 @@ public interface PointImage extends RangeSource, Closeable {
    *
    * @param offset a multiple of 1 MiB
    */
-  long nextData(long offset, long end) throws IOException;
+  long nextDataOffset(long offset, long end) throws IOException;
 
   /**
    * Reads one block of 64 KiB, for random access.
@@ -44,7 +44,7 @@ public interface PointImage extends RangeSource, Closeable {
    *
    * @param offset a multiple of 1 MiB
    */
-  default Optional<ImageSidecar.Entry> storedChecksums(long offset) throws IOException {
+  default Optional<ImageSidecar.RangeChecksums> storedChecksums(long offset) throws IOException {
     return Optional.empty();
   }
 }

@@ -60,7 +60,7 @@ public record PolicyHistory(
   /**
    * @param own the copy's own current policy
    */
-  public Reply.RetentionInfo info(Optional<RetentionPolicy> own, Instant now) {
+  public Reply.RetentionInfo retentionInfo(Optional<RetentionPolicy> own, Instant now) {
     return new Reply.RetentionInfo(
         own,
         automaticFrom,

@@ -8,7 +8,7 @@ final class SidecarFormat {
 
   private SidecarFormat() {}
 
-  static long ranges(long bytes) {
+  static long rangeCount(long bytes) {
     return Math.ceilDiv(bytes, ImageChunk.RANGE_BYTES);
   }
 
@@ -24,7 +24,7 @@ final class SidecarFormat {
   }
 
   static long fileBytes(long imageBytes) {
-    long end = entryPosition(ranges(imageBytes) - 1) + SidecarSlots.SLOT_BYTES;
+    long end = entryPosition(rangeCount(imageBytes) - 1) + SidecarSlots.SLOT_BYTES;
     return Math.ceilDiv(end, SidecarSlots.PAGE_BYTES) * SidecarSlots.PAGE_BYTES;
   }
 }

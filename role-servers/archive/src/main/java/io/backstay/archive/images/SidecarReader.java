@@ -23,8 +23,10 @@ final class SidecarReader {
    * entry that the map refers to is up to date.
    */
   private record Window(HoleMap map, SidecarSlots entries) {
-    ImageSidecar.Entry get(long range) throws SidecarDamagedException {
-      return map.isHole(range) ? ImageSidecar.Entry.EMPTY : ImageSidecar.Entry.of(entries, range);
+    ImageSidecar.RangeChecksums get(long range) throws SidecarDamagedException {
+      return map.isHole(range)
+          ? ImageSidecar.RangeChecksums.EMPTY
+          : ImageSidecar.RangeChecksums.of(entries, range);
     }
 
     boolean isZero(long range) {
@@ -54,9 +56,9 @@ final class SidecarReader {
     return end;
   }
 
-  ImageSidecar.Entry get(long range) throws IOException {
+  ImageSidecar.RangeChecksums get(long range) throws IOException {
     try (var _ = lock.acquire()) {
-      if (mapOf(range).isHole(range)) return ImageSidecar.Entry.EMPTY;
+      if (mapOf(range).isHole(range)) return ImageSidecar.RangeChecksums.EMPTY;
       try {
         return windowOf(range).get(range);
       } catch (SidecarDamagedException once) {

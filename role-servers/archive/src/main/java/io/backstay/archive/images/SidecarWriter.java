@@ -28,7 +28,7 @@ public final class SidecarWriter implements AutoCloseable {
 
   public void put(long range, ImageChunk chunk, int[] checksums) throws IOException {
     HoleMap map = mapOf(range);
-    ImageSidecar.Entry.put(changed(range), range, chunk, checksums);
+    ImageSidecar.RangeChecksums.put(changed(range), range, chunk, checksums);
     mustFlushEntries |= map.isHole(range);
     map.setData(range);
   }
@@ -48,7 +48,7 @@ public final class SidecarWriter implements AutoCloseable {
   private void eraseEntries(HoleMap map, long from, long to) throws IOException {
     for (long range = from; (range = map.nextWithEntry(range)) < to; range++) {
       if (!pageOf(range).isValid(range)) continue;
-      ImageSidecar.Entry.putZeroes(changed(range), range);
+      ImageSidecar.RangeChecksums.putZeroes(changed(range), range);
       mustFlushEntries = true;
     }
   }
@@ -63,7 +63,7 @@ public final class SidecarWriter implements AutoCloseable {
     HoleMap map = mapOf(range);
     if (map.isHole(range)) return 0;
     map.setData(range);
-    return Integer.bitCount(ImageSidecar.Entry.of(changed(range), range).dataBlocks());
+    return Integer.bitCount(ImageSidecar.RangeChecksums.of(changed(range), range).dataBlocks());
   }
 
   private HoleMap mapOf(long range) throws IOException {

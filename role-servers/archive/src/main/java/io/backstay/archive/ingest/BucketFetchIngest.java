@@ -60,7 +60,7 @@ public final class BucketFetchIngest implements TransferListener {
       String upload, Point point, Message.LogOrigin origin, long downloadBytes) {}
 
   /** Writes the point to the image. */
-  public interface Source {
+  public interface DownloadAction {
     /**
      * @param from what an earlier attempt last reported to the transfer as durable; otherwise 0
      */
@@ -87,7 +87,8 @@ public final class BucketFetchIngest implements TransferListener {
     this.directory = archive.store().directory(volume);
   }
 
-  void run(Source source) throws BackstayException, IOException, InterruptedException {
+  void run(DownloadAction downloadAction)
+      throws BackstayException, IOException, InterruptedException {
     requireFits();
     requireHoldQuota();
     PartialImage partial = continueOrBegin();
@@ -96,7 +97,7 @@ public final class BucketFetchIngest implements TransferListener {
     try (ImageFiles files = ImageFiles.open(directory, partial.serial(), partial.sizeBytes())) {
       image = Optional.of(files.image());
       flushedAt = partial.storedBytes();
-      source.download(files.image(), flushedAt, this);
+      downloadAction.download(files.image(), flushedAt, this);
       throwIfStopped();
       storedBytes = computeChecksums(files);
     }
@@ -118,7 +119,7 @@ public final class BucketFetchIngest implements TransferListener {
                   archive.points().restorablePoints(before).latestGid().orElse(-1) < point.gid();
               return (isNewest
                       ? before.withPendingSession(request.origin.session()).commitImage(complete)
-                      : before.insertImage(complete))
+                      : before.commitOlderImage(complete))
                   .withHold(hold);
             });
   }

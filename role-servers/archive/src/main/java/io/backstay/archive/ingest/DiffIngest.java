@@ -156,7 +156,7 @@ public final class DiffIngest {
     int session = sidecar.session().number();
     long gid = Math.max(sidecar.endCut().gid(), sidecar.session().firstGid().orElse(0L));
     boolean isNew = known.isLogged() && known.sessions().find(session).isEmpty();
-    if (known.isPlausible(session, gid)
+    if (known.isPlausibleSessionAndGid(session, gid)
         && !(isNew && known.sessions().pending().size() >= PENDING_MAX)) return;
     throw new IOException(
         "a diff from session %d that ends at gid %d is too far ahead of gid %d"

@@ -4,8 +4,8 @@ import io.backstay.archive.diffs.DiffList;
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.diffs.StoredDiff;
 import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.images.PlainPointOrigin;
 import io.backstay.archive.images.PointImage;
+import io.backstay.archive.images.SyntheticLogOrigin;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.DamageAssessor;
 import io.backstay.archive.points.DiffStoreRegistry;
@@ -82,7 +82,7 @@ final class HashBackupIngest {
     Optional<PartialHashBackup> resumable = findResumable(open);
     PointRecipe recipe = hold(open, resumable);
     try {
-      if (open.origin().isPresent()) requireGap(open, recipe);
+      if (open.logOrigin().isPresent()) requireGap(open, recipe);
       Optional<PartialHashBackup> fitting = resumable.filter(backup -> backup.isBasedOn(recipe));
       PartialHashBackup from =
           fitting.isPresent()
@@ -110,8 +110,8 @@ final class HashBackupIngest {
     if (resumable.isEmpty() || open.isReplica()) return resumable;
     long begin = resumable.get().origin().begin().gid();
     boolean fits =
-        open.origin().isPresent()
-            ? diffStores.isContinuousFrom(open.volume(), open.origin().get().session(), begin)
+        open.logOrigin().isPresent()
+            ? diffStores.isContinuousFrom(open.volume(), open.logOrigin().get().session(), begin)
             : isFree(open.volume(), begin);
     return resumable.filter(_ -> fits);
   }
@@ -156,7 +156,7 @@ final class HashBackupIngest {
                           backup -> there.recipe(backup.point().gid()).filter(backup::isBasedOn))
                       .map(PointRecipe::gid)
                       .orElse(newest.gid());
-              return open.origin()
+              return open.logOrigin()
                   .map(origin -> before.withPendingSession(origin.session()))
                   .orElse(before)
                   .withHold(
@@ -194,9 +194,9 @@ final class HashBackupIngest {
         new Message.ImageResume(
             draft.initialProgress().upTo(),
             Optional.empty(),
-            open.origin().map(_ -> origin.begin()),
+            open.logOrigin().map(_ -> origin.begin()),
             below,
-            Optional.of(recipe.endCut()).filter(_ -> open.origin().isEmpty() && !isSuspect));
+            Optional.of(recipe.endCut()).filter(_ -> open.logOrigin().isEmpty() && !isSuspect));
     // Not from the pool: threads that hold one pool buffer while waiting for another could
     // deadlock.
     ByteBuffer old = BufferPool.allocateAligned(Message.ImageChunk.RANGE_BYTES);
@@ -236,16 +236,17 @@ final class HashBackupIngest {
 
   /** The new point's origin: a position in the volume's log, or the next gid of a plain volume. */
   private Message.LogOrigin origin(Message.OpenImage open) throws IOException {
-    if (open.origin().isPresent()) return open.origin().get();
+    if (open.logOrigin().isPresent()) return open.logOrigin().get();
     long gid =
         store.get(open.volume()).nextPlainGid(open.epoch(), diffStores.nextGid(open.volume()));
-    return PlainPointOrigin.of(gid, open.moment().orElse(context.env().now()), open.sizeBytes());
+    return SyntheticLogOrigin.of(
+        gid, open.frozenAt().orElse(context.env().now()), open.sizeBytes());
   }
 
   /** Requires a gap in the log; otherwise the log already contains every change. */
   private void requireGap(Message.OpenImage open, PointRecipe recipe)
       throws BackstayException, IOException {
-    LogSession session = open.origin().orElseThrow().session();
+    LogSession session = open.logOrigin().orElseThrow().session();
     Cut end = recipe.endCut();
     long known = points.restorablePoints(open.volume()).latestGid().orElse(recipe.gid());
     boolean lost =
@@ -285,7 +286,7 @@ final class HashBackupIngest {
       Message.ImageEnd end,
       SortedDiffWriter writer)
       throws IOException {
-    if (open.origin().isPresent() && end.end().isEmpty())
+    if (open.logOrigin().isPresent() && end.end().isEmpty())
       throw new IOException("the image of a logged volume has no end cut");
     Cut last = end.end().orElse(origin.begin());
     VolumeRecord record = store.get(open.volume()).record().orElseThrow();
@@ -305,6 +306,6 @@ final class HashBackupIngest {
         writer.checksums(),
         Optional.of(open.operation()),
         end.proof(),
-        writer.table());
+        writer.checksumTable());
   }
 }

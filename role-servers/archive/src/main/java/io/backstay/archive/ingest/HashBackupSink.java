@@ -51,18 +51,19 @@ final class HashBackupSink implements RangeSink {
     this.old = memory.clear();
   }
 
-  private interface Step {
+  private interface OrderedWriteAction {
     void run() throws IOException;
   }
 
   /** Ranges arrive in any order, but a diff is written in address order. */
-  private void runInOrder(long offset, long lengthBytes, long newBytes, Step step)
+  private void runInOrder(
+      long offset, long lengthBytes, long newBytes, OrderedWriteAction writeAction)
       throws IOException {
     lock.lock();
     try {
       while (position != offset && !failed && !full) moved.awaitUninterruptibly();
       if (!failed) requireSpace(newBytes);
-      runStep(step);
+      runStep(writeAction);
       position = offset + lengthBytes;
     } finally {
       moved.signalAll();
@@ -85,11 +86,11 @@ final class HashBackupSink implements RangeSink {
    * Executes a step. If the step fails partway, nothing more can be appended. The caller must hold
    * the lock.
    */
-  private void runStep(Step step) throws IOException {
+  private void runStep(OrderedWriteAction writeAction) throws IOException {
     if (failed) throw failure;
     failed = true;
     try {
-      step.run();
+      writeAction.run();
       failed = false;
     } catch (IOException e) {
       failure = e;
@@ -211,7 +212,7 @@ final class HashBackupSink implements RangeSink {
         () -> {
           long end = Math.min(offset + lengthBytes, point.sizeBytes());
           for (long at = offset; at < end; at += ImageChunk.RANGE_BYTES) {
-            at = point.nextData(at, end);
+            at = point.nextDataOffset(at, end);
             if (at < end) zeroes(at, Math.min(ImageChunk.RANGE_BYTES, end - at));
           }
         });

@@ -140,7 +140,7 @@ abstract class ImageIngest {
         .update(
             open.volume(),
             before ->
-                open.origin()
+                open.logOrigin()
                     .map(origin -> before.withPendingSession(origin.session()))
                     .orElse(before)
                     .beginImage(partial));
@@ -193,7 +193,11 @@ abstract class ImageIngest {
     try (RangeHashSender hashes =
         RangeHashSender.ofSeed(archive.context(), channel, resume, seed)) {
       return receiver.receiveAfterResume(
-          channel, seed.fillingSink(sink), resume, partial.sizeBytes(), hashes::onSenderProgress);
+          channel,
+          seed.gapFillingSink(sink),
+          resume,
+          partial.sizeBytes(),
+          hashes::onSenderProgress);
     }
   }
 

@@ -92,14 +92,14 @@ public final class ImageIngestService {
   public void fetch(
       RunningOperation operation,
       BucketFetchIngest.FetchRequest fetchRequest,
-      BucketFetchIngest.Source source)
+      BucketFetchIngest.DownloadAction downloadAction)
       throws BackstayException, IOException, InterruptedException {
     String volume = operation.volume();
     BucketFetchIngest ingest = new BucketFetchIngest(archive, operation, fetchRequest);
     active.beginFetch(volume, operation.operationId(), ingest::preempt);
     try {
       requireMayAddImage(volume);
-      ingest.run(source);
+      ingest.run(downloadAction);
     } finally {
       active.end(volume);
     }
@@ -139,7 +139,7 @@ public final class ImageIngestService {
                   .formatted(open.volume(), open.sizeBytes(), peer.name()))
           .found(
               "the volume record specifies storage server %s and a size of %d bytes; the newest point has %d bytes"
-                  .formatted(record.storage(), record.sizeBytes(), volume.newestBytes()));
+                  .formatted(record.storage(), record.sizeBytes(), volume.newestPointSizeBytes()));
     }
   }
 
@@ -198,7 +198,7 @@ public final class ImageIngestService {
           ArchiveVolume.TABLE.admit(open.volume(), now.state(), kind, now.ledger().runningKinds());
           return now;
         });
-    if (open.origin().isPresent()) requireOpen(volume, open);
+    if (open.logOrigin().isPresent()) requireOpen(volume, open);
     return compares
         ? hashBackups.receive(channel, open)
         : committed(ImageIngest.of(archive, open).receive(channel, volume));
@@ -207,13 +207,13 @@ public final class ImageIngestService {
   /** Rejects data from a session that has ended. */
   private void requireOpen(ArchiveVolume volume, Message.OpenImage open)
       throws BackstayException, IOException {
-    Message.LogOrigin origin = open.origin().orElseThrow();
-    if (!volume.isPlausible(origin.session().number(), origin.begin().gid()))
+    Message.LogOrigin origin = open.logOrigin().orElseThrow();
+    if (!volume.isPlausibleSessionAndGid(origin.session().number(), origin.begin().gid()))
       throw ErrorCode.BAD_INPUT
           .exception("the image is too far ahead of this archive's points")
           .attempted("send an image of %s at %s".formatted(open.volume(), origin.begin()))
           .found("this archive's next gid is %d".formatted(volume.nextGid()));
-    if (archive.diffStores().isContradicted(open.volume(), origin.begin()))
+    if (archive.diffStores().isLogDiverged(open.volume(), origin.begin()))
       throw ErrorCode.SOURCE_OUTDATED
           .exception("the archive already has newer writes from this log")
           .attempted("send an image of %s at %s".formatted(open.volume(), origin.begin()))

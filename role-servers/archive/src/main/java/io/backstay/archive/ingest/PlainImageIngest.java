@@ -5,9 +5,9 @@ import io.backstay.archive.images.CutRange;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.PartialImage;
-import io.backstay.archive.images.PlainPointOrigin;
 import io.backstay.archive.images.PointImage;
-import io.backstay.archive.images.StoredImage;
+import io.backstay.archive.images.StoredImageReader;
+import io.backstay.archive.images.SyntheticLogOrigin;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.RansomwareAlert;
 import io.backstay.model.BackstayException;
@@ -63,7 +63,7 @@ final class PlainImageIngest extends ImageIngest {
           partial.serial(),
           open.operation(),
           point,
-          CutRange.of(PlainPointOrigin.of(point)),
+          CutRange.of(SyntheticLogOrigin.of(point)),
           Optional.empty(),
           rewrittenSince,
           Optional.empty());
@@ -81,7 +81,8 @@ final class PlainImageIngest extends ImageIngest {
       Directory directory = archive.store().directory(open.volume());
       try (PointImage old = archive.points().open(open.volume(), newest.get().gid());
           PointImage now =
-              new StoredImage(ImageFiles.open(directory, partial.serial(), partial.sizeBytes()))) {
+              new StoredImageReader(
+                  ImageFiles.open(directory, partial.serial(), partial.sizeBytes()))) {
         boolean isRewritten =
             RansomwareAlert.isRewriteBetween(newest.get(), old, partial.begun(), now);
         return isRewritten ? newest.map(Point::time) : Optional.empty();

@@ -5,7 +5,7 @@ import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageSidecar;
 import io.backstay.archive.images.PartialImage;
 import io.backstay.archive.images.PointImage;
-import io.backstay.archive.images.StoredImage;
+import io.backstay.archive.images.StoredImageReader;
 import io.backstay.model.Bytes;
 import io.backstay.platform.Directory;
 import io.backstay.platform.WakeSignal;
@@ -84,8 +84,8 @@ final class RangeHashSender implements AutoCloseable {
       Directory directory,
       PartialImage partial)
       throws IOException, InterruptedException {
-    StoredImage image =
-        new StoredImage(ImageFiles.open(directory, partial.serial(), partial.sizeBytes()));
+    StoredImageReader image =
+        new StoredImageReader(ImageFiles.open(directory, partial.serial(), partial.sizeBytes()));
     return new RangeHashSender(context, channel, image, HashSource.BYTES, false).begin(resume);
   }
 
@@ -169,7 +169,7 @@ final class RangeHashSender implements AutoCloseable {
 
   private long nextData(long at, long below) throws IOException {
     try {
-      return image.nextData(at, Math.min(below, at + PointImage.SCAN_BYTES));
+      return image.nextDataOffset(at, Math.min(below, at + PointImage.SCAN_BYTES));
     } catch (CorruptImageException e) {
       return at;
     }
@@ -189,7 +189,7 @@ final class RangeHashSender implements AutoCloseable {
     ByteBuffer hashes = ByteBuffer.allocate(ImageChunk.HASH_BYTES * ranges);
     ByteBuffer checksums = ByteBuffer.allocate(byBlocks ? BLOCKS * Integer.BYTES * ranges : 0);
     for (long at = from; at < end; at += ImageChunk.RANGE_BYTES) {
-      ImageSidecar.Entry range = range(at);
+      ImageSidecar.RangeChecksums range = range(at);
       hashes.put(range.sourceHash().toArray());
       for (int i = 0, next = 0; i < BLOCKS && byBlocks; i++)
         checksums.putInt((range.dataBlocks() >>> i & 1) == 0 ? 0 : range.checksums()[next++]);
@@ -197,29 +197,29 @@ final class RangeHashSender implements AutoCloseable {
     return new Message.ImageHashes(from, Bytes.of(hashes.array()), Bytes.of(checksums.array()));
   }
 
-  private ImageSidecar.Entry range(long at) throws IOException, InterruptedException {
+  private ImageSidecar.RangeChecksums range(long at) throws IOException, InterruptedException {
     try {
-      if (image.nextData(at, Math.min(image.sizeBytes(), at + ImageChunk.RANGE_BYTES)) > at)
-        return ImageSidecar.Entry.EMPTY;
+      if (image.nextDataOffset(at, Math.min(image.sizeBytes(), at + ImageChunk.RANGE_BYTES)) > at)
+        return ImageSidecar.RangeChecksums.EMPTY;
       if (hashSource == HashSource.STORED) {
-        Optional<ImageSidecar.Entry> stored = image.storedChecksums(at);
+        Optional<ImageSidecar.RangeChecksums> stored = image.storedChecksums(at);
         if (stored.isPresent()) return stored.get();
       }
       return switch (image.read(at, context.bufferPool().acquire())) {
         case ImageRange.Chunk data -> {
           try (var payload = data.payload()) {
-            yield new ImageSidecar.Entry(
+            yield new ImageSidecar.RangeChecksums(
                 data.chunk().dataBlocks(),
                 payload.checksums(),
                 RangeHash.of(data.chunk(), payload.bytes()));
           }
         }
-        case ImageRange.Zeroes _ -> ImageSidecar.Entry.EMPTY;
+        case ImageRange.Zeroes _ -> ImageSidecar.RangeChecksums.EMPTY;
         case ImageRange.Unchanged unchanged ->
             throw new IllegalStateException("unexpected range in a stored image: " + unchanged);
       };
     } catch (CorruptImageException e) {
-      return ImageSidecar.Entry.EMPTY;
+      return ImageSidecar.RangeChecksums.EMPTY;
     }
   }
 

@@ -60,8 +60,8 @@ final class SeedFile implements PointImage {
   }
 
   @Override
-  public long nextData(long offset, long end) throws IOException {
-    return Math.min(end, source.nextData(offset));
+  public long nextDataOffset(long offset, long end) throws IOException {
+    return Math.min(end, source.nextDataOffset(offset));
   }
 
   @Override
@@ -77,7 +77,7 @@ final class SeedFile implements PointImage {
   }
 
   /** Writes received ranges to the image, and copies all other ranges from this file. */
-  RangeSink fillingSink(RangeSink image) {
+  RangeSink gapFillingSink(RangeSink image) {
     return new RangeSink() {
       @Override
       public void write(ImageChunk chunk, int[] checksums, ByteBuffer data) throws IOException {

@@ -81,7 +81,7 @@ public final class SessionNegotiator {
           .exception("the requester is not the volume's storage server")
           .attempted("start a log session for %s from %s".formatted(wanted.volume(), peer.name()))
           .found("the volume record lists " + record.storage());
-    if (!volume.isPlausible(wanted.numberMin(), wanted.firstGidMin()))
+    if (!volume.isPlausibleSessionAndGid(wanted.numberMin(), wanted.firstGidMin()))
       throw ErrorCode.BAD_INPUT
           .exception("the session is too far ahead of the sessions known to this archive")
           .attempted("start a log session for %s from %s".formatted(wanted.volume(), peer.name()))

@@ -33,7 +33,7 @@ final class BackupGapFinder {
   private BackupGapFinder(ArchiveVolume volume, RestorablePoints restorables, TimeSteps span) {
     this.volume = volume;
     this.restorables = restorables;
-    this.points = restorables.withDeleted();
+    this.points = restorables.pointsIncludingDeleted();
     this.span = span;
     this.hashBackups =
         restorables.chains().stream()

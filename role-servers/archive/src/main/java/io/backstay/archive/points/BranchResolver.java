@@ -84,7 +84,7 @@ public final class BranchResolver {
   /** The diffs after an image, split into spans at each join or fork. */
   private static List<DiffSpan> betweenJunctions(ImageRecord image, DiffList all) {
     NavigableSet<Long> junctions = new TreeSet<>(forks(all));
-    for (DiffSpan span : all.overlapping().spans()) {
+    for (DiffSpan span : all.overlappingSpans().spans()) {
       junctions.addAll(List.of(span.getFirst().fromGid(), span.getLast().toGid()));
     }
     List<DiffSpan> parts = new ArrayList<>();
@@ -104,7 +104,7 @@ public final class BranchResolver {
   private static Set<Long> forks(DiffList all) {
     Set<Long> seen = new HashSet<>();
     Set<Long> forks = new HashSet<>();
-    for (StoredDiff storedDiff : all.overlapping())
+    for (StoredDiff storedDiff : all.overlappingSpans())
       if (!seen.add(storedDiff.fromGid())) forks.add(storedDiff.fromGid());
     return forks;
   }

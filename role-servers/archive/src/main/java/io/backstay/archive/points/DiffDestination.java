@@ -35,7 +35,7 @@ public interface DiffDestination {
    * Whether the storage server was rolled back before making this cut. If so, the session's stored
    * data comes from a different log.
    */
-  boolean isContradicted(String volume, Cut cut) throws IOException;
+  boolean isLogDiverged(String volume, Cut cut) throws IOException;
 
   /** Whether the session's diffs form a gapless chain from this gid to the newest gid. */
   boolean isContinuousFrom(String volume, LogSession session, long gid) throws IOException;

@@ -73,7 +73,7 @@ public final class DiffStoreRegistry implements DiffDestination {
   /** Limits concurrent opens, because opening a long history takes several megabytes. */
   private final Semaphore openers = new Semaphore(2, true);
 
-  private volatile Optional<HistoryMaintainer> maintainer = Optional.empty();
+  private volatile Optional<DiffIndexMaintainer> maintainer = Optional.empty();
 
   /** Thrown while the volume's diffs are still being listed or indexed. Retry later. */
   public static final class StillOpeningException extends IOException {
@@ -116,11 +116,11 @@ public final class DiffStoreRegistry implements DiffDestination {
   }
 
   /** Starts the background work, which needs to know which diffs form chains. */
-  void startMaintenance(HistoryMaintainer.ChainProvider chains) {
-    maintainer = Optional.of(new HistoryMaintainer(this, chains, env));
+  void startMaintenance(DiffIndexMaintainer.ChainProvider chains) {
+    maintainer = Optional.of(new DiffIndexMaintainer(this, chains, env));
   }
 
-  Map<String, DiffStore> open() {
+  Map<String, DiffStore> openedStores() {
     return new TreeMap<>(stores);
   }
 
@@ -136,7 +136,7 @@ public final class DiffStoreRegistry implements DiffDestination {
   /** Stops background work and saves pending reports of write-free periods. */
   public void stop() {
     ended.signal();
-    maintainer.ifPresent(HistoryMaintainer::stop);
+    maintainer.ifPresent(DiffIndexMaintainer::stop);
     quietTimes.stop();
   }
 
@@ -164,7 +164,7 @@ public final class DiffStoreRegistry implements DiffDestination {
       if (stores.containsKey(volume)) return Optional.empty();
       if (openings.containsKey(volume)) return Optional.of(openings.get(volume));
       Directory directory = store.directory(volume);
-      if (!DiffStore.isLarge(directory)) {
+      if (!DiffStore.hasManyFiles(directory)) {
         onOpened(volume, DiffStore.open(directory, store.cacheDirectory(volume), chainCache));
         return Optional.empty();
       }
@@ -345,8 +345,8 @@ public final class DiffStoreRegistry implements DiffDestination {
   }
 
   @Override
-  public boolean isContradicted(String volume, Cut cut) throws IOException {
-    return diffStore(volume).matcher().isContradicted(cut, images(volume));
+  public boolean isLogDiverged(String volume, Cut cut) throws IOException {
+    return diffStore(volume).matcher().isLogDiverged(cut, images(volume));
   }
 
   @Override
@@ -437,7 +437,7 @@ public final class DiffStoreRegistry implements DiffDestination {
     try (var _ = openLock.acquire()) {
       openings.remove(volume);
       stores.remove(volume);
-      quietTimes.release(volume);
+      quietTimes.evict(volume);
     }
   }
 

@@ -156,7 +156,7 @@ public record ImageChain(ImageRecord image, DiffList branch, DiffList diffs) {
       if (rest.getFirst().begin().gid() != cut(at).gid()) return until;
       long lsid = rest.getFirst().begin().lsid();
       int idle =
-          !rest.getFirst().isQuiet()
+          !rest.getFirst().hasNoWrites()
               ? 0
               : BinarySearch.firstMatch(rest.size(), i -> rest.get(i).end().lsid() != lsid);
       if (idle > 0) until = rest.get(idle - 1).quietUntil();
@@ -175,7 +175,7 @@ public record ImageChain(ImageRecord image, DiffList branch, DiffList diffs) {
   private static Optional<Instant> quietAfter(
       Cut cut, StoredDiff next, Optional<Instant> afterNext) {
     if (next.begin().gid() != cut.gid()) return Optional.empty();
-    return next.isQuiet() ? orElse(afterNext, next.quietUntil()) : next.quietUntil();
+    return next.hasNoWrites() ? orElse(afterNext, next.quietUntil()) : next.quietUntil();
   }
 
   private static Optional<Instant> orElse(Optional<Instant> first, Optional<Instant> second) {

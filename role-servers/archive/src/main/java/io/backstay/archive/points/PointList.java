@@ -21,7 +21,7 @@ final class PointList {
   /** The index of each range's first point, followed by the number of points. */
   private final int[] starts;
 
-  private final PointTimeResolver times;
+  private final PointTimeCertainty times;
 
   /**
    * @param quiet the storage server's report that nothing was written after its newest cut
@@ -33,13 +33,14 @@ final class PointList {
     this.starts = new int[ranges.size() + 1];
     for (int i = 0; i < ranges.size(); i++) starts[i + 1] = starts[i] + ranges.get(i).size();
     this.times =
-        new PointTimeResolver(ranges.stream().map(range -> block(range, quiet, mirrored)).toList());
+        new PointTimeCertainty(
+            ranges.stream().map(range -> block(range, quiet, mirrored)).toList());
   }
 
-  private static PointTimeResolver.Block block(
+  private static PointTimeCertainty.MonotonicSpan block(
       PointRange range, Optional<QuietReport> quiet, boolean mirrored) {
     ImageChain chain = range.chain();
-    return new PointTimeResolver.Block(
+    return new PointTimeCertainty.MonotonicSpan(
         chain.cut(range.from()).clockSet().orElse(Duration.ZERO),
         chain.time(range.from()),
         chain.time(range.to() - 1),
@@ -86,7 +87,7 @@ final class PointList {
 
   /** The index just past the last point that is certainly at or before this time. */
   int endOfCertainlyUpTo(Instant time) {
-    return starts[times.blocksCertainlyUpTo(time)];
+    return starts[times.spansCertainlyUpTo(time)];
   }
 
   /** An index before which all points are earlier than this time. */
@@ -98,7 +99,7 @@ final class PointList {
 
   /** The index just past the last point that may be at or before this time. */
   int endOfPossiblyUpTo(Instant time) {
-    return starts[times.blocksPossiblyUpTo(time)];
+    return starts[times.spansPossiblyUpTo(time)];
   }
 
   /**

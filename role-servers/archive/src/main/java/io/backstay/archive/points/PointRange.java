@@ -40,7 +40,7 @@ record PointRange(ImageChain chain, int from, int to) {
     return new PointRange(chain, from, from + count);
   }
 
-  PointRange without(int count) {
+  PointRange dropFirst(int count) {
     return new PointRange(chain, from + count, to);
   }
 
@@ -57,7 +57,7 @@ record PointRange(ImageChain chain, int from, int to) {
       union.add(next.limit(count));
       for (Deque<PointRange> rest : rests) {
         if (rest.peek().gid(0) != next.gid(0)) continue;
-        PointRange left = rest.pop().without(count);
+        PointRange left = rest.pop().dropFirst(count);
         if (left.size() > 0) rest.push(left);
       }
     }

@@ -14,7 +14,7 @@ import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.ImageSidecar;
 import io.backstay.archive.images.LostImageTracker;
 import io.backstay.archive.images.PointImage;
-import io.backstay.archive.images.StoredImage;
+import io.backstay.archive.images.StoredImageReader;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.operation.VolumeMetadataStore;
@@ -236,9 +236,9 @@ public final class PointResolver {
     }
   }
 
-  private StoredImage openStored(String volume, ImageRecord image) throws IOException {
+  private StoredImageReader openStored(String volume, ImageRecord image) throws IOException {
     long sizeBytes = image.point().sizeBytes();
-    return new StoredImage(
+    return new StoredImageReader(
         ImageFiles.open(
             store.directory(volume),
             image.serial(),
@@ -248,10 +248,10 @@ public final class PointResolver {
 
   /** An image that contains exactly this point, without diffs. */
   private static final class LeasedImage implements PointImage {
-    private final StoredImage image;
+    private final StoredImageReader image;
     private final ImageReadTracker.ReadLease readLease;
 
-    LeasedImage(StoredImage image, ImageReadTracker.ReadLease readLease) {
+    LeasedImage(StoredImageReader image, ImageReadTracker.ReadLease readLease) {
       this.image = image;
       this.readLease = readLease;
     }
@@ -262,8 +262,8 @@ public final class PointResolver {
     }
 
     @Override
-    public long nextData(long offset, long end) throws IOException {
-      return image.nextData(offset, end);
+    public long nextDataOffset(long offset, long end) throws IOException {
+      return image.nextDataOffset(offset, end);
     }
 
     @Override
@@ -272,7 +272,7 @@ public final class PointResolver {
     }
 
     @Override
-    public Optional<ImageSidecar.Entry> storedChecksums(long offset) throws IOException {
+    public Optional<ImageSidecar.RangeChecksums> storedChecksums(long offset) throws IOException {
       return readLease.isRewritten() ? Optional.empty() : image.storedChecksums(offset);
     }
 

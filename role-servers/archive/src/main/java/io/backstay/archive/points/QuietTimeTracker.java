@@ -108,7 +108,7 @@ final class QuietTimeTracker {
   }
 
   /** Called when the file is handed over to a different volume. */
-  void release(String volume) {
+  void evict(String volume) {
     try (var _ = saveLock.acquire()) {
       newest.remove(volume);
       saved.remove(volume);
@@ -118,7 +118,7 @@ final class QuietTimeTracker {
   /** Called after the volume has been deleted. */
   void remove(String volume) throws IOException {
     try (var _ = saveLock.acquire()) {
-      release(volume);
+      evict(volume);
       store.directory(volume).delete(FILE);
     }
   }

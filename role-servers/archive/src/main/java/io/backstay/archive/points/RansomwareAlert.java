@@ -10,7 +10,7 @@ import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.PointImage;
 import io.backstay.model.Point;
-import io.backstay.model.RemovalDecision;
+import io.backstay.model.PointRemovalDecision;
 import io.backstay.platform.BufferPool;
 import io.backstay.wire.Payload;
 import java.io.IOException;
@@ -166,7 +166,7 @@ public record RansomwareAlert(Instant since, Instant until, long bytes) {
     int used = 0;
     int replaced = 0;
     for (long at = 0; at < end; at += step) {
-      long offset = old.nextData(at, Math.min(end, at + step));
+      long offset = old.nextDataOffset(at, Math.min(end, at + step));
       if (offset >= Math.min(end, at + step)) continue;
       old.readBlock(offset, was.clear());
       if (was.clear().equals(nothing)) continue;
@@ -193,10 +193,10 @@ public record RansomwareAlert(Instant since, Instant until, long bytes) {
         .formatted(since, until);
   }
 
-  public RemovalDecision protect(RemovalDecision decision) {
+  public PointRemovalDecision forceRetained(PointRemovalDecision decision) {
     return decision.isRetained()
         ? decision
-        : new RemovalDecision(
+        : new PointRemovalDecision(
             decision.gid(), decision.time(), decision.label(), List.of(description()));
   }
 }

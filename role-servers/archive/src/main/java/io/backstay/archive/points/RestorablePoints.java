@@ -64,7 +64,7 @@ public final class RestorablePoints {
     long oldest = oldest();
     List<PointRange> ranges =
         PointRange.union(this.chains).stream()
-            .map(range -> range.without(range.countUpTo(oldest - 1)))
+            .map(range -> range.dropFirst(range.countUpTo(oldest - 1)))
             .filter(range -> range.size() > 0)
             .toList();
     this.all = new PointList(ranges, quiet, mirrored);
@@ -90,7 +90,7 @@ public final class RestorablePoints {
   }
 
   /** The visible points, plus deleted points that can still be undeleted. */
-  public List<Point> withDeleted() {
+  public List<Point> pointsIncludingDeleted() {
     return all.view(new int[0]);
   }
 
@@ -130,7 +130,7 @@ public final class RestorablePoints {
     return points.subList(Math.clamp(begin - 1L, 0, end), end);
   }
 
-  /** The ranges of {@link #withDeleted}. */
+  /** The ranges of {@link #pointsIncludingDeleted}. */
   List<PointRange> ranges() {
     return all.ranges();
   }
@@ -147,7 +147,7 @@ public final class RestorablePoints {
   /** The newest point at or before this gid. */
   public Optional<Point> newestUpTo(long gid) {
     int count = all.countUpTo(gid);
-    return count == 0 ? Optional.empty() : Optional.of(withDeleted().get(count - 1));
+    return count == 0 ? Optional.empty() : Optional.of(pointsIncludingDeleted().get(count - 1));
   }
 
   /**
@@ -209,7 +209,7 @@ public final class RestorablePoints {
   }
 
   /** The first point after {@code afterGid} that cannot be restored without this image. */
-  public Optional<Point> firstNeeding(ImageRecord image, long afterGid) {
+  public Optional<Point> firstPointNeedingImage(ImageRecord image, long afterGid) {
     List<ImageChain> rest =
         chains.stream().filter(chain -> chain.image().serial() != image.serial()).toList();
     RestorablePoints left = new RestorablePoints(volume, rest, Optional.empty(), true, Set.of());
@@ -249,7 +249,7 @@ public final class RestorablePoints {
   }
 
   /** The session of the newest state, clean or dirty. */
-  public Optional<LogSession> session() {
+  public Optional<LogSession> newestSession() {
     return chains.stream()
         .max(Comparator.comparingLong(chain -> chain.newestState().begin()))
         .map(chain ->

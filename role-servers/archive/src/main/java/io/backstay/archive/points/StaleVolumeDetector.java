@@ -123,7 +123,7 @@ public final class StaleVolumeDetector {
   public void quarantine(SignedContent signed, VolumeRecord record)
       throws BackstayException, IOException {
     ArchiveVolume before = store.get(record.volume());
-    boolean isEarlier = before.record().filter(volume -> volume.isSucceededBy(record)).isPresent();
+    boolean isEarlier = before.record().filter(volume -> volume.isNameReusedBy(record)).isPresent();
     if (!isEarlier || !record.allArchives().contains(context.config().name())) return;
     ArchiveVolume next =
         ArchiveVolume.empty(record.volume())

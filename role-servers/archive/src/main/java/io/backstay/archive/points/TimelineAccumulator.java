@@ -29,7 +29,7 @@ final class TimelineAccumulator {
   private final BitSet uncovered = new BitSet();
   private final BitSet locked = new BitSet();
   private final Map<Marker.Kind, Deque<Marker>> marks = new EnumMap<>(Marker.Kind.class);
-  private boolean hasOmitted;
+  private boolean hasOmittedMarkers;
 
   /**
    * @param locks the end of each lock, by gid
@@ -65,15 +65,15 @@ final class TimelineAccumulator {
     ofKind.add(new Marker(kind, point.gid(), point.time(), text));
     if (ofKind.size() <= Timeline.LISTED_MAX) return;
     ofKind.removeFirst();
-    hasOmitted = true;
+    hasOmittedMarkers = true;
   }
 
   /** Notes which part of the period between two consecutive points is covered. */
-  void addPeriod(Point point, Point next, Duration maxGap) {
+  void addCoverageBetween(Point point, Point next, Duration maxGap) {
     if (point.timeRange().isPresent() || next.timeRange().isPresent()) {
       span.mark(uncovered, point.earliestTime(), next.latestTime());
     } else if (next.time().isAfter(point.unchangedUntil().plus(maxGap))) {
-      addQuiet(point);
+      addQuietPeriod(point);
       span.mark(uncovered, point.unchangedUntil(), next.time());
     } else {
       span.mark(covered, point.time(), next.time().plusNanos(1));
@@ -81,7 +81,7 @@ final class TimelineAccumulator {
   }
 
   /** Notes the period without writes that follows a point. */
-  void addQuiet(Point point) {
+  void addQuietPeriod(Point point) {
     if (point.timeRange().isEmpty()) span.mark(covered, point.time(), point.unchangedUntil());
   }
 
@@ -112,7 +112,7 @@ final class TimelineAccumulator {
         .toList();
   }
 
-  boolean hasOmitted() {
-    return hasOmitted;
+  boolean hasOmittedMarkers() {
+    return hasOmittedMarkers;
   }
 }

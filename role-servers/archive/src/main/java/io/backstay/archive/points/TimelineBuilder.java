@@ -51,10 +51,11 @@ public final class TimelineBuilder {
     Point previous = null;
     for (Point point : restorables.covering(span.from(), span.to())) {
       sum.add(point);
-      if (previous != null && volume.isLogged()) sum.addPeriod(previous, point, request.maxGap());
+      if (previous != null && volume.isLogged())
+        sum.addCoverageBetween(previous, point, request.maxGap());
       previous = point;
     }
-    if (volume.isLogged()) newest.ifPresent(sum::addQuiet);
+    if (volume.isLogged()) newest.ifPresent(sum::addQuietPeriod);
 
     List<Timeline.Gap> gaps = BackupGapFinder.find(volume, restorables, images, span, now);
     int omitted = Math.max(0, gaps.size() - Timeline.LISTED_MAX);
@@ -70,7 +71,7 @@ public final class TimelineBuilder {
         sum.steps(gaps),
         List.copyOf(gaps.subList(omitted, gaps.size())),
         sum.marks(),
-        omitted > 0 || sum.hasOmitted());
+        omitted > 0 || sum.hasOmittedMarkers());
   }
 
   /** By default, the span includes all points, even if the storage server's clock is ahead. */
@@ -92,7 +93,7 @@ public final class TimelineBuilder {
 
   private static Map<Long, Instant> locks(ArchiveVolume volume) {
     return volume.holds().stream()
-        .filter(Hold::isLock)
+        .filter(Hold::isRetentionLock)
         .collect(Collectors.toMap(Hold::gid, Hold::expiry, (first, _) -> first));
   }
 

@@ -6,7 +6,7 @@ import io.backstay.archive.images.CorruptImageException;
 import io.backstay.archive.images.ImageReadTracker;
 import io.backstay.archive.images.ImageSidecar;
 import io.backstay.archive.images.PointImage;
-import io.backstay.archive.images.StoredImage;
+import io.backstay.archive.images.StoredImageReader;
 import io.backstay.platform.BufferPool;
 import io.backstay.platform.Env;
 import io.backstay.transfer.ImageRange;
@@ -24,7 +24,7 @@ import java.util.Optional;
  * all changed bytes are taken from the diffs.
  */
 final class VirtualImage implements PointImage {
-  private final StoredImage image;
+  private final StoredImageReader image;
   private final DiffLayer diffs;
   private final ImageReadTracker.ReadLease readLease;
   private final long sizeBytes;
@@ -34,7 +34,7 @@ final class VirtualImage implements PointImage {
    * @param image closed together with this object, as are {@code diffs} and {@code readLease}
    */
   VirtualImage(
-      StoredImage image,
+      StoredImageReader image,
       DiffLayer diffs,
       ImageReadTracker.ReadLease readLease,
       long sizeBytes,
@@ -52,7 +52,7 @@ final class VirtualImage implements PointImage {
   }
 
   @Override
-  public long nextData(long offset, long end) throws IOException {
+  public long nextDataOffset(long offset, long end) throws IOException {
     try {
       for (long at = offset; ; ) {
         at = nextTouched(at, end);
@@ -70,9 +70,9 @@ final class VirtualImage implements PointImage {
 
   /** The first range that has data in the image or is changed by a diff. */
   private long nextTouched(long offset, long end) throws IOException {
-    long held = Math.min(end, diffs.nextCovered(offset).orElse(end));
+    long held = Math.min(end, diffs.nextCoveredOffset(offset).orElse(end));
     long endOfImage = Math.min(held, image.sizeBytes());
-    long stored = image.nextData(offset, endOfImage);
+    long stored = image.nextDataOffset(offset, endOfImage);
     long data = stored < endOfImage ? stored : held;
     return data == end ? end : Math.max(offset, data - data % ImageChunk.RANGE_BYTES);
   }
@@ -103,7 +103,7 @@ final class VirtualImage implements PointImage {
   }
 
   @Override
-  public Optional<ImageSidecar.Entry> storedChecksums(long offset) throws IOException {
+  public Optional<ImageSidecar.RangeChecksums> storedChecksums(long offset) throws IOException {
     int length = (int) Math.min(ImageChunk.RANGE_BYTES, sizeBytes - offset);
     boolean isImage =
         offset + length <= image.sizeBytes()

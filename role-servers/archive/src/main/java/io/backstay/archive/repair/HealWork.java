@@ -90,7 +90,7 @@ public final class HealWork implements OperationTask<ArchiveVolume, HealRequest>
                 before.images().stream().filter(image -> !gone.contains(image.serial())).toList()));
   }
 
-  boolean isReplaced(String volume, ImageRecord image) {
+  boolean isImageSuperseded(String volume, ImageRecord image) {
     Set<Long> lost = points.lostImages().lostImages(volume).keySet();
     return store.get(volume).images().stream()
         .anyMatch(record ->

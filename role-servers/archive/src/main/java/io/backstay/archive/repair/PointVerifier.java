@@ -10,7 +10,7 @@ import io.backstay.operation.RunningOperation;
 import io.backstay.platform.BufferPool;
 import io.backstay.server.ServerContext;
 import io.backstay.transfer.ImageRange;
-import io.backstay.transfer.ImageScanner;
+import io.backstay.transfer.ImageReadVerifier;
 import io.backstay.transfer.RangeHash;
 import io.backstay.transfer.RangeSource;
 import io.backstay.wire.Message.ImageChunk;
@@ -39,8 +39,9 @@ public final class PointVerifier {
       throws BackstayException, IOException, InterruptedException {
     operation.step("reading and comparing", image.sizeBytes());
     operation.beginAttemptAt(0);
-    ImageScanner walk =
-        new ImageScanner(context.env(), context.bufferPool(), operation, work.bytesPerSecondMax());
+    ImageReadVerifier walk =
+        new ImageReadVerifier(
+            context.env(), context.bufferPool(), operation, work.bytesPerSecondMax());
     HashCheckingSource checked = new HashCheckingSource(image);
     List<Long> damaged = new ArrayList<>();
     String first = "";
@@ -83,8 +84,8 @@ public final class PointVerifier {
     }
 
     @Override
-    public long nextData(long offset) throws IOException {
-      return image.nextData(offset);
+    public long nextDataOffset(long offset) throws IOException {
+      return image.nextDataOffset(offset);
     }
 
     @Override

@@ -37,7 +37,7 @@ final class ReplicaPointReader implements AutoCloseable {
   private final String volume;
   private final String holder;
   private final long gid;
-  private long zeroesUpTo;
+  private long endOfZeroes;
 
   private ReplicaPointReader(
       ServerContext context, String archive, String volume, String holder, long gid) {
@@ -97,7 +97,7 @@ final class ReplicaPointReader implements AutoCloseable {
           offsets.subList(from, Math.min(offsets.size(), from + ReadBlocks.BLOCKS_MAX));
       ReadBlocks wanted = new ReadBlocks(volume, gid, Optional.empty(), some);
       if (!(context.servers().call(archive, wanted) instanceof StoredBlocks found)) return false;
-      zeroesUpTo = found.zeroesUpTo();
+      endOfZeroes = found.zeroesUpTo();
       for (Bytes block : found.blocks()) {
         if (block.size() != Math.min(Payload.CHECKSUM_BLOCK, into.remaining())) return false;
         into.put(block.toArray());
@@ -107,8 +107,8 @@ final class ReplicaPointReader implements AutoCloseable {
   }
 
   /** After a successful {@link #read}: the end of the run of zeroes that follows the data read. */
-  long zeroesUpTo() {
-    return zeroesUpTo;
+  long endOfZeroes() {
+    return endOfZeroes;
   }
 
   /** If the hold cannot be released now, it expires later. */

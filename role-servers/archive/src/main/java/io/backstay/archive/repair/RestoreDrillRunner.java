@@ -12,8 +12,8 @@ import io.backstay.platform.Directory;
 import io.backstay.platform.NoSpaceException;
 import io.backstay.server.ServerContext;
 import io.backstay.transfer.LocalImageCopier;
+import io.backstay.transfer.ReadBackVerifyingSink;
 import io.backstay.transfer.TransferListener;
-import io.backstay.transfer.VerifyingSink;
 import io.backstay.wire.Message.ImageChunk;
 import java.io.IOException;
 import java.time.Duration;
@@ -80,7 +80,7 @@ public final class RestoreDrillRunner {
       new LocalImageCopier(context.env(), context.bufferPool(), context.config().transfers())
           .copy(
               new PointVerifier.HashCheckingSource(image),
-              new VerifyingSink(device, TransferListener.NONE),
+              new ReadBackVerifyingSink(device, TransferListener.NONE),
               0,
               operation,
               0);
@@ -90,7 +90,7 @@ public final class RestoreDrillRunner {
   private static long dataBytes(PointImage image) throws IOException {
     long bytes = 0;
     long end = image.sizeBytes();
-    for (long at = 0; (at = image.nextData(at, end)) < end; at += ImageChunk.RANGE_BYTES)
+    for (long at = 0; (at = image.nextDataOffset(at, end)) < end; at += ImageChunk.RANGE_BYTES)
       bytes += ImageChunk.RANGE_BYTES;
     return bytes;
   }

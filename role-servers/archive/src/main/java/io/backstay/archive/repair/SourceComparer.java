@@ -312,7 +312,7 @@ final class SourceComparer {
     }
     long next = ranges.getLast() + 1;
     long zeroes = Math.min(source.zeroesUpTo(), image.sizeBytes());
-    long end = zeroes > next * RANGE_BYTES ? image.nextData(next * RANGE_BYTES, zeroes) : 0;
+    long end = zeroes > next * RANGE_BYTES ? image.nextDataOffset(next * RANGE_BYTES, zeroes) : 0;
     return new Comparison(compared, next, Math.max(next, end / RANGE_BYTES), source.moment());
   }
 

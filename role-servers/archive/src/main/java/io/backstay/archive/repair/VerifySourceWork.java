@@ -54,7 +54,7 @@ public final class VerifySourceWork implements OperationTask<ArchiveVolume, Veri
   public ArchiveVolume admit(
       ArchiveVolume before, Command.StartOperation start, VerifySourceRequest work)
       throws BackstayException {
-    if (before.record().isPresent()) before.record().get().requireActive();
+    if (before.record().isPresent()) before.record().get().requireNotRetired();
     boolean isFed = !before.isLogged() || !isReplica(before);
     if (isFed) return before;
     throw ErrorCode.WRONG_STATE

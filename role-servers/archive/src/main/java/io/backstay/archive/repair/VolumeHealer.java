@@ -10,7 +10,7 @@ import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.ImageSidecar;
 import io.backstay.archive.images.SidecarWriter;
-import io.backstay.archive.images.StoredImage;
+import io.backstay.archive.images.StoredImageReader;
 import io.backstay.chain.Diff;
 import io.backstay.diff.DiffChecksums;
 import io.backstay.diff.DiffDraft;
@@ -314,9 +314,9 @@ final class VolumeHealer {
         isLost
             ? ImageFiles.openToHeal(owner.store().directory(volume), image.serial(), sizeBytes)
             : ImageFiles.open(owner.store().directory(volume), image.serial(), sizeBytes);
-    try (StoredImage stored = new StoredImage(files)) {
+    try (StoredImageReader stored = new StoredImageReader(files)) {
       for (long offset = 0; offset < sizeBytes; ) {
-        long next = stored.nextData(offset);
+        long next = stored.nextDataOffset(offset);
         if (next == offset) next = heal(image, files, stored, offset);
         recordProgress(next - offset);
         offset = next;
@@ -331,7 +331,7 @@ final class VolumeHealer {
     owner.points().lostImages().recheck(volume);
     if (unhealed == before) owner.scrubber().onHealed(volume, image);
     if (!isLost || unhealed == before) return;
-    if (owner.isReplaced(volume, image)) {
+    if (owner.isImageSuperseded(volume, image)) {
       unhealedPlaces.subList(named, unhealedPlaces.size()).clear();
       supersededImages.add(image);
     }
@@ -356,10 +356,10 @@ final class VolumeHealer {
   }
 
   /** Heals the range at this offset, and returns the position to continue from. */
-  private long heal(ImageRecord image, ImageFiles files, StoredImage stored, long offset)
+  private long heal(ImageRecord image, ImageFiles files, StoredImageReader stored, long offset)
       throws BackstayException, IOException, InterruptedException {
     long end = Math.min(offset + ImageChunk.RANGE_BYTES, stored.sizeBytes());
-    Optional<ImageSidecar.Entry> entry;
+    Optional<ImageSidecar.RangeChecksums> entry;
     try {
       entry = stored.storedChecksums(offset);
     } catch (CorruptImageException e) {
@@ -377,7 +377,7 @@ final class VolumeHealer {
    * file has data. Returns the offset where it stopped.
    */
   private long recordHoles(ImageFiles files, long offset) throws IOException {
-    long end = nextWritten(files, offset, replica.orElseThrow().zeroesUpTo());
+    long end = nextWritten(files, offset, replica.orElseThrow().endOfZeroes());
     try (SidecarWriter entries = new SidecarWriter(files.sidecar())) {
       entries.putHoles(
           Math.ceilDiv(offset, ImageChunk.RANGE_BYTES), Math.ceilDiv(end, ImageChunk.RANGE_BYTES));
@@ -393,13 +393,13 @@ final class VolumeHealer {
   }
 
   private void healBlocks(
-      ImageRecord image, ImageFiles files, ImageSidecar.Entry entry, long offset)
+      ImageRecord image, ImageFiles files, ImageSidecar.RangeChecksums rangeChecksums, long offset)
       throws BackstayException, IOException, InterruptedException {
     TreeMap<Long, Integer> damaged = new TreeMap<>();
-    for (int i = 0, next = 0; next < entry.checksums().length; i++) {
-      if ((entry.dataBlocks() >>> i & 1) == 0) continue;
+    for (int i = 0, next = 0; next < rangeChecksums.checksums().length; i++) {
+      if ((rangeChecksums.dataBlocks() >>> i & 1) == 0) continue;
       long block = offset + (long) i * Payload.CHECKSUM_BLOCK;
-      int expected = entry.checksums()[next++];
+      int expected = rangeChecksums.checksums()[next++];
       if (!matchesChecksum(files.image(), block, files.sizeBytes(), expected))
         damaged.put(block, expected);
     }

@@ -19,7 +19,7 @@ import io.backstay.archive.points.RestorablePoints;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Point;
-import io.backstay.model.RemovalDecision;
+import io.backstay.model.PointRemovalDecision;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.operation.LedgerEntry;
@@ -79,15 +79,15 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
   }
 
   /** The points that {@link #admit} would destroy, and the new oldest point. */
-  public Iterable<RemovalDecision> decisions(
+  public Iterable<PointRemovalDecision> decisions(
       ArchiveVolume volume, Command.StartOperation start, Work.Apply apply)
       throws BackstayException, IOException {
     RestorablePoints restorables = archive.points().restorablePoints(volume);
     long oldest = allowedTarget(volume, restorables, start, apply).gid();
-    return RemovalDecisions.of(
+    return LazyRemovalDecisions.of(
         restorables.between(0, oldest),
         point ->
-            RemovalDecision.of(
+            PointRemovalDecision.of(
                 point, point.gid() < oldest ? List.of() : List.of("becomes the oldest point")));
   }
 
@@ -195,7 +195,8 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
             .pin(chain)
             .orElseThrow(() ->
                 new IOException("the diffs of %s changed during the operation".formatted(volume)));
-    try (DiffLayer layer = DiffLayer.openFromDiffs(pin, chain, archive.diffStores().chainCache());
+    try (DiffLayer layer =
+            DiffLayer.openWithoutStoredIndexes(pin, chain, archive.diffStores().chainCache());
         ImageFiles files =
             ImageFiles.open(
                 archive.store().directory(volume).withReserveAccess(),

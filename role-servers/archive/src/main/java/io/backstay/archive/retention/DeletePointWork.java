@@ -68,7 +68,7 @@ public final class DeletePointWork implements OperationTask<ArchiveVolume, Work.
       throws BackstayException {
     Optional<ImageRecord> image = imageAt(before, gid);
     if (image.isEmpty()) return;
-    Optional<Point> needing = restorables.firstNeeding(image.get(), gid);
+    Optional<Point> needing = restorables.firstPointNeedingImage(image.get(), gid);
     if (needing.isPresent()) throw stillNeededError(start, gid, needing.get());
   }
 

@@ -5,7 +5,7 @@ import io.backstay.archive.images.ApplyProgress;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.SidecarWriter;
-import io.backstay.archive.images.StoredImage;
+import io.backstay.archive.images.StoredImageReader;
 import io.backstay.model.BackstayException;
 import io.backstay.operation.RunningOperation;
 import io.backstay.platform.BlockDevice;
@@ -43,7 +43,7 @@ final class InPlaceApplier {
   private final ServerContext context;
   private final ApplyProgress applying;
   private final ImageFiles files;
-  private final StoredImage image;
+  private final StoredImageReader image;
   private final DiffLayer diffs;
   private final ProgressRecorder progress;
 
@@ -53,9 +53,9 @@ final class InPlaceApplier {
   private sealed interface SidecarUpdate {}
 
   @SuppressWarnings("ArrayRecordComponent") // never compared, never shared
-  private record Checksums(ImageChunk chunk, int[] checksums) implements SidecarUpdate {}
+  private record ChecksumUpdate(ImageChunk chunk, int[] checksums) implements SidecarUpdate {}
 
-  private record Holes(long offset, long end) implements SidecarUpdate {}
+  private record HoleUpdate(long offset, long end) implements SidecarUpdate {}
 
   /** One range, or consecutive ranges zeroed by the diffs. Both ends are multiples of 1 MiB. */
   private record ChangedRange(long offset, long end) {}
@@ -69,7 +69,7 @@ final class InPlaceApplier {
     this.context = context;
     this.applying = image.applying().orElseThrow();
     this.files = files;
-    this.image = new StoredImage(files);
+    this.image = new StoredImageReader(files);
     this.diffs = diffs;
     this.progress = progress;
   }
@@ -125,7 +125,7 @@ final class InPlaceApplier {
   }
 
   private long next(long at) throws IOException {
-    long held = diffs.nextCovered(at).orElse(applying.sizeBytes());
+    long held = diffs.nextCoveredOffset(at).orElse(applying.sizeBytes());
     // The last range of the image changes if it gets longer.
     boolean grows = applying.sizeBytes() > image.sizeBytes() && at < image.sizeBytes();
     boolean isShort = image.sizeBytes() % ImageChunk.RANGE_BYTES != 0;
@@ -147,7 +147,7 @@ final class InPlaceApplier {
 
   private void erase(ChangedRange change) throws IOException {
     files.image().zero(change.offset(), change.end() - change.offset());
-    unrecorded.add(new Holes(change.offset(), change.end()));
+    unrecorded.add(new HoleUpdate(change.offset(), change.end()));
   }
 
   private void rewrite(long offset, RunningOperation operation)
@@ -172,13 +172,13 @@ final class InPlaceApplier {
       case ImageRange.Chunk(ImageChunk chunk, Payload payload) -> {
         try (payload) {
           write(chunk, payload.bytes(), overlay.touchedMask());
-          unrecorded.add(new Checksums(chunk, payload.checksums()));
+          unrecorded.add(new ChecksumUpdate(chunk, payload.checksums()));
           operation.onTransferred(offset + length, payload.sizeBytes());
         }
       }
       case ImageRange.Zeroes zeroes -> {
         if (!overlay.isEmpty()) files.image().zero(offset, length);
-        unrecorded.add(new Holes(offset, offset + length));
+        unrecorded.add(new HoleUpdate(offset, offset + length));
       }
       case ImageRange.Unchanged other -> throw new IllegalStateException("composed " + other);
     }
@@ -224,9 +224,9 @@ final class InPlaceApplier {
     try (SidecarWriter entries = new SidecarWriter(files.sidecar())) {
       for (SidecarUpdate update : unrecorded) {
         switch (update) {
-          case Checksums(ImageChunk chunk, int[] checksums) ->
+          case ChecksumUpdate(ImageChunk chunk, int[] checksums) ->
               entries.put(ranges(chunk.offset()), chunk, checksums);
-          case Holes(long offset, long end) -> entries.putHoles(ranges(offset), ranges(end));
+          case HoleUpdate(long offset, long end) -> entries.putHoles(ranges(offset), ranges(end));
         }
       }
     }

@@ -11,7 +11,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.Compression;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Point;
-import io.backstay.model.RemovalDecision;
+import io.backstay.model.PointRemovalDecision;
 import io.backstay.model.ShippingSettings;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
@@ -58,23 +58,23 @@ public final class MergeWork implements OperationTask<ArchiveVolume, Work.Merge>
 
   private int destroyedCount(ArchiveVolume volume, Work.Merge merge) throws IOException {
     int destroyed = 0;
-    for (RemovalDecision decision : decisions(volume, merge))
+    for (PointRemovalDecision decision : decisions(volume, merge))
       if (!decision.isRetained()) destroyed++;
     return destroyed;
   }
 
   /** The effect of the merge on the points between the two gids. */
-  public Iterable<RemovalDecision> decisions(ArchiveVolume volume, Work.Merge merge)
+  public Iterable<PointRemovalDecision> decisions(ArchiveVolume volume, Work.Merge merge)
       throws IOException {
     DiffList chain = chain(volume, merge);
     LongPredicate isRetained = retainedGids(volume);
     LongPredicate held = validator.heldError(volume);
-    return RemovalDecisions.of(
+    return LazyRemovalDecisions.of(
         archive.points().restorablePoints(volume).between(merge.fromGid() + 1, merge.toGid() - 1),
         point ->
             RetentionLocker.annotateDecision(
                 volume,
-                RemovalDecision.of(
+                PointRemovalDecision.of(
                     point,
                     isRemoved(point.gid(), chain, isRetained)
                         ? List.of()

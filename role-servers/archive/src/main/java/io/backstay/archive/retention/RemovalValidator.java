@@ -68,7 +68,7 @@ public final class RemovalValidator {
       throws BackstayException {
     for (Hold hold : holds(before)) {
       if (destroyed.test(hold.gid()))
-        throw hold.isLock() ? lockedError(start, hold) : heldError(start, hold);
+        throw hold.isRetentionLock() ? lockedError(start, hold) : heldError(start, hold);
     }
   }
 

@@ -10,8 +10,8 @@ import io.backstay.archive.points.RestorablePoints;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Point;
-import io.backstay.model.RemovalDecision;
-import io.backstay.model.RemovalSummary;
+import io.backstay.model.PointRemovalDecision;
+import io.backstay.model.PointRemovalPreview;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
@@ -81,21 +81,21 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
    * @param policy empty to remove only points that an operator deleted
    * @param former replaced policies that still apply
    */
-  private Function<Point, RemovalDecision> decider(
+  private Function<Point, PointRemovalDecision> decider(
       ArchiveVolume before,
       RestorablePoints restorables,
       Optional<RetentionPolicy> policy,
       List<FormerPolicy> former)
       throws IOException {
     ArchiveVolume volume = locks.applyLocks(before);
-    Function<Point, RemovalDecision> wanted =
+    Function<Point, PointRemovalDecision> wanted =
         policyDecider(volume, restorables.points(), policy, former);
     Optional<RansomwareAlert> rewrite = points.ransomwareAlert(volume);
-    if (rewrite.isPresent()) return wanted.andThen(rewrite.get()::protect);
+    if (rewrite.isPresent()) return wanted.andThen(rewrite.get()::forceRetained);
     Set<Long> hashBackupGids =
         BranchResolver.hashBackupGids(volume, diffStores.diffStore(volume.volume()));
     RetainedGids retainedGids =
-        new RetainedGids(RemovalDecisions.of(restorables.withDeleted(), wanted));
+        new RetainedGids(LazyRemovalDecisions.of(restorables.pointsIncludingDeleted(), wanted));
     Set<Long> junctions = RequiredPoints.of(volume, restorables, hashBackupGids, retainedGids);
     return wanted
         .andThen(decision ->
@@ -106,7 +106,7 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
   }
 
   /** What the policies alone decide, regardless of whether the points can actually be removed. */
-  private Function<Point, RemovalDecision> policyDecider(
+  private Function<Point, PointRemovalDecision> policyDecider(
       ArchiveVolume volume,
       List<Point> seen,
       Optional<RetentionPolicy> policy,
@@ -133,18 +133,19 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
       // period
       // expires.
       if (volume.deletedPoints().containsKey(point.gid()))
-        return RemovalDecision.of(point, held.test(point.gid()) ? DELETED : List.of());
-      if (retention.isEmpty()) return RemovalDecision.of(point, NO_POLICY);
-      RemovalDecision decision = retention.get().decide(point);
+        return PointRemovalDecision.of(point, held.test(point.gid()) ? DELETED : List.of());
+      if (retention.isEmpty()) return PointRemovalDecision.of(point, NO_POLICY);
+      PointRemovalDecision decision = retention.get().decide(point);
       for (int i = 0; i < others.size() && !decision.isRetained(); i++)
         decision =
-            RemovalDecision.of(point, others.get(i).apply(point).map(List::of).orElse(List.of()));
+            PointRemovalDecision.of(
+                point, others.get(i).apply(point).map(List::of).orElse(List.of()));
       return decision;
     };
   }
 
-  private static RemovalDecision junction(RemovalDecision decision) {
-    return new RemovalDecision(
+  private static PointRemovalDecision junction(PointRemovalDecision decision) {
+    return new PointRemovalDecision(
         decision.gid(), decision.time(), decision.label(), List.of(RequiredPoints.REASON));
   }
 
@@ -152,13 +153,14 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
   public Reply.RemovalDecisionList plan(Command.PlanRetention plan) throws IOException {
     ArchiveVolume volume = asPlanned(plan);
     Optional<RetentionPolicy> policy = volume.retention().or(plan::shared);
-    if (policy.isEmpty()) return new Reply.RemovalDecisionList(RemovalSummary.NONE);
+    if (policy.isEmpty()) return new Reply.RemovalDecisionList(PointRemovalPreview.NONE);
     // When previewing a proposed policy, show only what that policy itself keeps.
     List<FormerPolicy> former = plan.policy().isPresent() ? List.of() : formerPolicies(volume);
     RestorablePoints restorables = points.restorablePoints(volume);
     return Reply.RemovalDecisionList.from(
         plan.fromGid(),
-        RemovalDecisions.of(restorables.points(), decider(volume, restorables, policy, former)));
+        LazyRemovalDecisions.of(
+            restorables.points(), decider(volume, restorables, policy, former)));
   }
 
   /** The metadata as it would be with the plan's policies. The result is not stored. */
@@ -204,8 +206,8 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
     RestorablePoints restorables = points.restorablePoints(volume);
     RetainedGids decisions =
         new RetainedGids(
-            RemovalDecisions.of(
-                restorables.withDeleted(),
+            LazyRemovalDecisions.of(
+                restorables.pointsIncludingDeleted(),
                 decider(volume, restorables, policy(volume, retain), formerPolicies(volume))));
     int retained = decisions.retainedCount();
     int gone = decisions.removedCount();
@@ -255,7 +257,7 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
       }
     // Only plain volumes have dead ends to delete: in a log, each point leads to the next.
     if (!store.get(volume).isLogged())
-      for (Point point : points.restorablePoints(volume).withDeleted().reversed())
+      for (Point point : points.restorablePoints(volume).pointsIncludingDeleted().reversed())
         if (decisions.isRemoved(point.gid())) deleteChainTail(volume, point.gid());
     if (decisions.leadingRemovedCount() == 0)
       return new Completion<>(

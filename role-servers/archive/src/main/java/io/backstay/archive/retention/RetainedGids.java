@@ -1,6 +1,6 @@
 package io.backstay.archive.retention;
 
-import io.backstay.model.RemovalDecision;
+import io.backstay.model.PointRemovalDecision;
 import java.util.Map;
 import java.util.TreeMap;
 
@@ -20,9 +20,9 @@ final class RetainedGids {
   /**
    * @param decisions sorted by gid; read once
    */
-  RetainedGids(Iterable<RemovalDecision> decisions) {
+  RetainedGids(Iterable<PointRemovalDecision> decisions) {
     long first = -1;
-    for (RemovalDecision decision : decisions) {
+    for (PointRemovalDecision decision : decisions) {
       newest = decision.gid();
       if (decision.isRetained()) {
         retainedCount++;

@@ -1,7 +1,7 @@
 package io.backstay.archive.retention;
 
 import io.backstay.model.Point;
-import io.backstay.model.RemovalDecision;
+import io.backstay.model.PointRemovalDecision;
 import io.backstay.model.RetentionPolicy;
 import java.time.OffsetDateTime;
 import java.time.ZoneId;
@@ -127,7 +127,7 @@ public final class RetentionEvaluator {
     reasons.computeIfAbsent(point.gid(), _ -> new ArrayList<>()).add(reason);
   }
 
-  RemovalDecision decide(Point point) {
+  PointRemovalDecision decide(Point point) {
     Point last = newest.orElseThrow();
     List<String> keepReasons = new ArrayList<>();
     if (point.gid() == last.gid()) keepReasons.add("the newest");
@@ -138,13 +138,13 @@ public final class RetentionEvaluator {
     if (!policy.within().isZero() && !point.time().isBefore(last.time().minus(policy.within())))
       keepReasons.add("recent");
     keepReasons.addAll(reasons.getOrDefault(point.gid(), List.of()));
-    return RemovalDecision.of(point, keepReasons);
+    return PointRemovalDecision.of(point, keepReasons);
   }
 
   /** The decisions for all points, oldest first. */
-  public static Iterable<RemovalDecision> decide(
+  public static Iterable<PointRemovalDecision> decide(
       RetentionPolicy policy, List<Point> points, LongPredicate held) {
-    return RemovalDecisions.of(points, new RetentionEvaluator(policy, points, held)::decide);
+    return LazyRemovalDecisions.of(points, new RetentionEvaluator(policy, points, held)::decide);
   }
 
   /**

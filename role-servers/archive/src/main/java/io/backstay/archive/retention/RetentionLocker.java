@@ -4,7 +4,7 @@ import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.archive.points.PointResolver;
 import io.backstay.model.Hold;
 import io.backstay.model.Point;
-import io.backstay.model.RemovalDecision;
+import io.backstay.model.PointRemovalDecision;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.server.ServerContext;
 import java.io.IOException;
@@ -31,7 +31,8 @@ public final class RetentionLocker {
   public ArchiveVolume applyLocks(ArchiveVolume before) throws IOException {
     Instant now = context.holdClock().now();
     ArchiveVolume locked =
-        before.withoutHolds(hold -> hold.isLock() && context.holdClock().isExpired(hold.expiry()));
+        before.withoutHolds(
+            hold -> hold.isRetentionLock() && context.holdClock().isExpired(hold.expiry()));
     RetentionPolicy policy = before.retention().orElse(null);
     if (policy == null || policy.lock().isZero()) return locked;
     for (Point point :
@@ -46,7 +47,7 @@ public final class RetentionLocker {
 
   /** Adds lock information to points, for listings. */
   public List<Point> annotatePoints(ArchiveVolume volume, List<Point> some) throws IOException {
-    List<Hold> locks = applyLocks(volume).holds().stream().filter(Hold::isLock).toList();
+    List<Hold> locks = applyLocks(volume).holds().stream().filter(Hold::isRetentionLock).toList();
     return some.stream()
         .map(point ->
             locks.stream()
@@ -58,13 +59,14 @@ public final class RetentionLocker {
   }
 
   /** Adds the lock's expiry time to the reason why a point is kept. */
-  public static RemovalDecision annotateDecision(ArchiveVolume volume, RemovalDecision decision) {
+  public static PointRemovalDecision annotateDecision(
+      ArchiveVolume volume, PointRemovalDecision decision) {
     if (!decision.reasons().contains(RetentionEvaluator.HELD)) return decision;
     return volume.holds().stream()
-        .filter(hold -> hold.isLock() && hold.gid() == decision.gid())
+        .filter(hold -> hold.isRetentionLock() && hold.gid() == decision.gid())
         .findFirst()
         .map(lock ->
-            new RemovalDecision(
+            new PointRemovalDecision(
                 decision.gid(),
                 decision.time(),
                 decision.label(),

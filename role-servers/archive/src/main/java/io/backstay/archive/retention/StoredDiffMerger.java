@@ -163,7 +163,7 @@ public final class StoredDiffMerger {
         writer.checksums(),
         last.operation(),
         last.proof(),
-        writer.table());
+        writer.checksumTable());
   }
 
   /**

@@ -2,7 +2,7 @@ package io.backstay.archive.retention;
 
 import io.backstay.archive.images.ArchiveVolume;
 import io.backstay.model.Point;
-import io.backstay.model.RemovalDecision;
+import io.backstay.model.PointRemovalDecision;
 import io.backstay.model.VolumeRecord;
 import io.backstay.platform.SourceIdentity;
 import java.time.Instant;
@@ -39,9 +39,9 @@ final class VmBackupRetention {
    * @param decisions the decision for each of that volume's points
    */
   static Function<Point, Optional<String>> keepReasons(
-      String other, Iterable<RemovalDecision> decisions) {
+      String other, Iterable<PointRemovalDecision> decisions) {
     Set<Instant> retained = new HashSet<>();
-    for (RemovalDecision decision : decisions)
+    for (PointRemovalDecision decision : decisions)
       if (decision.isRetained()) retained.add(decision.time());
     Optional<String> reason = Optional.of("taken at the same time as a retained point of " + other);
     return point -> retained.contains(point.time()) ? reason : Optional.empty();

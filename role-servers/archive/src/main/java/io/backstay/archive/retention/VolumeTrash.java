@@ -138,7 +138,7 @@ public final class VolumeTrash {
     try (var _ = deleteLock.acquire()) {
       Optional<ArchiveVolume> retained =
           all().reversed().stream()
-              .filter(volume -> Names.originalVolume(volume.volume()).equals(record.volume()))
+              .filter(volume -> Names.nameBeforeQuarantine(volume.volume()).equals(record.volume()))
               .filter(volume ->
                   volume.record().orElseThrow().createdVersion().equals(record.createdVersion()))
               .findFirst();
@@ -173,7 +173,7 @@ public final class VolumeTrash {
 
   /** Whether an operator undeleted the volume while this archive was offline. */
   private static boolean isUndeleted(ArchiveVolume volume, CatalogView now) {
-    VolumeRecord record = now.volumes().get(Names.originalVolume(volume.volume()));
+    VolumeRecord record = now.volumes().get(Names.nameBeforeQuarantine(volume.volume()));
     return record != null
         && record.createdVersion().equals(volume.record().orElseThrow().createdVersion());
   }

@@ -60,7 +60,7 @@ record DamageLocation(Kind kind, long number, String file, long offset, Instant 
           case IMAGE, UNREADABLE_IMAGE -> chain.image().serial() == number;
           case DIFF ->
               chain.diffs().endingBetween(number - 1, number).stream()
-                  .anyMatch(storedDiff -> storedDiff.diff().gids().equals(file));
+                  .anyMatch(storedDiff -> storedDiff.diff().formatGids().equals(file));
           case LOST_IMAGE, LOST_DIFF -> false;
         };
     if (!isUsed) return Optional.empty();

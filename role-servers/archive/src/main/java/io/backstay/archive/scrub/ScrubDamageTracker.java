@@ -54,7 +54,7 @@ final class ScrubDamageTracker {
   /** Replaces what is known about the part of a volume that has just been read. */
   void recordScan(String volume, Predicate<DamageLocation> part, List<DamageLocation> found)
       throws IOException {
-    ScrubStateStore.SubjectState known = state.findOrCreate(volume);
+    ScrubStateStore.VolumeOrPoolState known = state.findOrCreate(volume);
     List<DamageLocation> places = new ArrayList<>(known.damage());
     places.removeIf(old -> part.test(old) && found.stream().noneMatch(old::isSame));
     Instant began = known.pass().orElseThrow().began();
@@ -154,7 +154,7 @@ final class ScrubDamageTracker {
   }
 
   private List<DamageLocation> places(String volume) {
-    return state.find(volume).map(ScrubStateStore.SubjectState::damage).orElse(List.of());
+    return state.find(volume).map(ScrubStateStore.VolumeOrPoolState::damage).orElse(List.of());
   }
 
   private List<String> descriptions(
@@ -194,7 +194,7 @@ final class ScrubDamageTracker {
     for (ExcludedDiff diff : diffs.excludedDiffs()) {
       long gid = diff.diff().to().begin();
       if (diffs.all().touching(gid, gid).stream().noneMatch(storedDiff -> covers(storedDiff, gid)))
-        lost.add(new DamageLocation(Kind.LOST_DIFF, gid, diff.diff().gids(), 0, now));
+        lost.add(new DamageLocation(Kind.LOST_DIFF, gid, diff.diff().formatGids(), 0, now));
     }
     return lost;
   }

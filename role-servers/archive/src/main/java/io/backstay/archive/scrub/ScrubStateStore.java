@@ -33,12 +33,12 @@ final class ScrubStateStore {
 
   private final MirroredFile<SavedState> file;
   private final Env env;
-  private final Map<String, SubjectState> subjects = new ConcurrentSkipListMap<>();
+  private final Map<String, VolumeOrPoolState> subjects = new ConcurrentSkipListMap<>();
   private final CloseableLock saveLock = new CloseableLock();
   private SavedState saved = new SavedState(Map.of());
   private volatile long savedNanos;
 
-  record SavedState(Map<String, SubjectState> subjects) {}
+  record SavedState(Map<String, VolumeOrPoolState> subjects) {}
 
   /**
    * A volume, or the pool.
@@ -46,14 +46,15 @@ final class ScrubStateStore {
    * @param unreadSince when the last complete pass began, or when the subject was first noticed
    * @param pass the newest pass
    */
-  record SubjectState(Instant unreadSince, Optional<ScrubPass> pass, List<DamageLocation> damage) {
-    SubjectState with(ScrubPass next) {
-      return new SubjectState(
+  record VolumeOrPoolState(
+      Instant unreadSince, Optional<ScrubPass> pass, List<DamageLocation> damage) {
+    VolumeOrPoolState with(ScrubPass next) {
+      return new VolumeOrPoolState(
           next.at.isEmpty() ? next.began : unreadSince, Optional.of(next), damage);
     }
 
-    SubjectState with(List<DamageLocation> places) {
-      return new SubjectState(unreadSince, pass, List.copyOf(places));
+    VolumeOrPoolState with(List<DamageLocation> places) {
+      return new VolumeOrPoolState(unreadSince, pass, List.copyOf(places));
     }
 
     boolean isUnfinished() {
@@ -109,22 +110,22 @@ final class ScrubStateStore {
     }
   }
 
-  Optional<SubjectState> find(String name) {
+  Optional<VolumeOrPoolState> find(String name) {
     return Optional.ofNullable(subjects.get(name));
   }
 
   /** The subject, which is added if it is new. */
-  SubjectState findOrCreate(String name) {
+  VolumeOrPoolState findOrCreate(String name) {
     return update(name, before -> before);
   }
 
-  SubjectState update(String name, UnaryOperator<SubjectState> change) {
+  VolumeOrPoolState update(String name, UnaryOperator<VolumeOrPoolState> change) {
     return subjects.compute(
         name,
         (_, before) ->
             change.apply(
                 before == null
-                    ? new SubjectState(env.now(), Optional.empty(), List.of())
+                    ? new VolumeOrPoolState(env.now(), Optional.empty(), List.of())
                     : before));
   }
 

@@ -9,7 +9,7 @@ import io.backstay.archive.points.DamageAssessor;
 import io.backstay.archive.points.DiffStoreRegistry;
 import io.backstay.archive.scrub.ScrubStateStore.Counts;
 import io.backstay.archive.scrub.ScrubStateStore.ScrubPass;
-import io.backstay.archive.scrub.ScrubStateStore.SubjectState;
+import io.backstay.archive.scrub.ScrubStateStore.VolumeOrPoolState;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ScrubRequest;
 import io.backstay.model.WorkResult;
@@ -93,7 +93,8 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
     this.env = archive.context().env();
     this.state = new ScrubStateStore(archive.context().directory(), env);
     this.findings = new ScrubDamageTracker(archive, state);
-    this.task = new PeriodicTask(env, "scrub", POLL_INTERVAL, this::scrubDue).longRunning();
+    this.task =
+        new PeriodicTask(env, "scrub", POLL_INTERVAL, this::scrubDue).withoutHangDetection();
   }
 
   /**
@@ -155,7 +156,7 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
     for (ArchiveVolume volume : archive.store().all())
       if (!volume.images().isEmpty()) names.add(volume.volume());
     state.retainOnly(names);
-    Map<String, SubjectState> subjects = new HashMap<>();
+    Map<String, VolumeOrPoolState> subjects = new HashMap<>();
     for (String name : names) subjects.put(name, state.findOrCreate(name));
     state.save();
     return names.stream()
@@ -165,7 +166,7 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
   }
 
   /** A last pass with a time far in the future also makes a scrub due: the clock was wrong then. */
-  private boolean isDue(SubjectState subject) {
+  private boolean isDue(VolumeOrPoolState subject) {
     Duration rest = subject.pass().isEmpty() ? INITIAL_DELAY : PASS_INTERVAL;
     return subject.isUnfinished()
         || Duration.between(subject.unreadSince(), env.now()).abs().compareTo(rest) >= 0;
@@ -332,7 +333,7 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
   }
 
   public void onHealed(String volume, StoredDiff storedDiff) {
-    findings.onHealed(volume, storedDiff.diff().gids());
+    findings.onHealed(volume, storedDiff.diff().formatGids());
   }
 
   public Optional<ScrubInfo> info(ArchiveVolume volume) {
@@ -343,10 +344,10 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
   }
 
   /** The volume's parity is among its bytes. */
-  private Instant unreadSince(SubjectState volume) {
+  private Instant unreadSince(VolumeOrPoolState volume) {
     return state
         .find(ScrubStateStore.POOL)
-        .map(SubjectState::unreadSince)
+        .map(VolumeOrPoolState::unreadSince)
         .filter(volume.unreadSince()::isAfter)
         .orElse(volume.unreadSince());
   }

@@ -11,7 +11,7 @@ import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageNoteFile;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.ImageSidecar;
-import io.backstay.archive.images.StoredImage;
+import io.backstay.archive.images.StoredImageReader;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.scrub.DamageLocation.Kind;
 import io.backstay.archive.scrub.ScrubPosition.Stage;
@@ -119,7 +119,7 @@ final class VolumeScanner {
     Optional<LedgerEntry> heal = lastHeal(archive.store().get(volume));
     Optional<ImageFiles> opened = open(image, heal);
     if (opened.isEmpty()) return;
-    try (StoredImage stored = new StoredImage(opened.get())) {
+    try (StoredImageReader stored = new StoredImageReader(opened.get())) {
       if (!ImageNoteFile.isUpToDate(archive.store().directory(volume), image)) {
         archive.diffStores().cleanUp(volume);
         scanListener.onProgress(start, Counts.REPAIRED);
@@ -218,7 +218,8 @@ final class VolumeScanner {
   }
 
   /** Reads one range, and returns the number of bytes that it stores. */
-  private long read(ImageRecord image, StoredImage stored, long offset, List<DamageLocation> damage)
+  private long read(
+      ImageRecord image, StoredImageReader stored, long offset, List<DamageLocation> damage)
       throws BackstayException, IOException, InterruptedException {
     long bytes = 0;
     Kind kind = Kind.IMAGE;
@@ -271,14 +272,14 @@ final class VolumeScanner {
         scan(
             diffs,
             storedDiff,
-            storedDiff.diff().gids().equals(from.file()) ? from.offset() : 0,
+            storedDiff.diff().formatGids().equals(from.file()) ? from.offset() : 0,
             buffer);
     }
   }
 
   private void scan(DiffStore diffs, StoredDiff storedDiff, long from, ByteBuffer buffer)
       throws BackstayException, IOException, InterruptedException {
-    String file = storedDiff.diff().gids();
+    String file = storedDiff.diff().formatGids();
     ScrubPosition start = new ScrubPosition(Stage.DIFFS, storedDiff.toGid(), file, from);
     scanListener.onProgress(start, Counts.NONE);
     throttler.throttle(FILE_COST_BYTES);

@@ -188,7 +188,7 @@ class BucketSimulationIT {
         try {
           archive.assertRestores(point);
         } catch (BucketException e) {
-          assertThat(expired).contains(e.object().orElseThrow().name());
+          assertThat(expired).contains(e.damagedObject().orElseThrow().name());
         }
       }
     }

@@ -30,7 +30,7 @@ import java.util.Optional;
 import java.util.Set;
 
 /** The real bucket code of one archive, on a {@link MemoryDisk} and with a {@link ModelVolume}. */
-final class ModelArchive implements BucketRegistry.GroupAccess {
+final class ModelArchive implements BucketRegistry.ArchiveServices {
   /** Shared, because its 85 MiB are never freed. */
   static final PieceBufferPool MEMORY = new PieceBufferPool(BufferPool::allocateAligned);
 
@@ -75,7 +75,7 @@ final class ModelArchive implements BucketRegistry.GroupAccess {
             Optional.empty(),
             false);
     restart();
-    new BucketProbe(attached.bucket()).run(lock);
+    new BucketProbe(attached.bucket()).probeAndWriteMarker(lock);
   }
 
   /** Forgets everything that is not on the disk. */
@@ -90,21 +90,21 @@ final class ModelArchive implements BucketRegistry.GroupAccess {
   }
 
   @Override
-  public Optional<String> historyId() {
+  public Optional<String> groupHistoryId() {
     return Optional.of(settings.history());
   }
 
   @Override
-  public GroupFileUploader.SourceFile kit() {
-    return new GroupFileUploader.SourceFile("digest", () -> "a kit".getBytes(UTF_8));
+  public KitAndCatalogUploader.SourceFile kit() {
+    return new KitAndCatalogUploader.SourceFile("digest", () -> "a kit".getBytes(UTF_8));
   }
 
   @Override
-  public Optional<GroupFileUploader.SourceFile> catalog() {
+  public Optional<KitAndCatalogUploader.SourceFile> catalog() {
     return Optional.empty();
   }
 
-  SeriesStore series() throws IOException {
+  SeriesMetadataStore series() throws IOException {
     return attached.findOrCreateSeries(VOLUME);
   }
 
@@ -113,17 +113,19 @@ final class ModelArchive implements BucketRegistry.GroupAccess {
   }
 
   interface StoreAction {
-    void run(SeriesObjectStore objects) throws BackstayException, IOException, InterruptedException;
+    void run(SeriesObjectMaintainer objects)
+        throws BackstayException, IOException, InterruptedException;
   }
 
   /** Opens the series, as each operation and the daily check do. */
   void withObjectStore(StoreAction storeAction)
       throws BackstayException, IOException, InterruptedException {
     ObjectLockPolicy locks = attached.beginWriting();
-    try (SeriesStore.Writer writer = series().tryOpenWriter().orElseThrow()) {
-      attached.updateGroupCopies(locks);
+    try (SeriesMetadataStore.Writer writer = series().tryOpenWriter().orElseThrow()) {
+      attached.uploadKitAndCatalog(locks);
       storeAction.run(
-          new SeriesObjectStore(writer, attached.bucket(), locks, MEMORY, TransferListener.NONE));
+          new SeriesObjectMaintainer(
+              writer, attached.bucket(), locks, MEMORY, TransferListener.NONE));
     }
   }
 
@@ -131,7 +133,7 @@ final class ModelArchive implements BucketRegistry.GroupAccess {
     withObjectStore(this::upload);
   }
 
-  void upload(SeriesObjectStore objects)
+  void upload(SeriesObjectMaintainer objects)
       throws BackstayException, IOException, InterruptedException {
     var pieces =
         new PieceUploader(

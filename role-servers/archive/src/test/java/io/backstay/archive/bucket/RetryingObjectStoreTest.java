@@ -47,19 +47,19 @@ class RetryingObjectStoreTest {
     assertThat(EncryptedBucket.listFirstVersions(retrying, EncryptedBucket.KITS)).hasSize(1);
 
     failNext(5, ErrorCode.UNREACHABLE);
-    assertThat(EncryptedBucket.download(retrying, object)).isEqualTo(CONTENT);
+    assertThat(EncryptedBucket.downloadRaw(retrying, object)).isEqualTo(CONTENT);
 
     failNext(100, ErrorCode.UNREACHABLE);
-    assertThatThrownBy(() -> EncryptedBucket.download(retrying, object)).hasMessage("a fault");
+    assertThatThrownBy(() -> EncryptedBucket.downloadRaw(retrying, object)).hasMessage("a fault");
   }
 
   @Test
   void aWrongAddressOrWrongKeysFailAtOnce() throws IOException {
     failNext(1, ErrorCode.UNREACHABLE);
-    assertThatThrownBy(() -> EncryptedBucket.download(retrying, object)).hasMessage("a fault");
+    assertThatThrownBy(() -> EncryptedBucket.downloadRaw(retrying, object)).hasMessage("a fault");
 
-    assertThat(EncryptedBucket.download(retrying, object)).isEqualTo(CONTENT);
+    assertThat(EncryptedBucket.downloadRaw(retrying, object)).isEqualTo(CONTENT);
     failNext(1, ErrorCode.NOT_AUTHORISED);
-    assertThatThrownBy(() -> EncryptedBucket.download(retrying, object)).hasMessage("a fault");
+    assertThatThrownBy(() -> EncryptedBucket.downloadRaw(retrying, object)).hasMessage("a fault");
   }
 }

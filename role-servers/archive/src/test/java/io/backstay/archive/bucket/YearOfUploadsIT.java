@@ -7,7 +7,7 @@ import io.backstay.bucket.BucketKey;
 import io.backstay.bucket.MemoryObjectStore;
 import io.backstay.bucket.PieceUploader;
 import io.backstay.bucket.StoredPoint;
-import io.backstay.model.RemovalDecision;
+import io.backstay.model.PointRemovalDecision;
 import io.backstay.model.RetentionPolicy;
 import java.time.Duration;
 import java.time.ZoneOffset;
@@ -75,11 +75,11 @@ class YearOfUploadsIT {
         objects.applyRetention(time.now());
       });
       Set<Long> kept = new HashSet<>();
-      for (RemovalDecision decision :
+      for (PointRemovalDecision decision :
           RetentionEvaluator.decide(policy, volume.pointsFrom(0), _ -> false))
         if (decision.isRetained()) kept.add(decision.gid());
       volume.remove(point -> !kept.contains(point.gid()));
-      SeriesStore.Summary summary = archive.series().summary();
+      SeriesMetadataStore.Summary summary = archive.series().summary();
       stored.accept(
           (summary.neededBytes() + summary.expiredBytes()) / (double) (BLOCKS * BLOCK_BYTES));
     }

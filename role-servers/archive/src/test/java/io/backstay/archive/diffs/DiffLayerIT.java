@@ -158,9 +158,9 @@ class DiffLayerIT {
     DiffGenerator history = new DiffGenerator(new Random(5), SECTORS, 1, 0);
     history.write(5000, 7, io.backstay.wdiff.DiffRecord.Kind.DISCARD);
     try (DiffLayer layer = layer(store(List.of(history.cut())))) {
-      assertThat(layer.nextCovered(0)).contains(5000L * 512);
-      assertThat(layer.nextCovered(5006L * 512 + 1)).contains(5006L * 512 + 1);
-      assertThat(layer.nextCovered(5007L * 512)).isEqualTo(Optional.empty());
+      assertThat(layer.nextCoveredOffset(0)).contains(5000L * 512);
+      assertThat(layer.nextCoveredOffset(5006L * 512 + 1)).contains(5006L * 512 + 1);
+      assertThat(layer.nextCoveredOffset(5007L * 512)).isEqualTo(Optional.empty());
       assertThat(layer.overlay(0, MIB).isEmpty()).isTrue();
     }
   }
@@ -168,7 +168,7 @@ class DiffLayerIT {
   @Test
   void aLayerWithoutDiffsHoldsNothing() throws IOException {
     try (DiffLayer layer = layer(List.of())) {
-      assertThat(layer.nextCovered(0)).isEmpty();
+      assertThat(layer.nextCoveredOffset(0)).isEmpty();
       assertThat(layer.overlay(0, MIB).isEmpty()).isTrue();
     }
   }

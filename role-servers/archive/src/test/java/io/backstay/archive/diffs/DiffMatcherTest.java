@@ -131,8 +131,8 @@ class DiffMatcherTest extends DiffStoreFixture {
   @Test
   void aCutCannotBeNewerThanTheCutsAfterIt() throws IOException {
     add(store, 8, 9);
-    assertThat(store.matcher().isContradicted(cut(6), List.of())).isFalse();
-    assertThat(store.matcher().isContradicted(later(5, 6).endCut(), List.of())).isTrue();
+    assertThat(store.matcher().isLogDiverged(cut(6), List.of())).isFalse();
+    assertThat(store.matcher().isLogDiverged(later(5, 6).endCut(), List.of())).isTrue();
   }
 
   @Test
@@ -192,18 +192,18 @@ class DiffMatcherTest extends DiffStoreFixture {
   @Test
   void aCutMadeByARolledBackStorageIsContradicted() throws IOException {
     Cut again = later(5, 6).endCut();
-    assertThat(store.matcher().isContradicted(again, List.of())).isFalse();
-    assertThat(store.matcher().isContradicted(again, List.of(cut(6)))).isTrue();
-    assertThat(store.matcher().isContradicted(again, List.of(cut(9))))
+    assertThat(store.matcher().isLogDiverged(again, List.of())).isFalse();
+    assertThat(store.matcher().isLogDiverged(again, List.of(cut(6)))).isTrue();
+    assertThat(store.matcher().isLogDiverged(again, List.of(cut(9))))
         .as("of an older image")
         .isTrue();
     assertThat(
             store.matcher().match(sidecar(again, List.of(cut(7)), content(6, 7)), List.of(cut(6))))
         .isInstanceOf(DiffPresence.Conflict.class);
     add(store, 5, 6);
-    assertThat(store.matcher().isContradicted(cut(6), List.of(cut(6)))).isFalse();
-    assertThat(store.matcher().isContradicted(again, List.of())).isTrue();
+    assertThat(store.matcher().isLogDiverged(cut(6), List.of(cut(6)))).isFalse();
+    assertThat(store.matcher().isLogDiverged(again, List.of())).isTrue();
     store.deleteUpTo(6, "image |6|");
-    assertThat(store.matcher().isContradicted(again, List.of())).isTrue();
+    assertThat(store.matcher().isLogDiverged(again, List.of())).isTrue();
   }
 }

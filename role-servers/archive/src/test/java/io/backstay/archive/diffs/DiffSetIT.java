@@ -27,11 +27,11 @@ class DiffSetIT {
   private final Map<String, StoredDiff> model = new TreeMap<>();
 
   private void add(StoredDiff diff) {
-    if (model.putIfAbsent(diff.diff().gids(), diff) == null) set.add(List.of(diff));
+    if (model.putIfAbsent(diff.diff().formatGids(), diff) == null) set.add(List.of(diff));
   }
 
   private void remove(List<StoredDiff> diffs) {
-    diffs.forEach(diff -> model.remove(diff.diff().gids()));
+    diffs.forEach(diff -> model.remove(diff.diff().formatGids()));
     set.replace(diffs, List.of());
   }
 

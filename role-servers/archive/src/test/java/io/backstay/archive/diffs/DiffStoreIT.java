@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 /** Rule X3: how a volume's diffs are stored. Rule X2: how an offered diff is recognised. */
 class DiffStoreIT extends DiffStoreFixture {
   private static List<String> gids(DiffStore store) {
-    return store.all().stream().map(stored -> stored.diff().gids()).toList();
+    return store.all().stream().map(stored -> stored.diff().formatGids()).toList();
   }
 
   @Test
@@ -96,7 +96,8 @@ class DiffStoreIT extends DiffStoreFixture {
     crashAt(disk, operations, crashAt, power, seed);
     try {
       DiffStore store = DiffStore.open(disk.directory(VOLUME));
-      for (long gid : new long[] {5, 7, 6}) notified.add(add(store, gid, gid + 1).diff().gids());
+      for (long gid : new long[] {5, 7, 6})
+        notified.add(add(store, gid, gid + 1).diff().formatGids());
     } catch (ProcessDiedError expected) {
       // the intended crash
     }

@@ -50,7 +50,7 @@ class LongHistoryIT {
   }
 
   private static void buildIndexes(DiffStore store) throws IOException {
-    while (store.buildIndex(chain(store, AGED.lastGid()))) {}
+    while (store.buildNextMissingIndex(chain(store, AGED.lastGid()))) {}
   }
 
   private static DiffList chain(DiffStore store, long gid) {

@@ -41,7 +41,7 @@ class ChangeMapTest {
   @Test
   void theMapKnowsWhichBlocksChangedAndWhereUnchangedOnesBegin() throws IOException {
     Random random = new Random(1);
-    assertThat(ChangeMap.pagesOf((long) BLOCKS * ChangeMap.BLOCK_BYTES - 512)).isEqualTo(3);
+    assertThat(ChangeMap.pageCount((long) BLOCKS * ChangeMap.BLOCK_BYTES - 512)).isEqualTo(3);
     for (int i = 0; i < 400; i++) {
       int from = random.nextInt(BLOCKS);
       change(from, Math.min(BLOCKS, from + 1 + random.nextInt(i % 40 == 0 ? 40_000 : 70)));

@@ -11,7 +11,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.nbd.BlockingExportClient;
 import io.backstay.nbd.ContentId;
 import io.backstay.nbd.Export;
-import io.backstay.nbd.ExportEndpoint;
+import io.backstay.nbd.ExportPublisher;
 import io.backstay.nbd.MemoryEndpoint;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
@@ -49,7 +49,7 @@ class PointExportRegistryTest {
     start(endpoint);
   }
 
-  private void start(ExportEndpoint at) throws IOException {
+  private void start(ExportPublisher at) throws IOException {
     CrashLoopBreaker crashes = new CrashLoopBreaker(disk.directory("/state"), Env.system());
     crashes.load();
     exports =
@@ -265,7 +265,7 @@ class PointExportRegistryTest {
   @Test
   void anExportThatFailsToOpenLeavesNothingBehind() throws Exception {
     start(
-        new ExportEndpoint() {
+        new ExportPublisher() {
           @Override
           public String open(Export export, Optional<ContentId> contentId) throws IOException {
             throw new IOException("no such door");
@@ -275,7 +275,7 @@ class PointExportRegistryTest {
           public void close(String volume) {}
 
           @Override
-          public List<String> clients(String volume) {
+          public List<String> clientDescriptions(String volume) {
             return List.of();
           }
         });

@@ -11,7 +11,7 @@ import io.backstay.device.LinuxSharedMemoryStore;
 import io.backstay.fake.Prerequisites;
 import io.backstay.nbd.ContentId;
 import io.backstay.nbd.Export;
-import io.backstay.nbd.ExportEndpoint;
+import io.backstay.nbd.ExportPublisher;
 import io.backstay.nbd.NbdLimits;
 import io.backstay.nbd.NbdListener;
 import io.backstay.nbd.NbdServer;
@@ -138,7 +138,7 @@ class RealClientsOfExportsIT {
     }
   }
 
-  private final class Endpoint implements ExportEndpoint {
+  private final class Endpoint implements ExportPublisher {
     final NbdServer server =
         new NbdServer(Env.system(), NbdLimits.DEFAULT, new SimpleMeterRegistry());
     private final Map<String, NbdListener> listeners = new ConcurrentHashMap<>();
@@ -152,8 +152,8 @@ class RealClientsOfExportsIT {
     }
 
     @Override
-    public List<String> clients(String volume) {
-      return server.clients(volume);
+    public List<String> clientDescriptions(String volume) {
+      return server.clientDescriptions(volume);
     }
 
     @Override

@@ -26,7 +26,7 @@ class PointMountCacheTest {
     open.add(gid);
     return new PointMountCache.MountedPoint() {
       @Override
-      public FileSystemProvider.Disk disk() {
+      public FileSystemProvider.GuestDisk disk() {
         throw new UnsupportedOperationException();
       }
 

@@ -15,11 +15,11 @@ class MissingProgramsIT {
   void theProgramsForSingleFilesAreNamedUntilTheyAreInstalled(@TempDir Path bin)
       throws IOException {
     ProgramRunner programRunner = new ProgramRunner(bin.toString());
-    assertThat(GuestFileSystems.unavailableReason(programRunner).orElseThrow())
+    assertThat(GuestFileSystemProvider.unavailableReason(programRunner).orElseThrow())
         .contains("without nbdfuse", "apt install nbdfuse nbdkit fuse3");
 
     for (String name : List.of("nbdfuse", "nbdkit", "fusermount3", "setpriv"))
       Files.createSymbolicLink(bin.resolve(name), Path.of("/bin/sh"));
-    assertThat(GuestFileSystems.unavailableReason(programRunner)).isEmpty();
+    assertThat(GuestFileSystemProvider.unavailableReason(programRunner)).isEmpty();
   }
 }

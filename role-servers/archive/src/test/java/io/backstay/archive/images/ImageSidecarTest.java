@@ -75,7 +75,7 @@ class ImageSidecarTest {
     }
   }
 
-  private ImageSidecar.Entry entry(long range) throws IOException {
+  private ImageSidecar.RangeChecksums entry(long range) throws IOException {
     try (ImageSidecar sidecar = ImageSidecar.open(files(false), IMAGE_BYTES, IMAGE_BYTES)) {
       return new SidecarReader(sidecar, 3).get(range);
     }

@@ -86,11 +86,11 @@ class SidecarCrashTest {
   }
 
   private static long checksum(MemoryDisk disk, long range) throws IOException {
-    try (StoredImage image =
-        new StoredImage(ImageFiles.open(disk.directory("/volume"), 0, BYTES))) {
+    try (StoredImageReader image =
+        new StoredImageReader(ImageFiles.open(disk.directory("/volume"), 0, BYTES))) {
       return image
           .storedChecksums(range * ImageChunk.RANGE_BYTES)
-          .map(entry -> entry.checksums()[0])
+          .map(rangeChecksums -> rangeChecksums.checksums()[0])
           .orElse(0);
     }
   }

@@ -398,7 +398,9 @@ final class HistoryFixture {
 
   byte[] read(PointImage image) throws IOException {
     byte[] content = new byte[(int) image.sizeBytes()];
-    for (long at = image.nextData(0); at < content.length; at = image.nextData(at + MIB)) {
+    for (long at = image.nextDataOffset(0);
+        at < content.length;
+        at = image.nextDataOffset(at + MIB)) {
       try {
         if (image.read(at, context.bufferPool().acquire())
             instanceof ImageRange.Chunk(Message.ImageChunk chunk, var payload)) {

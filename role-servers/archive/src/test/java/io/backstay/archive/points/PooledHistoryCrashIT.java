@@ -133,7 +133,7 @@ class PooledHistoryCrashIT {
 
     /** Returns the number of changes to the disks before the crash. */
     long live(List<Long> left) throws Exception {
-      List<String> paths = new ArrayList<>(pool.settings.paths());
+      List<String> paths = new ArrayList<>(pool.definition.paths());
       Collections.shuffle(paths, random);
       List<MemoryDisk> disks = paths.stream().map(pool.mounts::disk).toList();
       if (crashAt != NEVER && random.nextBoolean()) pool.mounts.unplug(paths.getFirst());
@@ -191,7 +191,7 @@ class PooledHistoryCrashIT {
     }
 
     private SurvivingDisks remains(long change) {
-      List<String> paths = new ArrayList<>(pool.settings.paths());
+      List<String> paths = new ArrayList<>(pool.definition.paths());
       Collections.shuffle(paths, random);
       Map<String, MemoryDisk> disks = new TreeMap<>();
       for (String path : paths.subList(0, 4))

@@ -156,7 +156,7 @@ class TimelineBuilderTest {
     assertThat(sum.marks())
         .hasSize(Timeline.LISTED_MAX)
         .startsWith(new Marker(Marker.Kind.LABEL, 1, NOW, "l1"));
-    assertThat(sum.hasOmitted()).isTrue();
+    assertThat(sum.hasOmittedMarkers()).isTrue();
   }
 
   @Test

@@ -3,7 +3,7 @@ package io.backstay.archive.retention;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Point;
-import io.backstay.model.RemovalDecision;
+import io.backstay.model.PointRemovalDecision;
 import io.backstay.model.RetentionPolicy;
 import java.time.Duration;
 import java.time.Instant;
@@ -43,15 +43,15 @@ class RetentionEvaluatorTest {
     return new RetentionPolicy(last, Duration.ZERO, hourly, daily, 0, 0, yearly, BERLIN);
   }
 
-  private static List<RemovalDecision> decide(
+  private static List<PointRemovalDecision> decide(
       RetentionPolicy policy, List<Point> points, LongPredicate held) {
     return points.stream().map(new RetentionEvaluator(policy, points, held)::decide).toList();
   }
 
   private static List<Long> retainedGids(RetentionPolicy policy, List<Point> points) {
     return decide(policy, points, _ -> false).stream()
-        .filter(RemovalDecision::isRetained)
-        .map(RemovalDecision::gid)
+        .filter(PointRemovalDecision::isRetained)
+        .map(PointRemovalDecision::gid)
         .toList();
   }
 
@@ -79,10 +79,10 @@ class RetentionEvaluatorTest {
     List<Point> points = new ArrayList<>();
     for (int i = 0; i < 8; i++)
       points.add(point(i, before.plus(Duration.ofMinutes(20L * i)), Optional.empty()));
-    List<RemovalDecision> dispositions = decide(policy(0, 9, 0, 0), points, _ -> false);
+    List<PointRemovalDecision> dispositions = decide(policy(0, 9, 0, 0), points, _ -> false);
     assertThat(dispositions)
         .filteredOn(disposition -> disposition.reasons().contains("the newest point of its hour"))
-        .extracting(RemovalDecision::gid)
+        .extracting(PointRemovalDecision::gid)
         .containsExactly(2L, 5L, 7L);
   }
 
@@ -97,7 +97,7 @@ class RetentionEvaluatorTest {
   void labelledAndHeldPointsAreRetained() {
     List<Point> points = new ArrayList<>(every(Duration.ofDays(1), 30));
     points.set(3, point(3, points.get(3).time(), Optional.of("before-upgrade")));
-    List<RemovalDecision> dispositions = decide(policy(1, 0, 0, 0), points, gid -> gid == 5);
+    List<PointRemovalDecision> dispositions = decide(policy(1, 0, 0, 0), points, gid -> gid == 5);
     assertThat(dispositions.get(3).reasons()).containsExactly("snapshot 'before-upgrade'");
     assertThat(dispositions.get(5).reasons()).containsExactly("held");
     assertThat(dispositions.get(4).isRetained()).isFalse();
@@ -111,7 +111,7 @@ class RetentionEvaluatorTest {
     List<Long> daily =
         decide(policy(0, 0, 3, 0), points, _ -> false).stream()
             .filter(disposition -> disposition.reasons().contains("the newest point of its day"))
-            .map(RemovalDecision::gid)
+            .map(PointRemovalDecision::gid)
             .toList();
     assertThat(RetentionEvaluator.lockedPoints(policy(0, 0, 3, 0), points))
         .extracting(Point::gid)

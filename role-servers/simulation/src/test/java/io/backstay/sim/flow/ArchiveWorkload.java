@@ -4,7 +4,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
-import io.backstay.model.RemovalSummary;
+import io.backstay.model.PointRemovalPreview;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.WorkResult;
 import io.backstay.sim.FaultScheduler;
@@ -129,7 +129,7 @@ final class ArchiveWorkload {
 
   private void requireRetained(FlowVolumeModel volume, String archive) throws InterruptedException {
     done(setRetention(volume, archive, anyPolicy()), WorkResult.RetentionSet.class);
-    RemovalSummary plan =
+    PointRemovalPreview plan =
         done(
             operators.awaitEnd(
                 operators.start(
@@ -137,12 +137,12 @@ final class ArchiveWorkload {
                     volume,
                     OperationKind.VERIFY,
                     scripts.planRetention(volume.name(), archive))),
-            RemovalSummary.class);
+            PointRemovalPreview.class);
     // Points that arrived after the plan was made are not in its rows.
     List<Long> before = gids(volume, archive);
     Set<Long> staying =
         plan.rows().stream()
-            .filter(RemovalSummary.Row::isRetained)
+            .filter(PointRemovalPreview.Row::isRetained)
             .flatMap(row -> before.stream().filter(row::covers))
             .collect(Collectors.toSet());
     StoredRun run = retain(volume, archive);

@@ -206,7 +206,7 @@ final class DurabilityChecker {
     for (String name : names) {
       Optional<Diff> diff = diffs.computeIfAbsent(name, Diff::parse);
       if (diff.isEmpty()) continue;
-      String sidecar = sidecars.get(diff.get().gids());
+      String sidecar = sidecars.get(diff.get().formatGids());
       if (sidecar == null)
         throw new InvariantViolation("6", "%s at %s has no sidecar".formatted(name, server.name()));
       compare(volume, server, folder, sidecar);

@@ -5,8 +5,8 @@ import io.backstay.sim.InvariantViolation;
 import io.backstay.sim.log.MomentResolver;
 import io.backstay.sim.log.VolumeHistory;
 import io.backstay.sim.log.VolumeHistory.MomentRange;
-import io.backstay.storage.log.LogHistory;
-import io.backstay.storage.log.LogPosition;
+import io.backstay.storage.log.LogSessionStatus;
+import io.backstay.storage.log.LogWatermarks;
 import io.backstay.storage.log.LoggedVolume;
 import java.time.Instant;
 import java.util.Arrays;
@@ -121,9 +121,9 @@ final class GidHistory {
   /** Checks the volume's own reports, on a thread of its process. */
   void check(LoggedVolume served) {
     int mine = ++checks;
-    LogPosition before = served.position();
-    LogHistory now = served.history();
-    LogPosition after = served.position();
+    LogWatermarks before = served.position();
+    LogSessionStatus now = served.sessionStatus();
+    LogWatermarks after = served.position();
     // A later check has started meanwhile.
     if (mine != checks) return;
     int number = now.session().number();
@@ -141,7 +141,7 @@ final class GidHistory {
     else if (!ended.containsKey(number)) released.merge(number, before.oldest(), Math::max);
   }
 
-  private void recordDiscardedLog(int number, LogHistory.DiscardedLog mark) {
+  private void recordDiscardedLog(int number, LogSessionStatus.DiscardedLog mark) {
     if (!ended.containsKey(number)) overflows++;
     ended.put(number, new DiscardedSession(OptionalLong.of(mark.sentUpTo())));
   }

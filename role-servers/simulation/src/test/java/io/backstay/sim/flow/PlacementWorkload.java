@@ -130,7 +130,7 @@ final class PlacementWorkload {
             && change(
                 "take-over",
                 volume,
-                now -> now.storage().equals(to) ? now : now.withTarget(to),
+                now -> now.storage().equals(to) ? now : now.withTargetStorage(to),
                 now -> List.of(now.primary(), to));
     // There is no gap, unless the old target has started a newer log meanwhile.
     if (switched) operators.hashBackup(volume, to, volume.record().primary());
@@ -228,7 +228,7 @@ final class PlacementWorkload {
         && change(
             "synchronize",
             volume,
-            now -> now.archives().contains(to) ? now : now.withArchive(to),
+            now -> now.archives().contains(to) ? now : now.withAddedArchive(to),
             now -> List.of(now.primary(), now.storage()))
         && isProven(volume, List.of(from))
         && isDone(operators.archiveWorkload().replicate(volume, from, to, 0));
@@ -263,7 +263,7 @@ final class PlacementWorkload {
         "leave",
         volume,
         now ->
-            now.primary().equals(server) || !now.dependsOn(server)
+            now.primary().equals(server) || !now.dependsOnServer(server)
                 ? now
                 : now.withoutServer(server),
         now -> List.of(now.storage(), now.primary()));
@@ -297,7 +297,7 @@ final class PlacementWorkload {
     if (!proxies.remove(proxy) || proxies.isEmpty()) return record;
     List<String> former = new ArrayList<>(now.allProxies());
     former.removeAll(proxies);
-    return record.withSettings(
+    return record.withLogSettings(
         record.log().orElseThrow(),
         new ShippingSettings(
             proxies, now.releaseOn(), now.compression(), now.bytesPerSecondMax(), 0L, former));

@@ -47,7 +47,7 @@ final class SettingsMutator {
       WriteLogConfig log = now.log().orElseThrow();
       List<String> former = former(now.shipping().orElseThrow(), proxies);
       VolumeRecord next =
-          now.withSettings(
+          now.withLogSettings(
               log.withOptions(log.onFull(), cutSeconds),
               new ShippingSettings(proxies, releasePolicy, compression, rate, 0L, former));
       // From now on, the log also goes to that archive, even if it is missing data (rule R6).

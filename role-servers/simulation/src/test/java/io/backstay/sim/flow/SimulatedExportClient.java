@@ -103,7 +103,7 @@ final class SimulatedExportClient {
   // ---- requests and answers
 
   private interface Call {
-    int call(Export.Callback callback);
+    int call(Export.ReplyCallback callback);
   }
 
   private void ask(String what, Call request, Runnable done) {

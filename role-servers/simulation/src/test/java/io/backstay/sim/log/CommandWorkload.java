@@ -6,7 +6,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.LogSession;
 import io.backstay.platform.Env;
 import io.backstay.sim.InvariantViolation;
-import io.backstay.storage.log.LogHistory;
+import io.backstay.storage.log.LogSessionStatus;
 import io.backstay.storage.log.LoggedVolume;
 import io.backstay.wlog.SessionUuid;
 import java.io.IOException;
@@ -52,7 +52,7 @@ final class CommandWorkload {
       for (int i = 0; i < many && !stopping; i++) {
         env.sleep(Duration.ofNanos(random.nextLong(1L << random.nextInt(20, 35)) + 1));
         if (stopping) return;
-        boolean local = volume.history().session().isLocal();
+        boolean local = volume.sessionStatus().session().isLocal();
         int choice = random.nextInt(100);
         if (choice < (local ? 40 : 6)) openSession();
         else if (choice < 42) requestCut(choice % 3 > 0);
@@ -82,7 +82,7 @@ final class CommandWorkload {
             ? Optional.of("label " + random.nextInt(1000))
             : Optional.empty();
     long floor = world.history().acknowledgedMoment();
-    boolean unprotected = !volume.history().isProtected();
+    boolean unprotected = !volume.sessionStatus().isRetainingLog();
     int seen = switches;
     inFlight++;
     try {
@@ -94,7 +94,7 @@ final class CommandWorkload {
       world.trace("refused: " + e.getMessage());
       boolean expected =
           e.error().code() == ErrorCode.NOT_PROTECTED
-              && (unprotected || seen != switches || !volume.history().isProtected());
+              && (unprotected || seen != switches || !volume.sessionStatus().isRetainingLog());
       if (!expected && !stopping) throw new InvariantViolation("M2", "a cut was refused: " + e);
     } catch (IOException e) {
       requireReason(e);
@@ -112,7 +112,7 @@ final class CommandWorkload {
   }
 
   private void openSession() throws InterruptedException {
-    int number = volume.history().session().number() + 1 + random.nextInt(2);
+    int number = volume.sessionStatus().session().number() + 1 + random.nextInt(2);
     long gid = cuts.greatestGid() + 1 + random.nextInt(3);
     SessionUuid uuid = new SessionUuid(random.nextLong(), random.nextLong());
     world.trace("session %d is to begin with gid %d".formatted(number, gid));
@@ -122,8 +122,8 @@ final class CommandWorkload {
 
   private void reset() throws InterruptedException {
     world.trace("a reset");
-    cuts.onResetRequested(volume.history().session().number() + 1);
-    change(volume::reset);
+    cuts.onResetRequested(volume.sessionStatus().session().number() + 1);
+    change(volume::resetToLocalSession);
   }
 
   private void change(SessionChange call) throws InterruptedException {
@@ -132,9 +132,9 @@ final class CommandWorkload {
       LogSession begun = call.call();
       world.trace("it is " + begun);
       cuts.check(volume);
-      if (!stopping && !volume.history().session().equals(begun))
+      if (!stopping && !volume.sessionStatus().session().equals(begun))
         throw new InvariantViolation(
-            "M2", "%s began, there is %s".formatted(begun, volume.history()));
+            "M2", "%s began, there is %s".formatted(begun, volume.sessionStatus()));
     } catch (BackstayException e) {
       // A cut that was not reported yet may have this gid.
       world.trace("refused: " + e.getMessage());
@@ -148,7 +148,7 @@ final class CommandWorkload {
 
   /** Opens the same session again: nothing changes. */
   private void openAgain() throws InterruptedException {
-    LogHistory now = volume.history();
+    LogSessionStatus now = volume.sessionStatus();
     LogSession here = now.session();
     if (here.isLocal()) return;
     world.trace("the same session again");
@@ -166,7 +166,7 @@ final class CommandWorkload {
 
   /** Uses an older number or an issued gid, which must be refused. */
   private void openTooLate() throws InterruptedException {
-    int here = volume.history().session().number();
+    int here = volume.sessionStatus().session().number();
     long gid = cuts.greatestGid();
     boolean old = random.nextBoolean();
     if (gid < 0) return;

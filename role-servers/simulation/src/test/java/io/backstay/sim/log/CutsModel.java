@@ -4,8 +4,8 @@ import io.backstay.model.Cut;
 import io.backstay.model.LogFullPolicy;
 import io.backstay.model.LogSession;
 import io.backstay.sim.InvariantViolation;
-import io.backstay.storage.log.LogHistory;
-import io.backstay.storage.log.LogPosition;
+import io.backstay.storage.log.LogSessionStatus;
+import io.backstay.storage.log.LogWatermarks;
 import io.backstay.storage.log.LoggedVolume;
 import io.backstay.wlog.SessionUuid;
 import java.util.ArrayList;
@@ -126,9 +126,9 @@ final class CutsModel {
   /** Checks the volume's own reports, at any time. */
   void check(LoggedVolume volume) {
     int mine = ++checks;
-    LogPosition before = volume.position();
-    LogHistory now = volume.history();
-    LogPosition after = volume.position();
+    LogWatermarks before = volume.position();
+    LogSessionStatus now = volume.sessionStatus();
+    LogWatermarks after = volume.position();
     // A later check has started meanwhile.
     if (mine != checks) return;
     take(now.session());
@@ -183,7 +183,7 @@ final class CutsModel {
     greatestLsid = Math.max(greatestLsid, cut.lsid());
   }
 
-  private void requireOrder(LogHistory now) {
+  private void requireOrder(LogSessionStatus now) {
     Cut last = null;
     for (Cut cut : now.cuts()) {
       if (cut.session() != now.session().number())
@@ -192,7 +192,7 @@ final class CutsModel {
           && (cut.lsid() < last.lsid() || cut.toSteadyTime().isBefore(last.toSteadyTime())))
         throw new InvariantViolation("M4", "%s after %s".formatted(cut, last));
       boolean next = last == null || cut.gid() == last.gid() + 1;
-      if (!next && now.isProtected())
+      if (!next && now.isRetainingLog())
         throw new InvariantViolation("M1", "%s after %s".formatted(cut, last));
       if (next && last != null && cut.lsid() - last.lsid() > worldConfig.blocksBetweenCuts())
         throw new InvariantViolation("M1", "too much log between %s and %s".formatted(last, cut));
@@ -201,13 +201,13 @@ final class CutsModel {
   }
 
   /** All known cuts must exist, except those that are no longer needed. */
-  private void requireAll(LogHistory now) {
+  private void requireAll(LogSessionStatus now) {
     LogSession here = now.session();
     for (KnownCut known : cuts.values()) {
       Cut cut = known.cut;
       if (cut.session() != here.number() || now.cuts().contains(cut)) continue;
       boolean isNewest = cut.gid() == greatestGid;
-      boolean needed = now.isProtected() ? cut.lsid() >= released : cut.explicit();
+      boolean needed = now.isRetainingLog() ? cut.lsid() >= released : cut.explicit();
       if (isNewest || needed && cut.lsid() >= released)
         throw new InvariantViolation("6", "%s is lost; there are %s".formatted(cut, now));
     }
@@ -215,7 +215,7 @@ final class CutsModel {
       throw new InvariantViolation("M2", "%s has no cut".formatted(here));
   }
 
-  private void requireLog(LogHistory now, LogPosition at) {
+  private void requireLog(LogSessionStatus now, LogWatermarks at) {
     if (now.session().isLocal()) return;
     if (now.discarded().isPresent()) {
       if (worldConfig.onFull() == LogFullPolicy.BLOCK)
@@ -239,8 +239,8 @@ final class CutsModel {
 
   /** After a start, no size-triggered cut may be missing (rule M1). */
   void requireSizeCuts(LoggedVolume volume) {
-    LogHistory now = volume.history();
-    if (!now.isProtected()) return;
+    LogSessionStatus now = volume.sessionStatus();
+    if (!now.isRetainingLog()) return;
     long since = volume.position().durable() - now.cuts().getLast().lsid();
     if (since >= worldConfig.cutBytes() / 4096)
       throw new InvariantViolation(

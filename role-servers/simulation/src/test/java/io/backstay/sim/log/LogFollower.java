@@ -6,8 +6,8 @@ import io.backstay.platform.Env;
 import io.backstay.sim.InvariantViolation;
 import io.backstay.sim.SimulatedEnv;
 import io.backstay.storage.log.LogDiscardedException;
-import io.backstay.storage.log.LogHistory;
 import io.backstay.storage.log.LogRangeReader;
+import io.backstay.storage.log.LogSessionStatus;
 import io.backstay.storage.log.LoggedVolume;
 import java.io.IOException;
 import java.time.Duration;
@@ -86,9 +86,9 @@ final class LogFollower {
     boolean catchUp() {
       busy = true;
       cuts.check(volume);
-      LogHistory now = volume.history();
+      LogSessionStatus now = volume.sessionStatus();
       try {
-        if (!now.isProtected()) return false;
+        if (!now.isRetainingLog()) return false;
         if (followed.isEmpty() || followed.get().session.number() != now.session().number())
           followed = Optional.of(beginOf(now));
         List<Cut> ahead = ahead(now);
@@ -106,7 +106,7 @@ final class LogFollower {
       }
     }
 
-    private FollowPosition beginOf(LogHistory now) {
+    private FollowPosition beginOf(LogSessionStatus now) {
       Cut first = now.cuts().getFirst();
       if (first.gid() != now.session().firstGid().orElseThrow())
         throw new InvariantViolation(
@@ -118,7 +118,7 @@ final class LogFollower {
           new LogReplayModel(world.history(), cuts.floorOf(first), cuts.ceilingOf(first)));
     }
 
-    private List<Cut> ahead(LogHistory now) {
+    private List<Cut> ahead(LogSessionStatus now) {
       long gid = followed.orElseThrow().cut.gid();
       return now.cuts().stream().filter(cut -> cut.gid() > gid).toList();
     }
@@ -146,8 +146,8 @@ final class LogFollower {
       return extract.orElseThrow();
     }
 
-    private void requireReason(LogHistory before, LogDiscardedException found) {
-      LogHistory now = volume.history();
+    private void requireReason(LogSessionStatus before, LogDiscardedException found) {
+      LogSessionStatus now = volume.sessionStatus();
       boolean other = now.session().number() != before.session().number();
       if (!other && now.discarded().isEmpty())
         throw new InvariantViolation(

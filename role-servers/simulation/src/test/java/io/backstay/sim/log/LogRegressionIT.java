@@ -137,7 +137,7 @@ class LogRegressionIT {
               volume.openSession(2, new SessionUuid(2, 2), 1);
             } catch (BackstayException e) {
               assertThat(e.error().code()).isEqualTo(ErrorCode.VERSION_CONFLICT);
-              assertThat(volume.history().cuts()).hasSize(2);
+              assertThat(volume.sessionStatus().cuts()).hasSize(2);
             }
             assertThat(volume.snapshot(Optional.empty(), Optional.empty()).gid()).isEqualTo(2);
             volume.stop();
@@ -190,10 +190,10 @@ class LogRegressionIT {
             }
             assertThatThrownBy(() -> volume.snapshot(Optional.empty(), Optional.empty()))
                 .isInstanceOf(IOException.class);
-            assertThat(volume.history().isProtected()).isTrue();
+            assertThat(volume.sessionStatus().isRetainingLog()).isTrue();
             disk.clearFaults();
             env.sleep(Duration.ofSeconds(5));
-            assertThat(volume.history().discarded()).isPresent();
+            assertThat(volume.sessionStatus().discarded()).isPresent();
             assertThat(answers).doesNotContain(Errno.EIO, Errno.ESHUTDOWN);
             volume.stop();
           });

@@ -338,7 +338,7 @@ public final class LogWorld implements SimulatedNbdClients.Context {
     cuts.check(volume);
     cuts.requireSizeCuts(volume);
     if (faultInjector.isSuppressed() || random.nextInt(4) == 0) {
-      if (volume.history().isProtected()) commands.requestCut(random.nextBoolean());
+      if (volume.sessionStatus().isRetainingLog()) commands.requestCut(random.nextBoolean());
       reading.catchUp();
     }
   }

@@ -6,7 +6,7 @@ import io.backstay.platform.Env;
 import io.backstay.platform.WakeSignal;
 import io.backstay.sim.InvariantViolation;
 import io.backstay.storage.log.LogDiscardedException;
-import io.backstay.storage.log.LogPosition;
+import io.backstay.storage.log.LogWatermarks;
 import io.backstay.storage.log.LoggedVolume;
 import io.backstay.wlog.LogRecord;
 import java.io.IOException;
@@ -162,7 +162,7 @@ public final class SimulatedNbdClients {
   }
 
   private interface Call {
-    int call(Export.Callback callback);
+    int call(Export.ReplyCallback callback);
   }
 
   private void call(String what, Call request, Completion completion) {
@@ -171,7 +171,7 @@ public final class SimulatedNbdClients {
     inFlight++;
     from.inFlight++;
     boolean[] over = new boolean[1];
-    Export.Callback later =
+    Export.ReplyCallback later =
         error -> {
           if (over[0]) throw new InvariantViolation("5", what + " was answered twice");
           over[0] = true;
@@ -344,13 +344,13 @@ public final class SimulatedNbdClients {
 
   /** Reads all retained log while it is still being written. */
   private void readLog() {
-    LogPosition at = volume.position();
+    LogWatermarks at = volume.position();
     if (at.oldest() == at.durable()) return;
     world.trace("the log is read from %d to %d".formatted(at.oldest(), at.durable()));
     env.fork("read-log", () -> readLog(at));
   }
 
-  private void readLog(LogPosition at) {
+  private void readLog(LogWatermarks at) {
     long[] moment = new long[1];
     try {
       volume

@@ -103,7 +103,7 @@ final class Checkpointer implements Runnable {
   private void moveTo(long written) throws IOException {
     SuperSector before = log.superSector();
     if (written != before.writtenLsid()) flushData();
-    int needed = LogRing.packBlocksMax(tail.memory().blocks()) + 1;
+    int needed = LogRingAllocator.packBlocksMax(tail.memory().blocks()) + 1;
     long oldest = retention.computeOldest(before.oldestLsid(), written, tail.position(), needed);
     if (written != before.writtenLsid() || oldest != before.oldestLsid())
       store(before.withLsids(oldest, written));
@@ -118,7 +118,7 @@ final class Checkpointer implements Runnable {
   /** The super sector must be durable before any block below {@code oldest} is reused. */
   private void store(SuperSector sector) throws IOException {
     log.writeSuperSector(sector);
-    tail.memory().written(sector.writtenLsid());
+    tail.memory().writtenLsid(sector.writtenLsid());
     tail.onCheckpoint(sector.oldestLsid(), sector.writtenLsid());
   }
 

@@ -1,6 +1,6 @@
 package io.backstay.storage.log;
 
-import io.backstay.nbd.Export.Callback;
+import io.backstay.nbd.Export.ReplyCallback;
 import java.nio.ByteBuffer;
 import java.util.AbstractList;
 import java.util.ArrayList;
@@ -16,7 +16,7 @@ final class ClientWrite {
   private final TailEntry.Kind kind;
   private final List<ByteBuffer> data;
   private final boolean durable;
-  private final Callback callback;
+  private final ReplyCallback callback;
   private long offset;
   private long remainingBytes;
 
@@ -31,7 +31,7 @@ final class ClientWrite {
       long lengthBytes,
       List<ByteBuffer> data,
       boolean durable,
-      Callback callback) {
+      ReplyCallback callback) {
     this.kind = kind;
     this.offset = offset;
     this.remainingBytes = lengthBytes;
@@ -42,11 +42,16 @@ final class ClientWrite {
 
   /** The buffers must not change until the request is answered. */
   static ClientWrite write(
-      long offset, long lengthBytes, List<ByteBuffer> data, boolean durable, Callback callback) {
+      long offset,
+      long lengthBytes,
+      List<ByteBuffer> data,
+      boolean durable,
+      ReplyCallback callback) {
     return new ClientWrite(TailEntry.Kind.WRITE, offset, lengthBytes, data, durable, callback);
   }
 
-  static ClientWrite zeroes(long offset, long lengthBytes, boolean durable, Callback callback) {
+  static ClientWrite zeroes(
+      long offset, long lengthBytes, boolean durable, ReplyCallback callback) {
     return write(offset, lengthBytes, new ZeroBuffers(lengthBytes), durable, callback);
   }
 
@@ -73,7 +78,8 @@ final class ClientWrite {
     }
   }
 
-  static ClientWrite discard(long offset, long lengthBytes, boolean durable, Callback callback) {
+  static ClientWrite discard(
+      long offset, long lengthBytes, boolean durable, ReplyCallback callback) {
     return new ClientWrite(
         TailEntry.Kind.DISCARD, offset, lengthBytes, List.of(), durable, callback);
   }
@@ -86,7 +92,7 @@ final class ClientWrite {
     return durable;
   }
 
-  Callback callback() {
+  ReplyCallback callback() {
     return callback;
   }
 
@@ -101,7 +107,7 @@ final class ClientWrite {
   long nextLength(int recordBytesMax) {
     return Math.min(
         remainingBytes,
-        kind == TailEntry.Kind.DISCARD ? LogRing.DISCARD_BYTES_MAX : recordBytesMax);
+        kind == TailEntry.Kind.DISCARD ? LogRingAllocator.DISCARD_BYTES_MAX : recordBytesMax);
   }
 
   /** The next record's data. The positions and limits of the client's buffers do not change. */

@@ -45,8 +45,8 @@ public final class CutFeed {
   }
 
   /** Whether another server's cut is newer than ours, or differs from our cut with that gid. */
-  public boolean isMissing(Cut known) throws IOException {
-    return cuts.isMissing(known);
+  public boolean isNewerOrDivergent(Cut known) throws IOException {
+    return cuts.isNewerOrDivergent(known);
   }
 
   /**

@@ -161,7 +161,7 @@ final class CutScheduler implements Runnable {
    * Holds new writes and places these cuts at the end of the log. Neither they nor any later cut is
    * recorded until their requests are complete. The caller must resume the tail.
    */
-  void holdAndPlace(List<PendingCut.Trigger.Requested> undecided)
+  void holdWritesAndPlaceCuts(List<PendingCut.Trigger.Requested> undecided)
       throws BackstayException, IOException {
     try (var _ = lock.acquire()) {
       requireActive();
@@ -200,7 +200,7 @@ final class CutScheduler implements Runnable {
       Optional<IOException> failure = tail.failure();
       if (failure.isPresent()) throw cutFailedError(failure.get());
       if (stopped) throw ErrorCode.WRONG_STATE.exception("the volume " + volume + " is stopped");
-      if (!active) throw SnapshotErrors.notProtected(volume, cuts.history());
+      if (!active) throw SnapshotErrors.notProtected(volume, cuts.sessionStatus());
       if (placed.size() + due.size() >= REQUESTED_MAX)
         throw ErrorCode.ALREADY_RUNNING.exception(
             "too many requests are waiting for a cut of " + volume);
@@ -322,7 +322,7 @@ final class CutScheduler implements Runnable {
   }
 
   /** A step that must be durable before the session stops making cuts. */
-  interface FinalStep {
+  interface SessionEndAction {
     void write() throws IOException;
   }
 
@@ -330,9 +330,9 @@ final class CutScheduler implements Runnable {
    * Like {@link #endSession}, but runs a durable step first. If the step fails, the session
    * continues.
    */
-  void endSessionWith(FinalStep finalStep) throws IOException {
+  void endSessionWith(SessionEndAction endAction) throws IOException {
     try (var _ = recordLock.acquire()) {
-      finalStep.write();
+      endAction.write();
       endSession();
     }
   }
@@ -344,7 +344,7 @@ final class CutScheduler implements Runnable {
       if (cut.trigger() instanceof PendingCut.Trigger.Requested requested)
         requested
             .result()
-            .completeExceptionally(SnapshotErrors.notProtected(volume, cuts.history()));
+            .completeExceptionally(SnapshotErrors.notProtected(volume, cuts.sessionStatus()));
     }
   }
 

@@ -170,7 +170,7 @@ final class CutStore {
   }
 
   /** Whether another server's cut is newer than ours, or differs from our cut with that gid. */
-  boolean isMissing(Cut known) throws IOException {
+  boolean isNewerOrDivergent(Cut known) throws IOException {
     try (var _ = lock.acquire()) {
       if (session.isLocal() || known.session() != session.number())
         return !session.isLocal() && known.session() > session.number();
@@ -204,14 +204,15 @@ final class CutStore {
     return locked(() -> newest.map(Cut::gid));
   }
 
-  LogHistory history() {
+  LogSessionStatus sessionStatus() {
     return locked(() ->
-        new LogHistory(
+        new LogSessionStatus(
             session,
             retained.recent(),
             retained.count(),
             overflow.map(mark ->
-                new LogHistory.DiscardedLog(mark.keptUpTo(), mark.time(), mark.rolledBack()))));
+                new LogSessionStatus.DiscardedLog(
+                    mark.keptUpTo(), mark.time(), mark.rolledBack()))));
   }
 
   int count() {

@@ -77,7 +77,7 @@ final class CutsFile {
     /** Number of cuts in the file. An entry without a cut counts as one. */
     long cuts;
 
-    void note(CutsFileEntry entry, long offset) {
+    void indexEntry(CutsFileEntry entry, long offset) {
       entry
           .cut()
           .map(Cut::gid)
@@ -86,7 +86,7 @@ final class CutsFile {
     }
 
     void add(CutsFileEntry entry, int bytes) {
-      note(entry, sizeBytes);
+      indexEntry(entry, sizeBytes);
       sizeBytes += bytes;
       cuts += 1 + entry.further().size();
     }
@@ -150,7 +150,7 @@ final class CutsFile {
               "there is no valid entry at byte %d (while looking for gid %d)"
                   .formatted(at, firstGid + found.size()));
         CutsFileEntry entry = decodeEntry(body.get(), at);
-        index.note(entry, at);
+        index.indexEntry(entry, at);
         for (Cut cut : entry.allCuts())
           if (found.size() < count && cut.gid() == firstGid + found.size()) found.add(cut);
         at += ENTRY_HEADER_BYTES + body.get().length;

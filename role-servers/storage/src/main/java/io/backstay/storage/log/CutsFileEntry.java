@@ -27,7 +27,7 @@ record CutsFileEntry(
    * Records that no more of this session's log will be sent.
    *
    * @param keptUpTo lsid up to which cuts were sent
-   * @param rolledBack as in {@link LogHistory.DiscardedLog}
+   * @param rolledBack as in {@link LogSessionStatus.DiscardedLog}
    */
   record Overflow(
       int session,

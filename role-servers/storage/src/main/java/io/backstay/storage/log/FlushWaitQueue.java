@@ -1,6 +1,6 @@
 package io.backstay.storage.log;
 
-import io.backstay.nbd.Export.Callback;
+import io.backstay.nbd.Export.ReplyCallback;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -8,7 +8,7 @@ import java.util.PriorityQueue;
 
 /** Flush requests waiting for durable entries. Not thread-safe: {@link LogTail} guards it. */
 final class FlushWaitQueue {
-  private record Waiter(long number, long sequence, Callback callback) {}
+  private record Waiter(long number, long sequence, ReplyCallback callback) {}
 
   private final PriorityQueue<Waiter> waiters =
       new PriorityQueue<>(
@@ -16,7 +16,7 @@ final class FlushWaitQueue {
   private long sequence;
 
   /** Completes the request once the entries below {@code number} are durable. */
-  void add(long number, Callback callback) {
+  void add(long number, ReplyCallback callback) {
     waiters.add(new Waiter(number, sequence++, callback));
   }
 
@@ -25,8 +25,8 @@ final class FlushWaitQueue {
   }
 
   /** Removes and returns, in order, the requests waiting for entries below this number. */
-  List<Callback> removeUpTo(long number) {
-    List<Callback> callbacks = new ArrayList<>();
+  List<ReplyCallback> removeUpTo(long number) {
+    List<ReplyCallback> callbacks = new ArrayList<>();
     while (!waiters.isEmpty() && waiters.peek().number() <= number)
       callbacks.add(waiters.poll().callback());
     return callbacks;

@@ -67,7 +67,7 @@ final class LiveImage implements BlockDevice {
   @Override
   public long nextDataOffset(long offset) throws IOException {
     long end = sizeBytes();
-    long next = offset < end ? reader.nextData(offset, end) : end;
+    long next = offset < end ? reader.nextDataOffset(offset, end) : end;
     return next < end ? next - next % alignmentBytes : end;
   }
 

@@ -71,7 +71,7 @@ final class LogDevice implements Closeable {
     try (BlockDevice device =
         context.devices().openExclusive(context.logPath(), CacheMode.DIRECT)) {
       LogLayout layout = LogLayout.forDevice(LogLayout.LOG_BLOCK, device.sizeBytes());
-      long needed = (long) LogRing.RING_TAILS_MIN * context.settings().tailBlocks();
+      long needed = (long) LogRingAllocator.RING_TAILS_MIN * context.settings().tailBlocks();
       if (layout.ringBlocks() < needed) {
         throw new IOException(
             "%s has space for a log of %d blocks, but a tail of %d KiB requires %d: enlarge the log or shrink the tail"
@@ -79,11 +79,11 @@ final class LogDevice implements Closeable {
                     device, layout.ringBlocks(), context.settings().tailBytes() >> 10, needed));
       }
       SuperSector sector =
-          SuperSector.format(
+          SuperSector.forEmptyLog(
               layout,
               context.env().random().nextInt(),
               LogOpener.newSessionUuid(context),
-              nameFor(context.volume()),
+              truncateVolumeName(context.volume()),
               0,
               volumeBytes / LogLayout.SECTOR_BYTES);
       return format(device, sector).superSector();
@@ -91,7 +91,7 @@ final class LogDevice implements Closeable {
   }
 
   /** The volume's name, shortened to the length that fits into a super sector. */
-  static String nameFor(String volume) {
+  static String truncateVolumeName(String volume) {
     return volume.substring(0, Math.min(31, volume.length()));
   }
 
@@ -164,7 +164,7 @@ final class LogDevice implements Closeable {
   }
 
   /** From now on, each flush in progress is marked in the given tail. */
-  void markFlushesIn(TailMemory memory) {
+  void trackFlushesIn(TailMemory memory) {
     try (var _ = flushLock.acquire()) {
       tail = Optional.of(memory);
     }

@@ -196,9 +196,9 @@ final class LogOpener {
     memory.markDurable(recoveredState.next());
     new CutBackfiller(context.volume(), log, cuts, context.settings())
         .backfill(recoveredState.endLsid(), clock.now());
-    log.markFlushesIn(memory);
-    LogRing ring =
-        new LogRing(
+    log.trackFlushesIn(memory);
+    LogRingAllocator ring =
+        new LogRingAllocator(
             sector.ringBlocks(),
             memory.blocks(),
             sector.oldestLsid(),
@@ -223,7 +223,7 @@ final class LogOpener {
         recoveredState.entries().isEmpty()
             ? recoveredState.endLsid()
             : recoveredState.entries().getFirst().packLsid();
-    if (memory.written() > sector.writtenLsid())
+    if (memory.writtenLsid() > sector.writtenLsid())
       throw new StaleLogException(
           context.volume(), log, sector.writtenLsid(), recoveredState.endLsid());
     long cut = cuts.newest().map(Cut::lsid).orElse(0L);
@@ -355,7 +355,7 @@ final class LogOpener {
               .formatted(log, end, session.number(), session.firstLsid()),
           false);
     }
-    return SessionSwitcher.sector(sector, session, context.env());
+    return SessionSwitcher.superSectorFor(sector, session, context.env());
   }
 
   private OpenedLog openWithNewTail(long end, int blocks) throws IOException {
@@ -373,9 +373,10 @@ final class LogOpener {
             Optional.of(clock.origin()),
             generation);
     stateFile.publish(state);
-    log.markFlushesIn(memory);
-    LogRing ring =
-        new LogRing(sector.ringBlocks(), blocks, sector.oldestLsid(), sector.writtenLsid(), end);
+    log.trackFlushesIn(memory);
+    LogRingAllocator ring =
+        new LogRingAllocator(
+            sector.ringBlocks(), blocks, sector.oldestLsid(), sector.writtenLsid(), end);
     return new OpenedLog(new LogTail(memory, ring, clock, 0), log, data, state, cuts, clock);
   }
 

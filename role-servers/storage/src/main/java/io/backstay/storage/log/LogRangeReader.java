@@ -5,8 +5,8 @@ import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.LogRecord;
 import io.backstay.wlog.MalformedLogException;
 import io.backstay.wlog.PackHeader;
+import io.backstay.wlog.PackHeaderReader;
 import io.backstay.wlog.PackReadResult;
-import io.backstay.wlog.PackReader;
 import io.backstay.wlog.SessionUuid;
 import io.backstay.wlog.SuperSector;
 import io.backstay.wlog.WlogHeader;
@@ -35,12 +35,12 @@ import java.util.function.Supplier;
  * <p>Not thread-safe: create one instance per concurrent read.
  */
 public final class LogRangeReader {
-  private static final int BUFFER_BLOCKS = LogRing.PACK_BLOCKS_MAX;
+  private static final int BUFFER_BLOCKS = LogRingAllocator.PACK_BLOCKS_MAX;
 
   private final LogDevice log;
-  private final Supplier<LogPosition> position;
+  private final Supplier<LogWatermarks> position;
   private final SuperSector session;
-  private final PackReader reader;
+  private final PackHeaderReader reader;
 
   /** Size of one read, large enough for the largest pack. */
   public static final int BATCH_BYTES = BUFFER_BLOCKS * LogLayout.LOG_BLOCK;
@@ -54,12 +54,13 @@ public final class LogRangeReader {
     void accept(PackHeader header, ByteBuffer data) throws IOException;
   }
 
-  LogRangeReader(LogDevice log, Supplier<LogPosition> position) {
+  LogRangeReader(LogDevice log, Supplier<LogWatermarks> position) {
     this.log = log;
     this.position = position;
     this.session = log.superSector();
     this.reader =
-        new PackReader(LogLayout.LOG_BLOCK, session.salt(), PackReader.PaddingMode.FILLED);
+        new PackHeaderReader(
+            LogLayout.LOG_BLOCK, session.salt(), PackHeaderReader.PaddingMode.FILLED);
   }
 
   /** The log's session id. A change means that the log was discarded. */
@@ -138,7 +139,7 @@ public final class LogRangeReader {
   }
 
   private void requireRange(long beginLsid, long endLsid) throws LogDiscardedException {
-    LogPosition now = position.get();
+    LogWatermarks now = position.get();
     if (beginLsid < 0 || beginLsid >= endLsid || endLsid > now.durable()) {
       throw new IllegalArgumentException(
           "%s: lsids %d to %d are outside the log, which is durable up to %d"
@@ -195,7 +196,7 @@ public final class LogRangeReader {
   }
 
   /** Checks that the log was not overwritten during the read. */
-  private void requireRetained(long lsid, LogPosition now) throws LogDiscardedException {
+  private void requireRetained(long lsid, LogWatermarks now) throws LogDiscardedException {
     boolean sameSession = log.superSector().uuid().equals(session.uuid());
     if (lsid < now.oldest() || !sameSession)
       throw new LogDiscardedException(log.toString(), lsid, now.oldest());

@@ -5,8 +5,8 @@ import io.backstay.platform.BufferPool;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.LogRecord;
 import io.backstay.wlog.PackHeader;
+import io.backstay.wlog.PackHeaderReader;
 import io.backstay.wlog.PackReadResult;
-import io.backstay.wlog.PackReader;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Optional;
@@ -20,17 +20,18 @@ final class LogReplayer {
   private final LogDevice log;
   private final BlockDevice data;
   private final long volumeBytes;
-  private final PackReader reader;
+  private final PackHeaderReader reader;
   private final ByteBuffer headerBlock = BufferPool.allocateAligned(LogLayout.LOG_BLOCK);
-  private final ByteBuffer recordBlocks = BufferPool.allocateAligned(LogRing.RECORD_BYTES_MAX);
+  private final ByteBuffer recordBlocks =
+      BufferPool.allocateAligned(LogRingAllocator.RECORD_BYTES_MAX);
 
   LogReplayer(LogDevice log, BlockDevice data) {
     this.log = log;
     this.data = data;
     this.volumeBytes = log.superSector().volumeSectors() * LogLayout.SECTOR_BYTES;
     this.reader =
-        new PackReader(
-            LogLayout.LOG_BLOCK, log.superSector().salt(), PackReader.PaddingMode.FILLED);
+        new PackHeaderReader(
+            LogLayout.LOG_BLOCK, log.superSector().salt(), PackHeaderReader.PaddingMode.FILLED);
   }
 
   /**
@@ -69,11 +70,14 @@ final class LogReplayer {
     if (header.nextLsid() > until) return Optional.empty();
     for (LogRecord record : header.records()) {
       if (record.kind() != LogRecord.Kind.NORMAL) continue;
-      if (record.dataBytes() > LogRing.RECORD_BYTES_MAX) {
+      if (record.dataBytes() > LogRingAllocator.RECORD_BYTES_MAX) {
         throw new IOException(
             "%s has a record of %d bytes at lsid %d, but this release writes at most %d"
                 .formatted(
-                    log, record.dataBytes(), header.lsidOf(record), LogRing.RECORD_BYTES_MAX));
+                    log,
+                    record.dataBytes(),
+                    header.lsidOf(record),
+                    LogRingAllocator.RECORD_BYTES_MAX));
       }
       if (!record.matchesChecksum(read(header, record), reader.salt())) return Optional.empty();
     }

@@ -86,17 +86,17 @@ public final class LogRestarter {
       long volumeSectors)
       throws IOException {
     if (old.isPresent()) {
-      SuperSector next = SessionSwitcher.sector(old.get(), session, context.env());
+      SuperSector next = SessionSwitcher.superSectorFor(old.get(), session, context.env());
       LogDevice.open(device).writeSuperSector(next.withVolumeSectors(volumeSectors));
       return;
     }
     LogDevice.format(
         device,
-        SuperSector.format(
+        SuperSector.forEmptyLog(
             LogLayout.forDevice(LogLayout.LOG_BLOCK, device.sizeBytes()),
             context.env().random().nextInt(),
             session.uuid(),
-            LogDevice.nameFor(context.volume()),
+            LogDevice.truncateVolumeName(context.volume()),
             session.firstLsid(),
             volumeSectors));
   }

@@ -54,7 +54,7 @@ final class LogRetention {
    * @param stored the current {@code oldest}
    * @param needed number of free blocks needed by waiting writers
    */
-  long computeOldest(long stored, long written, LogPosition now, long needed) {
+  long computeOldest(long stored, long written, LogWatermarks now, long needed) {
     if (!cuts.isRetainingLog()) return written;
     long wanted = pruneCuts(stored, Math.max(stored, Math.min(released, written)));
     long free = now.capacityBlocks() - (now.latest() - wanted);

@@ -2,7 +2,7 @@ package io.backstay.storage.log;
 
 import io.backstay.nbd.Errno;
 import io.backstay.nbd.Export;
-import io.backstay.nbd.Export.Callback;
+import io.backstay.nbd.Export.ReplyCallback;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Env;
 import io.backstay.platform.NoSpaceException;
@@ -31,11 +31,11 @@ import java.util.function.Supplier;
  * </pre>
  *
  * <p>A client's request becomes one or more entries. Each entry gets a position in the log ({@link
- * LogRing}). Its data is copied to that position in memory that survives the process ({@link
- * TailMemory}), and its commit word is set. The entry is now visible to readers ({@link TailIndex})
- * and is acknowledged. {@link LogWriter} makes it durable, {@link LogApplier} applies it, and only
- * then is it removed. So after a restart, each acknowledged write is either here or on the data
- * device. Log that is not durable is never on the data device.
+ * LogRingAllocator}). Its data is copied to that position in memory that survives the process
+ * ({@link TailMemory}), and its commit word is set. The entry is now visible to readers ({@link
+ * TailIndex}) and is acknowledged. {@link LogWriter} makes it durable, {@link LogApplier} applies
+ * it, and only then is it removed. So after a restart, each acknowledged write is either here or on
+ * the data device. Log that is not durable is never on the data device.
  *
  * <p>If there is no space in memory or in the ring, requests wait in order. If the log or the data
  * device fails, all waiting and new requests get an error, and nothing more is written. If the
@@ -46,14 +46,14 @@ import java.util.function.Supplier;
  */
 final class LogTail {
   /** Maximum size of a batch. This limits flush latency, as a flush waits for the current batch. */
-  private static final int BATCH_BLOCKS = 4 * LogRing.PACK_BLOCKS_MAX;
+  private static final int BATCH_BLOCKS = 4 * LogRingAllocator.PACK_BLOCKS_MAX;
 
   private final CloseableLock lock = new CloseableLock();
   private final TailMemory memory;
-  private final LogRing ring;
+  private final LogRingAllocator ring;
   private final Env env;
   private final TailIndex index = new TailIndex();
-  private final EntryWindow entries;
+  private final UnappliedEntries entries;
   private final int recordBytesMax;
   private final PackQueue packs = new PackQueue();
   private final FlushWaitQueue flushWaiters = new FlushWaitQueue();
@@ -71,12 +71,12 @@ final class LogTail {
   /**
    * @param first number of the next entry; all earlier entries are durable and applied
    */
-  LogTail(TailMemory memory, LogRing ring, Env env, long first) {
+  LogTail(TailMemory memory, LogRingAllocator ring, Env env, long first) {
     this.memory = memory;
     this.ring = ring;
     this.env = env;
-    this.recordBytesMax = LogRing.recordBytesMax(memory.blocks());
-    this.entries = new EntryWindow(memory.blocks(), first);
+    this.recordBytesMax = LogRingAllocator.recordBytesMax(memory.blocks());
+    this.entries = new UnappliedEntries(memory.blocks(), first);
     this.durableLsid = ring.latestLsid();
     this.pressure = new WritePressure(env);
     this.signals = LogSignals.of(env);
@@ -119,7 +119,7 @@ final class LogTail {
   }
 
   /** Completes when all entries below {@code end} are durable. */
-  int flush(long end, Callback callback) {
+  int flush(long end, ReplyCallback callback) {
     return locked(() -> {
       if (failure.isPresent()) return errno();
       long upTo = Math.min(end, entries.nextNumber());
@@ -136,12 +136,12 @@ final class LogTail {
         : Errno.ESHUTDOWN;
   }
 
-  private void reject(List<Callback> callbacks) {
+  private void reject(List<ReplyCallback> callbacks) {
     int errno = locked(this::errno);
-    for (Callback callback : callbacks) callback.complete(errno);
+    for (ReplyCallback callback : callbacks) callback.complete(errno);
   }
 
-  private void awaitDurable(long number, Callback callback) {
+  private void awaitDurable(long number, ReplyCallback callback) {
     boolean first = flushWaiters.isEmpty();
     flushWaiters.add(number, callback);
     if (first) signals.log().signal();
@@ -157,8 +157,8 @@ final class LogTail {
   private boolean appendOne(ClientWrite request) {
     long length = request.nextLength(recordBytesMax);
     boolean discard = request.kind() == TailEntry.Kind.DISCARD;
-    int blocks = discard ? 0 : LogRing.blocksFor(length);
-    LogRing.RecordPlacement placement = ring.placementFor(blocks);
+    int blocks = discard ? 0 : LogRingAllocator.blocksFor(length);
+    LogRingAllocator.RecordPlacement placement = ring.placementFor(blocks);
     long end = placement.lsid() + blocks;
     if (!ring.hasSpace(end)) {
       if (!ringFull) signals.space().signal();
@@ -201,7 +201,7 @@ final class LogTail {
     return pressure;
   }
 
-  private void commitPadding(LogRing.RecordPlacement placement) {
+  private void commitPadding(LogRingAllocator.RecordPlacement placement) {
     long bytes = (long) placement.paddingBlocks() * LogLayout.LOG_BLOCK;
     commit(
         new TailEntry(
@@ -270,7 +270,7 @@ final class LogTail {
   /** Called once the batch has been flushed to the log device. */
   void markDurable(PackQueue.Batch batch) {
     long first = locked(entries::durableNumber);
-    List<Callback> callbacks =
+    List<ReplyCallback> callbacks =
         locked(() -> {
           entries.markDurable(batch.endNumber());
           durableLsid = batch.endLsid();
@@ -278,7 +278,7 @@ final class LogTail {
           if (position().needsCheckpoint()) signals.space().signal();
           return flushWaiters.removeUpTo(batch.endNumber());
         });
-    for (Callback callback : callbacks) callback.complete(Export.DONE);
+    for (ReplyCallback callback : callbacks) callback.complete(Export.DONE);
     // Wake waiting clients first. Wake the applier only if it may be asleep, that is, if all
     // earlier entries are applied.
     if (locked(entries::appliedNumber) == first || needsApply()) signals.apply().signal();
@@ -357,9 +357,9 @@ final class LogTail {
 
   /** Appends waiting requests while there is space. */
   private void admitWaiting() {
-    List<Callback> callbacks =
+    List<ReplyCallback> callbacks =
         locked(() -> {
-          List<Callback> done = new ArrayList<>();
+          List<ReplyCallback> done = new ArrayList<>();
           while (!waiting.isEmpty() && failure.isEmpty() && appendAll(waiting.peek())) {
             ClientWrite request = waiting.poll();
             if (request.durable()) awaitDurable(entries.nextNumber(), request.callback());
@@ -367,13 +367,13 @@ final class LogTail {
           }
           return done;
         });
-    for (Callback callback : callbacks) callback.complete(Export.DONE);
+    for (ReplyCallback callback : callbacks) callback.complete(Export.DONE);
   }
 
   // ---- all threads
 
   /** Rejects writes that wait for log space, now and later, so that they cannot block shutdown. */
-  void drain() {
+  void rejectBlockedWrites() {
     reject(
         locked(() -> {
           draining = true;
@@ -383,7 +383,7 @@ final class LogTail {
 
   /** Refuses new and waiting requests. Existing entries still become durable and are applied. */
   void stop() {
-    List<Callback> callbacks =
+    List<ReplyCallback> callbacks =
         locked(() -> {
           stopping = true;
           return takeWaiting();
@@ -393,8 +393,8 @@ final class LogTail {
     reject(callbacks);
   }
 
-  private List<Callback> takeWaiting() {
-    List<Callback> all = new ArrayList<>(waiting.stream().map(ClientWrite::callback).toList());
+  private List<ReplyCallback> takeWaiting() {
+    List<ReplyCallback> all = new ArrayList<>(waiting.stream().map(ClientWrite::callback).toList());
     waiting.clear();
     return all;
   }
@@ -411,9 +411,9 @@ final class LogTail {
 
   /** Called after a device failure. From now on, no entry is written or applied. */
   void fail(IOException cause) {
-    List<Callback> callbacks =
+    List<ReplyCallback> callbacks =
         locked(() -> {
-          List<Callback> all = flushWaiters.removeUpTo(Long.MAX_VALUE);
+          List<ReplyCallback> all = flushWaiters.removeUpTo(Long.MAX_VALUE);
           all.addAll(takeWaiting());
           if (failure.isEmpty()) failure = Optional.of(cause);
           return all;
@@ -426,7 +426,7 @@ final class LogTail {
     return locked(() -> failure);
   }
 
-  LogPosition position() {
+  LogWatermarks position() {
     return locked(() -> ring.position(durableLsid, ringFull));
   }
 }

@@ -26,7 +26,7 @@ final class LogWriter implements Runnable {
   private static final Duration BATCH_DELAY = Duration.ofMillis(20);
 
   private static final Duration IDLE_WAIT = Duration.ofSeconds(10);
-  private static final int WRITE_BLOCKS_MAX = 2 * LogRing.PACK_BLOCKS_MAX;
+  private static final int WRITE_BLOCKS_MAX = 2 * LogRingAllocator.PACK_BLOCKS_MAX;
 
   private final LogTail tail;
   private final LogDevice log;

@@ -139,8 +139,8 @@ public final class LoggedVolume implements Export {
    * Prepares for disconnecting the clients. Writes no longer wait for space in the log; their
    * clients must send them again when the volume is back.
    */
-  public void drain() {
-    tail.drain();
+  public void rejectBlockedWrites() {
+    tail.rejectBlockedWrites();
   }
 
   /**
@@ -154,21 +154,21 @@ public final class LoggedVolume implements Export {
   }
 
   /** Called with the data device after all log is applied, and before the device is closed. */
-  public interface FinalStep {
+  public interface BeforeCloseAction {
     void run(BlockDevice data) throws IOException;
   }
 
   /** Like {@link #stop()}, but also runs a final step. */
-  public void stop(FinalStep finalStep) throws IOException, InterruptedException {
+  public void stop(BeforeCloseAction closeAction) throws IOException, InterruptedException {
     sessionLock.lockInterruptibly();
     try {
-      stopLocked(finalStep);
+      stopLocked(closeAction);
     } finally {
       sessionLock.unlock();
     }
   }
 
-  private void stopLocked(FinalStep finalStep) throws IOException, InterruptedException {
+  private void stopLocked(BeforeCloseAction closeAction) throws IOException, InterruptedException {
     tail.stop();
     checkpointer.stop();
     cutScheduler.stop();
@@ -183,7 +183,7 @@ public final class LoggedVolume implements Export {
         throw new IOException(
             context.volume() + " was not stopped cleanly: " + failure.get().getMessage(),
             failure.get());
-      finalStep.run(data);
+      closeAction.run(data);
       LogOpener.stateFile(context).publish(state.asClosed());
       context.memories().delete(state.tail());
     }
@@ -195,7 +195,7 @@ public final class LoggedVolume implements Export {
   }
 
   /** The positions of the log, in blocks of 4 KiB. */
-  public LogPosition position() {
+  public LogWatermarks position() {
     return tail.position();
   }
 
@@ -307,12 +307,17 @@ public final class LoggedVolume implements Export {
   }
 
   /** Starts a local session: the existing log is discarded, and archives receive no further log. */
-  public LogSession reset() throws BackstayException, IOException, InterruptedException {
-    return reset(Integer.MAX_VALUE);
+  public LogSession resetToLocalSession()
+      throws BackstayException, IOException, InterruptedException {
+    return resetToLocalSession(Integer.MAX_VALUE);
   }
 
-  /** Like {@link #reset()}, but does nothing if a higher-numbered session has since started. */
-  public LogSession reset(int number) throws BackstayException, IOException, InterruptedException {
+  /**
+   * Like {@link #resetToLocalSession()}, but does nothing if a higher-numbered session has since
+   * started.
+   */
+  public LogSession resetToLocalSession(int number)
+      throws BackstayException, IOException, InterruptedException {
     sessionLock.lockInterruptibly();
     try {
       LogSession now = cuts.session();
@@ -325,8 +330,8 @@ public final class LoggedVolume implements Export {
   }
 
   /** The current session, its cuts, and whether its log was discarded. */
-  public LogHistory history() {
-    return cuts.history();
+  public LogSessionStatus sessionStatus() {
+    return cuts.sessionStatus();
   }
 
   /** Log below this lsid was sent and is not needed any more. */
@@ -428,23 +433,27 @@ public final class LoggedVolume implements Export {
   }
 
   @Override
-  public int read(long offset, ByteBuffer into, Callback callback) {
+  public int read(long offset, ByteBuffer into, ReplyCallback callback) {
     return reader.read(offset, into, callback);
   }
 
   @Override
   public int write(
-      long offset, List<ByteBuffer> bytes, int lengthBytes, boolean durable, Callback callback) {
+      long offset,
+      List<ByteBuffer> bytes,
+      int lengthBytes,
+      boolean durable,
+      ReplyCallback callback) {
     return tail.append(ClientWrite.write(offset, lengthBytes, bytes, durable, callback));
   }
 
   @Override
-  public int flush(Callback callback) {
+  public int flush(ReplyCallback callback) {
     return tail.flush(Long.MAX_VALUE, callback);
   }
 
   @Override
-  public int trim(long offset, long lengthBytes, boolean durable, Callback callback) {
+  public int trim(long offset, long lengthBytes, boolean durable, ReplyCallback callback) {
     return tail.append(ClientWrite.discard(offset, lengthBytes, durable, callback));
   }
 
@@ -455,7 +464,7 @@ public final class LoggedVolume implements Export {
       boolean keepSpace,
       boolean onlyIfFast,
       boolean durable,
-      Callback callback) {
+      ReplyCallback callback) {
     if (!keepSpace) return tail.append(ClientWrite.discard(offset, lengthBytes, durable, callback));
     if (onlyIfFast) return Errno.ENOTSUP;
     // The log has no record type for zeroes that stay allocated, so zeroes are written as data.
@@ -463,7 +472,7 @@ public final class LoggedVolume implements Export {
   }
 
   @Override
-  public int extents(long offset, long lengthBytes, ExtentConsumer into, Callback callback) {
+  public int extents(long offset, long lengthBytes, ExtentConsumer into, ReplyCallback callback) {
     reader.extents(offset, lengthBytes, into);
     return DONE;
   }

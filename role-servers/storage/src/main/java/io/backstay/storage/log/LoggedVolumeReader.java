@@ -31,7 +31,7 @@ final class LoggedVolumeReader {
   }
 
   /** See {@link Export#read}. */
-  int read(long offset, ByteBuffer into, Export.Callback callback) {
+  int read(long offset, ByteBuffer into, Export.ReplyCallback callback) {
     List<GapFinder.Gap> gaps = tail.read(offset, into).missing();
     for (int i = 0; i < gaps.size(); i++) {
       GapFinder.Gap gap = gaps.get(i);
@@ -52,7 +52,7 @@ final class LoggedVolumeReader {
 
   /** Reads parts that are not in the page cache, on a thread that may wait for the disk. */
   private void readSlowly(
-      long offset, ByteBuffer into, List<GapFinder.Gap> gaps, Export.Callback callback) {
+      long offset, ByteBuffer into, List<GapFinder.Gap> gaps, Export.ReplyCallback callback) {
     try {
       for (GapFinder.Gap gap : gaps) data.read(gap.start(), slice(into, offset, gap));
       into.position(into.limit());
@@ -112,7 +112,7 @@ final class LoggedVolumeReader {
   }
 
   /** The first position in {@code [from, to)} that may contain data, or {@code to} if none. */
-  long nextData(long from, long to) throws IOException {
+  long nextDataOffset(long from, long to) throws IOException {
     long onDevice = Math.clamp(data.nextDataOffset(from), from, to);
     if (onDevice == from) return from;
     // Query the device again: a write may have just moved from the tail to the device.

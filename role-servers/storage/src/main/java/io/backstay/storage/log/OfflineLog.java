@@ -35,7 +35,7 @@ public final class OfflineLog {
   }
 
   /** Whether the volume has been served, and was then stopped cleanly or its host rebooted. */
-  public static boolean wasReleased(LogContext context) throws IOException {
+  public static boolean wasStoppedOrRebooted(LogContext context) throws IOException {
     Optional<LogState> state = LogOpener.stateFile(context).load();
     return state.isPresent()
         && (state.get().closed() || !state.get().bootId().equals(context.memories().bootId()));
@@ -49,7 +49,7 @@ public final class OfflineLog {
   /** Whether the log device contains this volume's log, even if other files are lost. */
   public static boolean belongsToVolume(LogContext context) throws IOException {
     return readSuperSector(context)
-        .filter(sector -> sector.name().equals(LogDevice.nameFor(context.volume())))
+        .filter(sector -> sector.name().equals(LogDevice.truncateVolumeName(context.volume())))
         .isPresent();
   }
 

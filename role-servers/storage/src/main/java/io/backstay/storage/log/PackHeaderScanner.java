@@ -3,22 +3,22 @@ package io.backstay.storage.log;
 import io.backstay.platform.BufferPool;
 import io.backstay.wlog.LogLayout;
 import io.backstay.wlog.PackHeader;
+import io.backstay.wlog.PackHeaderReader;
 import io.backstay.wlog.PackReadResult;
-import io.backstay.wlog.PackReader;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Optional;
 
 final class PackHeaderScanner {
   private final LogDevice log;
-  private final PackReader reader;
+  private final PackHeaderReader reader;
   private final ByteBuffer block = BufferPool.allocateAligned(LogLayout.LOG_BLOCK);
 
   PackHeaderScanner(LogDevice log) {
     this.log = log;
     this.reader =
-        new PackReader(
-            LogLayout.LOG_BLOCK, log.superSector().salt(), PackReader.PaddingMode.FILLED);
+        new PackHeaderReader(
+            LogLayout.LOG_BLOCK, log.superSector().salt(), PackHeaderReader.PaddingMode.FILLED);
   }
 
   /** Empty if no pack of this log begins at this lsid. */

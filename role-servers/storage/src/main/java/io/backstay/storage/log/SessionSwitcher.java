@@ -120,7 +120,7 @@ final class SessionSwitcher {
       stateFile.publish(state.asClosed());
       LogSession session = new LogSession(number, uuid, firstGid, lsid);
       cuts.beginSession(session, clock.now());
-      checkpointer.beginSession(sector(log.superSector(), session, clock));
+      checkpointer.beginSession(superSectorFor(log.superSector(), session, clock));
       tail.memory().reset(uuid);
       stateFile.publish(state);
       cutScheduler.beginSession();
@@ -132,7 +132,7 @@ final class SessionSwitcher {
     }
   }
 
-  static SuperSector sector(SuperSector before, LogSession session, Env env) {
+  static SuperSector superSectorFor(SuperSector before, LogSession session, Env env) {
     int salt = env.random().nextInt();
     if (salt == before.salt()) salt = ~salt;
     return before.withSession(session.uuid(), salt, session.firstLsid());

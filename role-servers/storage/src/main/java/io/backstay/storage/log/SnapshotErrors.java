@@ -7,13 +7,13 @@ import io.backstay.model.ErrorCode;
 final class SnapshotErrors {
   private SnapshotErrors() {}
 
-  static BackstayException notProtected(String volume, LogHistory history) {
+  static BackstayException notProtected(String volume, LogSessionStatus history) {
     int session = history.session().number();
-    if (history.rolledBack().isPresent())
+    if (history.rollbackDescription().isPresent())
       return notProtected(
           volume,
           "the storage server's data is older than the backups",
-          history.rolledBack().get(),
+          history.rollbackDescription().get(),
           "backstay doctor " + volume);
     return history.discarded().isPresent()
         ? notProtected(

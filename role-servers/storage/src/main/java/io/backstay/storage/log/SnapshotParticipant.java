@@ -89,7 +89,7 @@ public final class SnapshotParticipant {
   public Instant holdWrites() throws BackstayException, IOException {
     try (var _ = lock.acquire()) {
       requireStep(Step.READY);
-      cutScheduler.holdAndPlace(List.of(point, snapshotTrigger));
+      cutScheduler.holdWritesAndPlaceCuts(List.of(point, snapshotTrigger));
       transitionTo(Step.HELD, HOLD_MAX);
       heldSince = clock.now();
       return heldSince.plus(clock.adjustment());

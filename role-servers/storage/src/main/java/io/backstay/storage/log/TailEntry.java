@@ -22,7 +22,7 @@ record TailEntry(long number, Kind kind, long offset, long lengthBytes, long lsi
 
   /** Number of log blocks for the data, without the header. */
   int blocks() {
-    return kind == Kind.DISCARD ? 0 : LogRing.blocksFor(lengthBytes);
+    return kind == Kind.DISCARD ? 0 : LogRingAllocator.blocksFor(lengthBytes);
   }
 
   /** The first lsid after the entry's data. */

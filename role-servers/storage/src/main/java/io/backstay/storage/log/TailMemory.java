@@ -228,11 +228,11 @@ final class TailMemory {
   }
 
   /** Called when the super sector with this lsid is durable. */
-  void written(long lsid) {
+  void writtenLsid(long lsid) {
     memory.writeLong(WRITTEN, lsid);
   }
 
-  long written() {
+  long writtenLsid() {
     return memory.readLong(WRITTEN);
   }
 

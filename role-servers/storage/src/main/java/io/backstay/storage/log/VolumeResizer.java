@@ -2,7 +2,7 @@ package io.backstay.storage.log;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.SizeChange;
+import io.backstay.model.VolumeResizeCheck;
 import io.backstay.platform.BlockDevice;
 import io.backstay.wlog.LogLayout;
 import java.io.IOException;
@@ -51,7 +51,7 @@ final class VolumeResizer {
     } catch (IOException e) {
       throw ErrorCode.UNSUPPORTED
           .exception("the data device cannot grow to that size")
-          .attempted(new SizeChange(volume, sizeBytes(), bytes).attempted())
+          .attempted(new VolumeResizeCheck(volume, sizeBytes(), bytes).describeAttempt())
           .found(e.getMessage())
           .next("specify a size that fits on the file system that holds the volume's data file");
     }
@@ -69,9 +69,9 @@ final class VolumeResizer {
           "cannot resize %s to %d bytes: the size must be a multiple of %d"
               .formatted(volume, newSizeBytes, LogLayout.LOG_BLOCK));
     long size = sizeBytes();
-    SizeChange change = new SizeChange(volume, size, newSizeBytes);
+    VolumeResizeCheck change = new VolumeResizeCheck(volume, size, newSizeBytes);
     change.requireNoShrink();
-    change.requireSpace(data.toString(), data.refreshSize());
+    change.requireDeviceLargeEnough(data.toString(), data.refreshSize());
     for (long at = size; at < newSizeBytes; at += CLEAR_BYTES)
       data.zero(at, Math.min(CLEAR_BYTES, newSizeBytes - at));
   }

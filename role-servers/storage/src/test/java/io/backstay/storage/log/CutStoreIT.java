@@ -35,7 +35,7 @@ class CutStoreIT extends CutsFixture {
         .isEqualTo(ErrorCode.NOT_PROTECTED);
     assertThat(client.flush()).isZero();
     while (volume.position().oldest() < volume.position().latest()) Thread.onSpinWait();
-    assertThat(volume.history().session().number()).isZero();
+    assertThat(volume.sessionStatus().session().number()).isZero();
     assertThat(cuts()).isEmpty();
   }
 
@@ -240,8 +240,8 @@ class CutStoreIT extends CutsFixture {
     disk.killProcess();
     open();
     assertContent();
-    assertThat(volume.history().isProtected()).isTrue();
-    assertThat(volume.history().cutCount()).isLessThan(20);
+    assertThat(volume.sessionStatus().isRetainingLog()).isTrue();
+    assertThat(volume.sessionStatus().cutCount()).isLessThan(20);
     assertThat(context().directory().sizeBytes(CutsFile.NAME)).isLessThan(1 << 20);
   }
 
@@ -255,8 +255,8 @@ class CutStoreIT extends CutsFixture {
     Cut lost = volume.snapshot(Optional.of("lost"), Optional.empty());
     writeMiB(60);
     assertContent();
-    LogHistory history = volume.history();
-    assertThat(history.isProtected()).isFalse();
+    LogSessionStatus history = volume.sessionStatus();
+    assertThat(history.isRetainingLog()).isFalse();
     assertThat(history.isNeverRestorable(lost)).isTrue();
     assertThat(history.isNeverRestorable(begin)).isFalse();
     assertThatThrownBy(
@@ -266,8 +266,8 @@ class CutStoreIT extends CutsFixture {
         .isEqualTo(ErrorCode.NOT_PROTECTED);
     disk.killProcess();
     open();
-    assertThat(volume.history().discarded()).isEqualTo(history.discarded());
-    assertThat(volume.history().isNeverRestorable(lost)).isTrue();
+    assertThat(volume.sessionStatus().discarded()).isEqualTo(history.discarded());
+    assertThat(volume.sessionStatus().isNeverRestorable(lost)).isTrue();
     volume.stop();
     open();
     assertContent();
@@ -289,7 +289,7 @@ class CutStoreIT extends CutsFixture {
       disk.powerLoss(random);
       open();
       assertContent();
-      if (volume.history().isProtected()) {
+      if (volume.sessionStatus().isRetainingLog()) {
         WlogReplayer.apply(volume.newLogReader(), begin.lsid(), volume.position().durable(), image);
         assertThat(Arrays.mismatch(image, then)).as("life %d", life).isEqualTo(-1);
       }
@@ -318,7 +318,7 @@ class CutStoreIT extends CutsFixture {
     long durable = volume.position().durable();
     while (volume.position().written() < durable) Thread.onSpinWait();
     assertThat(ended).isNotDone();
-    assertThat(volume.history().isProtected()).isTrue();
+    assertThat(volume.sessionStatus().isRetainingLog()).isTrue();
     while (!ended.isDone()) volume.releaseLog(volume.position().durable());
     assertThat(ended.join()).isTrue();
     assertContent();
@@ -339,7 +339,7 @@ class CutStoreIT extends CutsFixture {
     assertThat(ended).isNotDone();
     volume.updateLogSettings(cutInterval, LogFullPolicy.OVERFLOW);
     ended.join();
-    assertThat(volume.history().isProtected()).isFalse();
+    assertThat(volume.sessionStatus().isRetainingLog()).isFalse();
     assertContent();
   }
 
@@ -358,7 +358,7 @@ class CutStoreIT extends CutsFixture {
     writeMiB(20);
     int salt = salt();
     long latest = volume.position().latest();
-    LogSession session = volume.reset();
+    LogSession session = volume.resetToLocalSession();
     assertThat(session.number()).isEqualTo(2);
     assertThat(session.uuid()).isNotEqualTo(UUID);
     assertThat(session.firstLsid()).isGreaterThanOrEqualTo(latest);
@@ -371,7 +371,7 @@ class CutStoreIT extends CutsFixture {
         .isInstanceOf(LogDiscardedException.class);
     disk.powerLoss(random);
     open();
-    assertThat(volume.history().session()).isEqualTo(session);
+    assertThat(volume.sessionStatus().session()).isEqualTo(session);
     assertContent();
     assertThat(errorCode(() -> volume.openSession(2, UUID, 9)))
         .isEqualTo(ErrorCode.VERSION_CONFLICT);
@@ -390,7 +390,7 @@ class CutStoreIT extends CutsFixture {
     create(16 << 20);
     for (int step = 1, number = 1; ; step++) {
       boolean power = random.nextBoolean();
-      LogSession before = volume.history().session();
+      LogSession before = volume.sessionStatus().session();
       SessionUuid uuid = new SessionUuid(step, 1);
       for (int i = 0; i < 10; i++) write(512 * (1 + random.nextInt(99)));
       assertThat(client.flush()).isZero();
@@ -414,7 +414,7 @@ class CutStoreIT extends CutsFixture {
         return;
       }
       open();
-      LogSession after = volume.history().session();
+      LogSession after = volume.sessionStatus().session();
       if (!after.equals(before)) {
         assertThat(after.uuid()).isEqualTo(uuid);
         assertThat(cuts()).hasSize(1);
@@ -425,7 +425,7 @@ class CutStoreIT extends CutsFixture {
       assertThat(client.flush()).isZero();
       disk.powerLoss(random);
       open();
-      assertThat(volume.history().session()).isEqualTo(after);
+      assertThat(volume.sessionStatus().session()).isEqualTo(after);
       assertContent();
     }
   }

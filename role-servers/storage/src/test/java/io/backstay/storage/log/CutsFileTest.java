@@ -45,14 +45,14 @@ class CutsFileTest {
   }
 
   private List<Long> gids(CutStore cuts) {
-    return cuts.history().cuts().stream().map(Cut::gid).toList();
+    return cuts.sessionStatus().cuts().stream().map(Cut::gid).toList();
   }
 
   @Test
   void recordedCutsSurviveAPowerLoss() throws IOException {
-    LogHistory before = some().history();
+    LogSessionStatus before = some().sessionStatus();
     disk.powerLoss(new Random(1));
-    assertThat(CutStore.open(directory(), new Random(1)).history()).isEqualTo(before);
+    assertThat(CutStore.open(directory(), new Random(1)).sessionStatus()).isEqualTo(before);
     assertThat(gids(CutStore.open(directory(), new Random(1))))
         .containsExactly(10L, 11L, 12L, 13L, 14L);
   }
@@ -113,7 +113,8 @@ class CutsFileTest {
     for (int i = 0; i < 3 * CutsFileEntry.CUTS_MAX; i++) many.add(wanted(150 + i, NOON));
     cuts.record(many);
     disk.powerLoss(new Random(1));
-    assertThat(CutStore.open(directory(), new Random(1)).history()).isEqualTo(cuts.history());
+    assertThat(CutStore.open(directory(), new Random(1)).sessionStatus())
+        .isEqualTo(cuts.sessionStatus());
   }
 
   @Test
@@ -171,7 +172,7 @@ class CutsFileTest {
     CutStore cuts = some();
     cuts.beginSession(new LogSession(4, new SessionUuid(5, 6), Optional.empty(), 200), NOON);
     CutStore again = CutStore.open(directory(), new Random(1));
-    assertThat(again.history().cuts()).isEmpty();
+    assertThat(again.sessionStatus().cuts()).isEmpty();
     assertThat(again.isRetainingLog()).isFalse();
     assertThat(again.lastGid()).contains(14L);
     LogSession next = new LogSession(5, new SessionUuid(7, 8), Optional.of(14L), 300);

@@ -79,7 +79,7 @@ abstract class CutsFixture {
   }
 
   List<Cut> cuts() {
-    return volume.history().cuts();
+    return volume.sessionStatus().cuts();
   }
 
   static ErrorCode errorCode(org.assertj.core.api.ThrowableAssert.ThrowingCallable call) {

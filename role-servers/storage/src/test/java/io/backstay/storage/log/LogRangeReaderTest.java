@@ -180,12 +180,12 @@ class LogRangeReaderTest {
         .isInstanceOf(IllegalArgumentException.class);
   }
 
-  private LogRangeReader extract(LogPosition position) {
+  private LogRangeReader extract(LogWatermarks position) {
     return new LogRangeReader(log, () -> position);
   }
 
-  private LogPosition position(long oldest) {
-    return new LogPosition(oldest, oldest, end(), end(), RING_BLOCKS, false);
+  private LogWatermarks position(long oldest) {
+    return new LogWatermarks(oldest, oldest, end(), end(), RING_BLOCKS, false);
   }
 
   private long end() {
@@ -215,15 +215,16 @@ class LogRangeReaderTest {
     LogLayout layout = LogLayout.forDevice(4096, bytes);
     log =
         LogDevice.format(
-            device, SuperSector.format(layout, SALT, new SessionUuid(3, 4), "vol0", 0, 1 << 20));
+            device,
+            SuperSector.forEmptyLog(layout, SALT, new SessionUuid(3, 4), "vol0", 0, 1 << 20));
     Random random = new Random(5);
     for (long lsid = 0; lsid < blocks; lsid = end()) written.add(pack(lsid, random));
   }
 
   private PackHeader pack(long lsid, Random random) throws IOException {
     PackBuilder pack = new PackBuilder(4096, lsid);
-    ByteBuffer bytes = BufferPool.allocateAligned(LogRing.PACK_BLOCKS_MAX * 4096);
-    int target = 1 + random.nextInt(LogRing.PACK_BLOCKS_MAX - 1);
+    ByteBuffer bytes = BufferPool.allocateAligned(LogRingAllocator.PACK_BLOCKS_MAX * 4096);
+    int target = 1 + random.nextInt(LogRingAllocator.PACK_BLOCKS_MAX - 1);
     while (pack.dataBlocks() < target && pack.recordsLeft() > 1) {
       int count = Math.min(256, target - pack.dataBlocks());
       long padding = log.layout().paddingBlocks(pack.nextLsid(), count);

@@ -80,7 +80,7 @@ class ManyCutsIT {
       found.add(cut.get());
     assertThat(found).isEqualTo(model);
     assertThat(cuts.count()).isEqualTo(model.size());
-    assertThat(cuts.history().cuts()).hasSizeLessThanOrEqualTo(RetainedCuts.RECENT_MAX);
+    assertThat(cuts.sessionStatus().cuts()).hasSizeLessThanOrEqualTo(RetainedCuts.RECENT_MAX);
   }
 
   @Test
@@ -125,9 +125,9 @@ class ManyCutsIT {
   void aDifferentCutWithAnOldGidIsDetected() throws IOException {
     record(1000);
     Cut own = model.get(100);
-    assertThat(cuts.isMissing(own)).isFalse();
+    assertThat(cuts.isNewerOrDivergent(own)).isFalse();
     assertThat(
-            cuts.isMissing(
+            cuts.isNewerOrDivergent(
                 RecordFixtures.cut(
                     1,
                     own.lsid(),
@@ -149,7 +149,7 @@ class ManyCutsIT {
     cuts.recordOverflow(0, Instant.EPOCH);
     cuts.beginSession(session(2, 5000), Instant.EPOCH);
     open();
-    assertThat(cuts.history().cuts()).extracting(Cut::gid).containsExactly(5000L);
+    assertThat(cuts.sessionStatus().cuts()).extracting(Cut::gid).containsExactly(5000L);
   }
 
   /**

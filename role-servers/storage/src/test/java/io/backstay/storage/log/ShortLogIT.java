@@ -52,7 +52,7 @@ class ShortLogIT extends CutsFixture {
   @Test
   void acceptingTheLossStartsALocalSessionAfterAllEarlierOnes() throws Exception {
     accept();
-    LogSession local = volume.history().session();
+    LogSession local = volume.sessionStatus().session();
     assertThat(local.isLocal()).isTrue();
     assertThat(local.number()).isEqualTo(2);
     assertThat(local.firstLsid()).isEqualTo(snapshot.lsid());
@@ -88,8 +88,8 @@ class ShortLogIT extends CutsFixture {
       } catch (LogTooShortException e) {
         accept();
       }
-      assertThat(volume.history().session().isLocal()).isTrue();
-      assertThat(volume.history().session().firstLsid()).isEqualTo(snapshot.lsid());
+      assertThat(volume.sessionStatus().session().isLocal()).isTrue();
+      assertThat(volume.sessionStatus().session().firstLsid()).isEqualTo(snapshot.lsid());
       if (!died) assertIsServedOn();
       disk.powerLoss(random);
       loseItAgain();
@@ -114,7 +114,7 @@ class ShortLogIT extends CutsFixture {
 
   private void loseItAgain() throws Exception {
     open();
-    LogSession before = volume.history().session();
+    LogSession before = volume.sessionStatus().session();
     LogSession session =
         volume.openSession(
             before.number() + 1, new SessionUuid(before.number(), 1), snapshot.gid() + 1);

@@ -280,18 +280,18 @@ class VolumeResizerTest {
   void aVolumeThatAnArchiveFollowsGetsACutWhenItHasGrown() throws Exception {
     volume.openSession(1, new SessionUuid(1, 2), 7);
     grow(2 * BYTES);
-    assertThat(volume.history().cuts()).hasSize(2);
-    Cut cut = volume.history().cuts().getLast();
+    assertThat(volume.sessionStatus().cuts()).hasSize(2);
+    Cut cut = volume.sessionStatus().cuts().getLast();
     assertThat(cut.volumeBytes()).contains(2L * BYTES);
     volume.resize(2 * BYTES);
-    assertThat(volume.history().cuts()).as("the size that it has").hasSize(2);
+    assertThat(volume.sessionStatus().cuts()).as("the size that it has").hasSize(2);
   }
 
   /** Rules L9 and M2: a new size and a new session do not undo each other. */
   @Test
   void aLaterSessionKeepsTheSize() throws Exception {
     grow(2 * BYTES);
-    volume.reset();
+    volume.resetToLocalSession();
     disk.powerLoss(random);
     open();
     assertThat(volume.sizeBytes()).isEqualTo(2 * BYTES);

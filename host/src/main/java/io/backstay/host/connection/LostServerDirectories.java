@@ -1,0 +1,85 @@
+package io.backstay.host.connection;
+
+import io.backstay.client.status.HostInspection;
+import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupLayout;
+import io.backstay.host.group.ServerDirectoryCheck;
+import io.backstay.host.supervisor.CatalogLossHandler;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.ServerRecord;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/** The servers on this host that no longer have their original directories. */
+public final class LostServerDirectories {
+
+  private final String catalog;
+  private final Map<String, HostInspection.MissingFiles> missingDirectories = new LinkedHashMap<>();
+  private final List<String> names = new ArrayList<>();
+
+  private LostServerDirectories(String catalog) {
+    this.catalog = catalog;
+  }
+
+  public static LostServerDirectories find(GroupLayout layout, GroupFile group) throws IOException {
+    LostServerDirectories lost =
+        new LostServerDirectories(group.localCatalogNode().orElseGet(group::firstHostNode).name());
+    Optional<CatalogLossHandler.Loss> files = new CatalogLossHandler(layout, group).detectLoss();
+    if (files.isPresent()) {
+      boolean isUnsupported = files.get().hasUnsupportedFormat();
+      boolean isRemote =
+          isUnsupported || new ServerDirectoryCheck(layout, lost.catalog).wasOnSeparateDisk();
+      lost.missingDirectories.put(
+          lost.catalog,
+          new HostInspection.MissingFiles(files.get().reason(), isRemote, files.get().isStale()));
+      if (!isUnsupported) lost.names.add(lost.catalog);
+    }
+    for (ServerRecord server : group.servers()) {
+      if (lost.missingDirectories.containsKey(server.name())
+          || !ServerDirectoryCheck.appliesTo(server.role())) continue;
+      ServerDirectoryCheck directory = new ServerDirectoryCheck(layout, server.name());
+      Optional<ErrorInfo> reason = directory.check();
+      if (reason.isEmpty()) continue;
+      boolean isRemote =
+          reason.get().code() == ErrorCode.ALREADY_RUNNING
+              || reason.get().code() == ErrorCode.UNSUPPORTED
+              || directory.wasOnSeparateDisk()
+              || isSwapped(layout, group, server.name());
+      if (!isRemote) lost.names.add(server.name());
+      // A running catalog still has the deleted files open.
+      if (!server.name().equals(lost.catalog))
+        lost.missingDirectories.put(
+            server.name(), new HostInspection.MissingFiles(reason.get(), isRemote, false));
+    }
+    return lost;
+  }
+
+  /**
+   * Whether the directory holds files that another server is missing, for example because two disks
+   * were swapped. If that server still has its own files, these are just a copy.
+   */
+  private static boolean isSwapped(GroupLayout layout, GroupFile group, String server)
+      throws IOException {
+    Optional<String> owner = new ServerDirectoryCheck(layout, server).otherOwner();
+    if (owner.isEmpty()) return false;
+    boolean isOfGroup =
+        group.servers().stream().anyMatch(other -> other.name().equals(owner.get()));
+    return !isOfGroup
+        || owner.get().equals(server)
+        || new ServerDirectoryCheck(layout, owner.get()).check().isPresent();
+  }
+
+  /** The servers whose files are gone, not just on an unmounted disk. */
+  public List<String> names() {
+    return List.copyOf(names);
+  }
+
+  Map<String, HostInspection.MissingFiles> missingDirectories() {
+    return Map.copyOf(missingDirectories);
+  }
+}

@@ -1,0 +1,26 @@
+package io.backstay.model;
+
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Records whether a retention, merge or apply operation removes a point, or why the point is kept.
+ *
+ * @param reasons why the point is kept; empty if it is removed
+ */
+public record PointRemovalDecision(
+    long gid, Instant time, Optional<String> label, List<String> reasons) {
+  public PointRemovalDecision {
+    reasons = List.copyOf(reasons);
+  }
+
+  public static PointRemovalDecision of(Point point, List<String> reasons) {
+    return new PointRemovalDecision(point.gid(), point.time(), point.label(), reasons);
+  }
+
+  /** Whether the point is kept. */
+  public boolean isRetained() {
+    return !reasons.isEmpty();
+  }
+}
