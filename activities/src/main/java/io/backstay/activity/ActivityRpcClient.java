@@ -53,7 +53,7 @@ public final class ActivityRpcClient {
    *     unreachable}
    */
   public <T extends Reply> T call(String server, Command command, Class<T> expected) {
-    Reply reply = callRaw(server, command);
+    Reply reply = callAllowingErrorReply(server, command);
     if (expected.isInstance(reply)) return expected.cast(reply);
     throw unexpectedReply(command.getClass().getSimpleName() + " at " + server, reply);
   }
@@ -82,7 +82,7 @@ public final class ActivityRpcClient {
               done.signal();
             }
           };
-      asking.put(env.fork("ask " + server, question), done);
+      asking.put(env.startVirtualThread("ask " + server, question), done);
     }
     long until = env.nanoTime() + TIMEOUT.toNanos();
     try {
@@ -96,7 +96,7 @@ public final class ActivityRpcClient {
   }
 
   /** Tells the volume's senders to retry their transfers now. Returns whether all have accepted. */
-  public boolean kick(VolumeRecord record) {
+  public boolean kickTransfers(VolumeRecord record) {
     return callAllReachable(
             record.storageAndProxies(), new Command.Kick(record.volume()), Reply.Done.class)
         .keySet()
@@ -136,7 +136,7 @@ public final class ActivityRpcClient {
   }
 
   /** Returns the reply, which may be a refusal. */
-  public Reply callRaw(String server, Command command) {
+  public Reply callAllowingErrorReply(String server, Command command) {
     try {
       return servers.call(server, command);
     } catch (IOException e) {
@@ -187,9 +187,9 @@ public final class ActivityRpcClient {
   }
 
   /** The newest available copy of the catalog. */
-  public CatalogView catalogView() {
+  public CatalogView fetchCatalog() {
     try {
-      return servers.catalog();
+      return servers.fetchCatalog();
     } catch (IOException e) {
       throw unreachable(
           UnreachableException.serverOf(e).orElse("the catalog"), "read the catalog", e);
@@ -209,7 +209,7 @@ public final class ActivityRpcClient {
     return call(ServerRpc.CATALOG, find, Reply.GrantLookup.class).grant();
   }
 
-  public List<ScheduleRecord> schedules() {
+  public List<ScheduleRecord> fetchSchedules() {
     return call(ServerRpc.CATALOG, new Command.ListSchedules(), Reply.Schedules.class).schedules();
   }
 
@@ -220,8 +220,9 @@ public final class ActivityRpcClient {
   public VolumeRecord lookUpVolume(String name) {
     if (!Names.isQuarantined(name)) return existingVolume(name);
     try {
-      return TrashEntry.findVolumeRecord(servers, name)
-          .orElseGet(() -> existingVolume(Names.nameBeforeQuarantine(name)).withName(name));
+      return TrashEntry.fetchDeletedVolumeRecord(servers, name)
+          .orElseGet(
+              () -> existingVolume(Names.nameBeforeQuarantine(name)).withQuarantineName(name));
     } catch (IOException e) {
       throw unreachable(
           UnreachableException.serverOf(e).orElse("the catalog"),
@@ -234,7 +235,7 @@ public final class ActivityRpcClient {
   }
 
   private VolumeRecord existingVolume(String name) {
-    VolumeRecord known = catalogView().volumes().get(name);
+    VolumeRecord known = fetchCatalog().volumes().get(name);
     if (known != null) return known;
     Reply.CatalogRecords records =
         call(ServerRpc.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class);
@@ -248,7 +249,9 @@ public final class ActivityRpcClient {
         ErrorInfo.of(ErrorCode.UNKNOWN_VOLUME, "there is no volume '%s'".formatted(name))
             .attempted("look up the record for " + name)
             .found(
-                names.isEmpty() ? "no volumes" : "volumes " + Names.summarize(List.copyOf(names)))
+                names.isEmpty()
+                    ? "no volumes"
+                    : "volumes " + Names.formatFirstFew(List.copyOf(names)))
             .next(
                 "to see all volumes: backstay volume list; to add one: backstay volume add"
                     + " --help"));

@@ -77,7 +77,7 @@ public final class ApplicationFailures {
   }
 
   /** The refusal in a failure; empty if the failure is not a refusal. */
-  public static Optional<ErrorInfo> error(ApplicationFailure failure) {
+  public static Optional<ErrorInfo> extractErrorInfo(ApplicationFailure failure) {
     return detail(failure, 0, ErrorInfo.class);
   }
 

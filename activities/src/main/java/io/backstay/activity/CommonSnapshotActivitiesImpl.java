@@ -47,7 +47,8 @@ public final class CommonSnapshotActivitiesImpl implements CommonSnapshotActivit
     try {
       return new SnapshotAttempt(request.storages()).take(request.label());
     } catch (ActivityCanceledException e) {
-      throw TemporalOutageDetector.classify(e, "the common snapshot will be attempted again");
+      throw TemporalOutageDetector.translateCancellation(
+          e, "the common snapshot will be attempted again");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw Activity.wrap(e);
@@ -153,7 +154,7 @@ public final class CommonSnapshotActivitiesImpl implements CommonSnapshotActivit
             replies.put(storage, new FutureTask<>(() -> calls.call(storage, command, type)));
           });
       try {
-        env.forkAll("common snapshot", List.copyOf(replies.values())).await(TIMEOUT);
+        env.startVirtualThreads("common snapshot", List.copyOf(replies.values())).await(TIMEOUT);
       } finally {
         replies.values().forEach(reply -> reply.cancel(true));
       }

@@ -63,7 +63,7 @@ public final class ComparisonActivitiesImpl implements ComparisonActivities {
       }
       return new ComparisonResult(suspects.size(), suspects.isEmpty() ? 0 : suspects.getFirst());
     } catch (ActivityCanceledException e) {
-      throw TemporalOutageDetector.classify(
+      throw TemporalOutageDetector.translateCancellation(
           e, "the comparison of %s will resume".formatted(pair.volume()));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

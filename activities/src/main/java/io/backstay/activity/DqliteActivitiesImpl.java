@@ -41,11 +41,12 @@ public final class DqliteActivitiesImpl implements DqliteActivities {
    */
   private <T> T withHeartbeats(ClusterAction<T> clusterAction) {
     ActivityExecutionContext context = Activity.getExecutionContext();
-    Thread heartbeats = env.fork("dqlite recovery is alive", () -> heartbeat(context));
+    Thread heartbeats =
+        env.startVirtualThread("dqlite recovery is alive", () -> heartbeat(context));
     try {
       return clusterAction.apply(new DqliteClusterRebuilder(calls, () -> context.heartbeat(null)));
     } catch (ActivityCanceledException e) {
-      throw TemporalOutageDetector.classify(e, "the recovery will be retried");
+      throw TemporalOutageDetector.translateCancellation(e, "the recovery will be retried");
     } catch (BackstayException e) {
       throw ApplicationFailures.of(e.error());
     } catch (IOException e) {

@@ -216,7 +216,7 @@ final class DqliteClusterRebuilder {
             addresses.size(),
             recoverableState.configuration().members().size(),
             String.join(", ", addresses),
-            recoverableState.position());
+            recoverableState.endPosition());
   }
 
   private static String describeLoss(RecoverableState recoverableState) {

@@ -86,7 +86,7 @@ final class LostLogDetector {
   }
 
   private boolean isInTransit(Reply.LogInfo log) {
-    return calls.catalogView().servers(Role.PROXY).stream()
+    return calls.fetchCatalog().servers(Role.PROXY).stream()
         .map(ServerRecord::name)
         .flatMap(proxy -> info(proxy).flatMap(Reply.VolumeInfo::spool).stream())
         .anyMatch(spool -> isReceiving(spool, log) || isWaitedFor(spool));

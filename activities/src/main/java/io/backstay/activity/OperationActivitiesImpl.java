@@ -56,7 +56,7 @@ public final class OperationActivitiesImpl implements OperationActivities {
     try {
       return watcher.awaitResult();
     } catch (ActivityCanceledException e) {
-      throw TemporalOutageDetector.classify(
+      throw TemporalOutageDetector.translateCancellation(
           e,
           "%s is still running on %s; monitoring will resume"
               .formatted(request.operation(), request.server()));
@@ -76,7 +76,7 @@ public final class OperationActivitiesImpl implements OperationActivities {
         env.sleep(pollDelay(Duration.ofNanos(env.nanoTime() - startNanos)));
       }
     } catch (ActivityCanceledException e) {
-      throw TemporalOutageDetector.classify(e, "the wait for approval will resume");
+      throw TemporalOutageDetector.translateCancellation(e, "the wait for approval will resume");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw Activity.wrap(e);
@@ -161,9 +161,10 @@ public final class OperationActivitiesImpl implements OperationActivities {
     /** Sends heartbeats while it waits, so that Temporal does not consider the worker dead. */
     private Reply call(Command command) throws InterruptedException {
       WakeSignal answered = env.newSignal();
-      Thread heartbeats = env.fork("beat " + request.operation(), () -> heartbeatUntil(answered));
+      Thread heartbeats =
+          env.startVirtualThread("beat " + request.operation(), () -> heartbeatUntil(answered));
       try {
-        return calls.callRaw(request.server(), command);
+        return calls.callAllowingErrorReply(request.server(), command);
       } finally {
         answered.signal();
         heartbeats.join();
@@ -231,7 +232,7 @@ public final class OperationActivitiesImpl implements OperationActivities {
 
   /** Extracts the one-sentence reason. The rest of the refusal is shown elsewhere. */
   static String failureReason(ApplicationFailure failure) {
-    return ApplicationFailures.error(failure)
+    return ApplicationFailures.extractErrorInfo(failure)
         .map(ErrorInfo::message)
         .orElseGet(failure::getOriginalMessage);
   }
@@ -260,7 +261,7 @@ public final class OperationActivitiesImpl implements OperationActivities {
     while (reply instanceof Reply.Operation found && found.report().isRunning()) {
       sleep(pollDelay(Duration.ofNanos(env.nanoTime() - startNanos)));
       reply =
-          calls.callRaw(
+          calls.callAllowingErrorReply(
               request.server(), new Command.WatchOperation(request.operation(), request.volume()));
     }
     boolean over =
@@ -271,7 +272,7 @@ public final class OperationActivitiesImpl implements OperationActivities {
 
   private Reply requestCancel(OperationRequest request) {
     try {
-      return calls.callRaw(
+      return calls.callAllowingErrorReply(
           request.server(), new Command.CancelOperation(request.operation(), request.volume()));
     } catch (ApplicationFailure unreachable) {
       deferCancel(request);

@@ -34,7 +34,7 @@ public final class PointActivitiesImpl implements PointActivities {
     try {
       return watcher.awaitRestorable();
     } catch (ActivityCanceledException e) {
-      throw TemporalOutageDetector.classify(
+      throw TemporalOutageDetector.translateCancellation(
           e, "the wait for gid %d of %s will resume".formatted(point.gid(), point.volume()));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -45,7 +45,7 @@ public final class PointActivitiesImpl implements PointActivities {
   /** Skips unreachable servers, because they resume sending on their own when they come back. */
   @Override
   public void retryTransfers(VolumeRecord record) {
-    calls.kick(record);
+    calls.kickTransfers(record);
   }
 
   private final class Watcher {
@@ -140,7 +140,7 @@ public final class PointActivitiesImpl implements PointActivities {
     }
 
     private boolean hasPoint(String archive) {
-      Command command = Command.ListPoints.of(point.volume(), point.gid());
+      Command command = Command.ListPoints.forGid(point.volume(), point.gid());
       return calls.call(archive, command, Reply.Points.class).points().stream()
           .anyMatch(found ->
               found.gid() == point.gid()

@@ -34,7 +34,7 @@ public final class ReservationActivitiesImpl implements ReservationActivities {
     if (request.operation().needsVolumeRecord()) calls.lookUpVolume(request.volume());
     Optional<Long> supersedes = Optional.empty();
     for (int attempt = 1; ; attempt++) {
-      Reply reply = calls.callRaw(ServerRpc.CATALOG, command(request, supersedes));
+      Reply reply = calls.callAllowingErrorReply(ServerRpc.CATALOG, command(request, supersedes));
       if (reply instanceof Reply.Reserved reserved) return reserved.reservation();
       supersedes = Optional.of(supersedeHolder(request, reply, attempt).epoch());
     }

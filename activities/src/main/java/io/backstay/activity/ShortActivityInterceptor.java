@@ -64,7 +64,8 @@ public final class ShortActivityInterceptor extends WorkerInterceptorBase {
       WakeSignal done = env.newSignal();
       Duration timeout = info.getStartToCloseTimeout().minus(TIMEOUT_MARGIN);
       Thread watchdog =
-          env.fork("limit " + info.getActivityType(), () -> interrupt(caller, done, timeout));
+          env.startVirtualThread(
+              "limit " + info.getActivityType(), () -> interrupt(caller, done, timeout));
       try {
         return super.execute(input);
       } catch (ApplicationFailure e) {

@@ -21,7 +21,8 @@ final class SignalSender {
   static void send(ActivityExecutionContext context, Env env, String signal, Object argument) {
     WorkflowClient client = context.getWorkflowClient();
     ActivityInfo info = context.getInfo();
-    env.fork(signal + " of " + info.getWorkflowId(), () -> send(client, info, signal, argument));
+    env.startVirtualThread(
+        signal + " of " + info.getWorkflowId(), () -> send(client, info, signal, argument));
   }
 
   private static void send(

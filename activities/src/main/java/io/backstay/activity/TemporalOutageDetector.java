@@ -17,7 +17,7 @@ public final class TemporalOutageDetector {
    *
    * @param continuation text that says what keeps running and how watching will resume
    */
-  public static RuntimeException classify(
+  public static RuntimeException translateCancellation(
       ActivityCanceledException cancelled, String continuation) {
     return cancelled.getCause() instanceof TimeoutFailure
         ? ApplicationFailure.newFailureWithCause(

@@ -31,7 +31,7 @@ class ActivityRpcClientTest {
         }
 
         @Override
-        public CatalogView catalog() {
+        public CatalogView fetchCatalog() {
           throw new AssertionError("nobody asks for it");
         }
       };

@@ -152,7 +152,8 @@ final class MemoryCatalog {
         given.originalRunId(),
         given,
         (known, _) ->
-            known.withState(known.plan().or(given::plan), known.cancelled() || given.cancelled()));
+            known.withPlanAndCancellation(
+                known.plan().or(given::plan), known.cancelled() || given.cancelled()));
     given
         .schedule()
         .filter(schedules::containsKey)
@@ -166,7 +167,7 @@ final class MemoryCatalog {
         List.copyOf(open.values()).reversed().stream()
             .filter(run -> run.workflowId().equals(workflowId))
             .findFirst()
-            .map(run -> run.withState(run.plan(), true));
+            .map(run -> run.withPlanAndCancellation(run.plan(), true));
     cancelled.ifPresent(run -> open.put(run.originalRunId(), run));
     return new Reply.OpenRuns(cancelled.stream().toList());
   }

@@ -97,12 +97,12 @@ final class MemoryPoints {
   }
 
   Reply.Points page(Command.ListPoints list) {
-    List<Point> asked = its(list.volume()).stream().filter(list::accepts).toList();
+    List<Point> asked = its(list.volume()).stream().filter(list::matchesPoint).toList();
     if (list.around().isPresent()) {
       int next =
           (int)
               asked.stream()
-                  .filter(point -> !point.latestTime().isAfter(list.around().get()))
+                  .filter(point -> !point.latestPossibleTime().isAfter(list.around().get()))
                   .count();
       asked = asked.subList(Math.max(0, next - 1), asked.size());
     }

@@ -135,7 +135,7 @@ final class MemoryServer {
               Optional.empty());
       case Command.ListVolumes list ->
           new Reply.Volumes(
-              info().stream().filter(volume -> list.includes(volume.volume())).toList());
+              info().stream().filter(volume -> list.includesVolume(volume.volume())).toList());
       case Command.TakeHold hold -> {
         points.find(hold.volume(), hold.gid());
         holds.put(

@@ -50,7 +50,7 @@ public final class MemoryServers implements ServerRpc {
   /** Time without writes after a point of a logged volume. */
   public static final Duration QUIET = Duration.ofSeconds(30);
 
-  private final MemoryCatalog catalog;
+  private final MemoryCatalog fetchCatalog;
   private final Map<String, MemoryServer> servers = new LinkedHashMap<>();
   private final Set<String> down = new TreeSet<>();
   private final List<String> journal = new ArrayList<>();
@@ -70,7 +70,7 @@ public final class MemoryServers implements ServerRpc {
             new ServerRecord("a0", Role.ARCHIVE, "n0", "h:3", ""),
             new ServerRecord("s1", Role.STORAGE, "n1", "h:4", ""),
             new ServerRecord("p0", Role.PROXY, "n0", "h:5", ""));
-    catalog = new MemoryCatalog(env, new ArrayList<>(records));
+    fetchCatalog = new MemoryCatalog(env, new ArrayList<>(records));
     for (ServerRecord record : records) {
       if (record.role() != Role.CATALOG)
         servers.put(record.name(), new MemoryServer(record, env, this));
@@ -80,17 +80,17 @@ public final class MemoryServers implements ServerRpc {
 
   /** Original run ids of the runs that may no longer destroy data. */
   public synchronized Set<String> endedRuns() {
-    return Set.copyOf(catalog.ended);
+    return Set.copyOf(fetchCatalog.ended);
   }
 
   /** Clusters whose recovery is over. */
   public synchronized Set<String> withdrawnClusters() {
-    return Set.copyOf(catalog.withdrawn);
+    return Set.copyOf(fetchCatalog.withdrawn);
   }
 
   /** Whether an operator approves each run that destroys data as soon as it starts. */
   public synchronized void approve(boolean isApproving) {
-    catalog.isApproving = isApproving;
+    fetchCatalog.isApproving = isApproving;
   }
 
   /** Adds a volume with this number of points. */
@@ -112,10 +112,10 @@ public final class MemoryServers implements ServerRpc {
   /** Adds a volume that was deleted and can be recovered (rule U13). */
   public synchronized void protectDeleted(String volume) {
     protect(volume, 1);
-    VolumeRecord record = catalog.record(volume);
+    VolumeRecord record = fetchCatalog.record(volume);
     forget(volume);
     String copy = volume + MemoryServer.DELETED;
-    server("a0").volumes.put(copy, record.withName(copy));
+    server("a0").volumes.put(copy, record.withQuarantineName(copy));
   }
 
   /**
@@ -270,13 +270,13 @@ public final class MemoryServers implements ServerRpc {
 
   /** The proxy's facts about a volume. */
   public synchronized void spool(String volume, Reply.SpoolInfo info) {
-    server("p0").volumes.put(volume, catalog.record(volume));
+    server("p0").volumes.put(volume, fetchCatalog.record(volume));
     server("p0").spools.put(volume, info);
   }
 
   /** Each archive of the record has the same points as a0. */
   public synchronized void protect(VolumeRecord record) {
-    catalog.put(record);
+    fetchCatalog.put(record);
     for (String storage : record.storages()) server(storage).volumes.put(record.volume(), record);
     for (String copy : record.allArchives()) {
       server(copy).volumes.put(record.volume(), record);
@@ -293,7 +293,7 @@ public final class MemoryServers implements ServerRpc {
 
   /** As if the volume had never been protected. */
   public synchronized void forget(String volume) {
-    catalog.forget(volume);
+    fetchCatalog.forget(volume);
     servers.values().forEach(server -> server.volumes.remove(volume));
   }
 
@@ -314,7 +314,7 @@ public final class MemoryServers implements ServerRpc {
 
   public synchronized void add(String name, Role role) {
     ServerRecord record = new ServerRecord(name, role, "n1", "h:9", "");
-    servers.computeIfAbsent(name, _ -> new MemoryServer(catalog.add(record), env, this));
+    servers.computeIfAbsent(name, _ -> new MemoryServer(fetchCatalog.add(record), env, this));
   }
 
   /** The storage has lost all data of the volume. */
@@ -325,7 +325,7 @@ public final class MemoryServers implements ServerRpc {
 
   /** The disk of the storage is back. */
   public synchronized void findSource(String volume) {
-    server("s0").volumes.put(volume, catalog.record(volume));
+    server("s0").volumes.put(volume, fetchCatalog.record(volume));
     server("s0").devices.put(DEVICE, DEVICE_BYTES);
   }
 
@@ -397,7 +397,7 @@ public final class MemoryServers implements ServerRpc {
 
   /** Adds a reservation held by another run. */
   public synchronized void addReservation(Reservation reservation) {
-    catalog.addReservation(reservation);
+    fetchCatalog.addReservation(reservation);
   }
 
   /** One entry for each call that reached its server, such as "s0 StartOperation". */
@@ -410,16 +410,16 @@ public final class MemoryServers implements ServerRpc {
   }
 
   public synchronized List<Reservation> reservations() {
-    return catalog.reservations();
+    return fetchCatalog.reservations();
   }
 
   /** The runs that the catalog lists as open, oldest first. */
   public synchronized List<OpenRun> openRuns() {
-    return List.copyOf(catalog.open.values());
+    return List.copyOf(fetchCatalog.open.values());
   }
 
   public synchronized boolean isProtected(String volume) {
-    return catalog.hasVolume(volume);
+    return fetchCatalog.hasVolume(volume);
   }
 
   public synchronized boolean hasVolume(String server, String volume) {
@@ -438,14 +438,14 @@ public final class MemoryServers implements ServerRpc {
 
   public synchronized Optional<VolumeRecord> recordAt(String server, String volume) {
     return Optional.ofNullable(
-        server.equals("c0") ? catalog.record(volume) : server(server).volumes.get(volume));
+        server.equals("c0") ? fetchCatalog.record(volume) : server(server).volumes.get(volume));
   }
 
   /**
    * Gives the catalog's record to the servers that it names, as happens some time after a change.
    */
   public synchronized void propagateRecord(String volume) {
-    VolumeRecord record = catalog.record(volume);
+    VolumeRecord record = fetchCatalog.record(volume);
     server(record.storage()).volumes.put(volume, record);
     for (String archive : record.allArchives()) server(archive).volumes.replace(volume, record);
   }
@@ -468,7 +468,7 @@ public final class MemoryServers implements ServerRpc {
 
   /** Whether no operation is running or parked, and nothing is reserved or held. */
   public synchronized boolean isSteady() {
-    return catalog.reservations().isEmpty()
+    return fetchCatalog.reservations().isEmpty()
         && server("a0").holds.isEmpty()
         && servers.values().stream()
             .flatMap(server -> server.ledger.values().stream())
@@ -505,8 +505,8 @@ public final class MemoryServers implements ServerRpc {
       }
 
       @Override
-      public CatalogView catalog() {
-        return MemoryServers.this.catalog();
+      public CatalogView fetchCatalog() {
+        return MemoryServers.this.fetchCatalog();
       }
     };
   }
@@ -535,15 +535,17 @@ public final class MemoryServers implements ServerRpc {
     journal.add(server + " " + command.getClass().getSimpleName());
     if (refused.test(server, command)) return new Reply.Refused(error);
     try {
-      return server.equals("c0") ? catalog.handle(command) : servers.get(server).answer(command);
+      return server.equals("c0")
+          ? fetchCatalog.handle(command)
+          : servers.get(server).answer(command);
     } catch (BackstayException e) {
       return new Reply.Refused(e.error());
     }
   }
 
   @Override
-  public synchronized CatalogView catalog() {
-    return catalog.view(env.now());
+  public synchronized CatalogView fetchCatalog() {
+    return fetchCatalog.view(env.now());
   }
 
   /** Puts a snapshot on its way to a0. */

@@ -135,7 +135,7 @@ class OperationActivitiesIT {
         ErrorInfo.of(ErrorCode.FENCED, "epoch 1 is below 2"));
     ApplicationFailure failure = failure(BACKUP);
     assertThat(failure.getType()).isEqualTo("superseded");
-    assertThat(ApplicationFailures.error(failure).orElseThrow().found())
+    assertThat(ApplicationFailures.extractErrorInfo(failure).orElseThrow().found())
         .startsWith("fenced: epoch 1 is below 2");
   }
 

@@ -171,7 +171,7 @@ class PointActivitiesIT {
     ApplicationFailure failure = failure(COMING);
     assertThat(failure.isNonRetryable()).isTrue();
     assertThat(failure.getType()).isEqualTo("never-restorable");
-    assertThat(ApplicationFailures.error(failure))
+    assertThat(ApplicationFailures.extractErrorInfo(failure))
         .contains(
             ErrorInfo.of(ErrorCode.NEVER_RESTORABLE, "gid 4 of log0 can never become restorable")
                 .attempted("wait until a0 can restore the point")

@@ -1,5 +1,6 @@
 package io.backstay.cli;
 
+import io.backstay.cli.aot.AotTraining;
 import io.backstay.cli.bucket.BucketCommands;
 import io.backstay.cli.catalog.CatalogCommands;
 import io.backstay.cli.command.CommandInvocation;
@@ -46,7 +47,6 @@ import io.backstay.cli.temporal.TemporalCommand;
 import io.backstay.cli.terminal.HelpPage;
 import io.backstay.cli.terminal.OutputFormat;
 import io.backstay.cli.tool.ToolCommands;
-import io.backstay.cli.training.AotTraining;
 import io.backstay.cli.vm.VmCommands;
 import io.backstay.cli.volume.KickCommand;
 import io.backstay.cli.volume.VolumeCommands;
@@ -179,8 +179,10 @@ public final class Backstay implements Callable<Integer> {
     if (!isServer && System.getenv("BACKSTAY_DEBUG") == null) LogSetup.disable();
     // Preload classes in parallel, because loading them takes half of a short command's time.
     boolean asks = !isServer && !hasAnyOption(args, "-h", "--help", "-V", "--version");
-    if (asks && hasMark(word, '*')) Env.system().fork("preload", NettyNetwork::preload);
-    if (asks && hasMark(word, '+')) Env.system().fork("preload", TemporalRunClient::preloadClasses);
+    if (asks && hasMark(word, '*'))
+      Env.system().startVirtualThread("preload", NettyNetwork::preloadClasses);
+    if (asks && hasMark(word, '+'))
+      Env.system().startVirtualThread("preload", TemporalRunClient::preloadClasses);
     Path defaults = DefaultOptionsFile.path(System.getenv());
     boolean hasDefaults = !isServer && Files.exists(defaults);
     int exit =
@@ -202,7 +204,7 @@ public final class Backstay implements Callable<Integer> {
    */
   private static int checkOutputWritten(Shell shell, int exit, String... args) {
     if (!shell.out().checkError()) return exit;
-    if (shell.isPiped()) return exit == 0 ? CommandError.EXIT_CLOSED_PIPE : exit;
+    if (shell.isStdoutPiped()) return exit == 0 ? CommandError.EXIT_CLOSED_PIPE : exit;
     shell
         .output()
         .printError(
@@ -259,46 +261,46 @@ public final class Backstay implements Callable<Integer> {
     return switch (word) {
       case "up" -> new UpCommand().withShell(shell);
       case "down" -> new DownCommand().withShell(shell);
-      case "catalog" -> CatalogCommands.of(shell);
-      case "host" -> HostCommands.of(shell);
+      case "catalog" -> CatalogCommands.createCommandLine(shell);
+      case "host" -> HostCommands.createCommandLine(shell);
       case "join" -> new JoinCommand().withShell(shell);
       case "status" -> new StatusCommand().withShell(shell);
       case "check" -> new CheckCommand().withShell(shell);
       case "doctor" -> new DoctorCommand().withShell(shell);
       case "console" -> new ConsoleCommand().withShell(shell);
-      case "group" -> GroupCommands.of(shell);
-      case "recover" -> RecoverCommands.of(shell);
-      case "repair" -> RepairCommands.of(shell);
-      case "volume" -> VolumeCommands.of(shell);
-      case "vm" -> VmCommands.of(shell);
-      case "backup" -> BackupCommand.of(shell);
-      case "snapshot" -> SnapshotCommands.of(shell);
-      case "point" -> PointCommands.of(shell);
+      case "group" -> GroupCommands.createCommandLine(shell);
+      case "recover" -> RecoverCommands.createCommandLine(shell);
+      case "repair" -> RepairCommands.createCommandLine(shell);
+      case "volume" -> VolumeCommands.createCommandLine(shell);
+      case "vm" -> VmCommands.createCommandLine(shell);
+      case "backup" -> BackupCommand.createCommandLine(shell);
+      case "snapshot" -> SnapshotCommands.createCommandLine(shell);
+      case "point" -> PointCommands.createCommandLine(shell);
       case "restore" -> new RestoreCommand().withShell(shell);
-      case "file" -> FileCommands.of(shell);
-      case "export" -> ExportCommands.of(shell);
+      case "file" -> FileCommands.createCommandLine(shell);
+      case "export" -> ExportCommands.createCommandLine(shell);
       case "verify" -> new VerifyCommand().withShell(shell);
-      case "disk" -> DiskCommands.of(shell);
-      case "object" -> ObjectCommands.of(shell);
+      case "disk" -> DiskCommands.createCommandLine(shell);
+      case "object" -> ObjectCommands.createCommandLine(shell);
       case "apply" -> new ApplyCommand().withShell(shell);
       case "replicate" -> new ReplicateCommand().withShell(shell);
       case "synchronize" -> new SynchronizeCommand().withShell(shell);
-      case "replica" -> ReplicaCommands.of(shell);
-      case "retention" -> RetentionCommands.of(shell);
+      case "replica" -> ReplicaCommands.createCommandLine(shell);
+      case "retention" -> RetentionCommands.createCommandLine(shell);
       case "merge" -> new MergeCommand().withShell(shell);
       case "kick" -> new KickCommand().withShell(shell);
-      case "notify" -> NotifyCommands.of(shell);
-      case "kit" -> KitCommands.of(shell);
-      case "bucket" -> BucketCommands.of(shell);
-      case "schedule" -> ScheduleCommands.of(shell);
-      case "policy" -> PolicyCommands.of(shell);
-      case "run" -> RunCommands.of(shell);
-      case "temporal" -> TemporalCommand.of(shell);
-      case "tool" -> ToolCommands.of(shell, () -> buildCommandLine(shell));
-      case "dqlite" -> DqliteCommands.of(shell);
-      case "server" -> ServerCommands.of(shell);
+      case "notify" -> NotifyCommands.createCommandLine(shell);
+      case "kit" -> KitCommands.createCommandLine(shell);
+      case "bucket" -> BucketCommands.createCommandLine(shell);
+      case "schedule" -> ScheduleCommands.createCommandLine(shell);
+      case "policy" -> PolicyCommands.createCommandLine(shell);
+      case "run" -> RunCommands.createCommandLine(shell);
+      case "temporal" -> TemporalCommand.createCommandLine(shell);
+      case "tool" -> ToolCommands.createCommandLine(shell, () -> buildCommandLine(shell));
+      case "dqlite" -> DqliteCommands.createCommandLine(shell);
+      case "server" -> ServerCommands.createCommandLine(shell);
       case "manual" -> new ManualCommand(shell, () -> buildCommandLine(shell));
-      case "drill" -> DrillCommands.of(shell, Backstay::execute);
+      case "drill" -> DrillCommands.createCommandLine(shell, Backstay::execute);
       case "demo" -> new DemoCommand(shell, Backstay::execute);
       default -> throw new IllegalArgumentException(word);
     };
@@ -335,7 +337,7 @@ public final class Backstay implements Callable<Integer> {
       scope = ScopeType.INHERIT,
       description = "Output format: text (default), json, jsonl.")
   void format(OutputFormat format) {
-    shell.format(format);
+    shell.setFormat(format);
   }
 
   @Option(
@@ -345,7 +347,7 @@ public final class Backstay implements Callable<Integer> {
       description =
           "The group's directory on this host. Default: BACKSTAY_DIR, or ~/.local/share/backstay.")
   void directory(Path directory) {
-    shell.directory(directory);
+    shell.setDirectory(directory);
   }
 
   @Override
@@ -363,7 +365,7 @@ public final class Backstay implements Callable<Integer> {
       boolean apart =
           option >= 0 && option + 1 < words.size() && words.get(option + 1).equals(name);
       if (apart || words.contains("-o" + name) || words.contains("--output=" + name)) {
-        shell.format(format);
+        shell.setFormat(format);
       }
     }
     CommandSpec command = wrong.getCommandLine().getCommandSpec();

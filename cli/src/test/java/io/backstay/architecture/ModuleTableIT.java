@@ -107,8 +107,7 @@ class ModuleTableIT {
   void commandsDoNotTalkToServersOrTemporalThemselves() {
     assertThat(
             usersOf(ServerRpc.class, TemporalRunClient.class)
-                .filter(
-                    name -> !name.matches("io.backstay.cli.(Backstay|(process|training)[.].*)")))
+                .filter(name -> !name.matches("io.backstay.cli.(Backstay|(process|aot)[.].*)")))
         .containsOnly(
             "io.backstay.cli.temporal.MoveTemporalCommand", "io.backstay.cli.host.JoinCommand");
   }
@@ -117,8 +116,7 @@ class ModuleTableIT {
   void onlyTheDemoDrillsAndTrainingRunCommandLines() {
     assertThat(usersOf(CommandRunner.class))
         .isNotEmpty()
-        .allMatch(
-            name -> name.matches("io.backstay.cli.(Backstay|(demo|drill|harness|training)[.].*)"));
+        .allMatch(name -> name.matches("io.backstay.cli.(Backstay|(demo|drill|harness|aot)[.].*)"));
   }
 
   /** The source files of the module cli that use one of these types. */

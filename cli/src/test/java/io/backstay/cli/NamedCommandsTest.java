@@ -10,7 +10,7 @@ import io.backstay.diagnosis.RemedyContext;
 import io.backstay.diagnosis.RemedyKind;
 import io.backstay.diagnosis.RemedyStep;
 import io.backstay.diagnosis.VolumeCopy;
-import io.backstay.diagnosis.VolumeDiagnosis;
+import io.backstay.diagnosis.VolumeDiagnoser;
 import io.backstay.diagnosis.VolumeEvidence;
 import io.backstay.fake.RecordFixtures;
 import io.backstay.model.ShippingSettings;
@@ -216,7 +216,7 @@ class NamedCommandsTest {
             Instant.EPOCH);
     RemedyChoice choice =
         new RemedyChoice(kind, new VolumeCopy(VolumeCopy.Kind.ARCHIVE, "a1"), List.of());
-    return new VolumeDiagnosis(evidence, RemedyContext.UNKNOWN)
+    return new VolumeDiagnoser(evidence, RemedyContext.UNKNOWN)
         .remedy(finding, choice).steps().stream().map(RemedyStep::command).toList();
   }
 

@@ -141,7 +141,7 @@ class ServingCommandsIT {
 
   /** Listens on all addresses, which requires TLS. */
   private void serveOverTls() throws IOException, InterruptedException {
-    Path file = group.layout().configFile("s0");
+    Path file = group.layout().serverConfigFile("s0");
     ObjectNode config = (ObjectNode) Cbor.jsonMapper().readTree(file.toFile());
     int port;
     try (ServerSocket any = new ServerSocket(0)) {

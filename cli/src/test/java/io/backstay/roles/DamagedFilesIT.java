@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.RemedyContext;
 import io.backstay.diagnosis.RemedyStep;
-import io.backstay.diagnosis.VolumeDiagnosis;
+import io.backstay.diagnosis.VolumeDiagnoser;
 import io.backstay.fake.FileDamage;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
@@ -189,7 +189,9 @@ class DamagedFilesIT {
       InMemoryGroup.Server storage = failing.group.storage;
       failing.writeAndCut();
       storage.disk.devices().delete(FailingGroup.DEVICE);
-      assertThat(new VolumeDiagnosis(failing.evidence(), RemedyContext.UNKNOWN).reportedProblems())
+      assertThat(
+              new VolumeDiagnoser(failing.evidence(), RemedyContext.UNKNOWN)
+                  .serverReportedProblems())
           .extracting(Problem::kind)
           .containsExactly(Problem.Kind.FILE_DELETED);
       storage.service.handle(operator, new Command.StopVolume("vol0"));
@@ -213,9 +215,9 @@ class DamagedFilesIT {
   static List<String> recover(FailingGroup failing) throws Exception {
     List<String> taken = new ArrayList<>();
     while (true) {
-      VolumeDiagnosis diagnosis = new VolumeDiagnosis(failing.evidence(), RemedyContext.UNKNOWN);
+      VolumeDiagnoser diagnosis = new VolumeDiagnoser(failing.evidence(), RemedyContext.UNKNOWN);
       List<Problem> problems = new ArrayList<>(diagnosis.copyProblems());
-      problems.addAll(diagnosis.reportedProblems());
+      problems.addAll(diagnosis.serverReportedProblems());
       if (problems.isEmpty()) return taken;
       Problem first = problems.getFirst();
       assertThat(taken).as("still: %s", problems).hasSizeLessThan(STEPS_MAX);

@@ -185,7 +185,7 @@ final class FailingGroup implements AutoCloseable {
             (Reply.Volumes) server.service.handle(InMemoryGroup.WORKER, new Command.ListVolumes()));
     return new VolumeEvidence(
             "c0", CopyCondition.HEALTHY, record, replies, Map.of(), clock.now().plus(LATER))
-        .withDeviceInfo(this::ask);
+        .withFetchedDeviceInfo(this::ask);
   }
 
   private <T extends Reply> Optional<T> ask(String server, Command command, Class<T> expected) {

@@ -91,7 +91,7 @@ enum GroupFailure {
       Matcher tail = Pattern.compile("\"tail\" : \"([^\"]+)\"").matcher(state);
       if (!tail.find()) throw new AssertionError(state);
       failing.group.storage.kill();
-      failing.group.storage.disk.sharedMemoryStore().delete(tail.group(1));
+      failing.group.storage.disk.sharedMemoryStore().deleteSegment(tail.group(1));
       failing.group.storage.start();
       recoveryOracle.isTailThere = false;
     }

@@ -72,7 +72,7 @@ public final class GroupClient {
 
   /** Restore points. */
   public PointClient points() {
-    return new PointClient(connection.servers(), connection.env());
+    return new PointClient(connection.serverRpc(), connection.env());
   }
 
   /** Restore points as NBD disks. */
@@ -122,6 +122,6 @@ public final class GroupClient {
 
   /** The copies in S3 buckets and directories. */
   public BucketClient buckets() {
-    return new BucketClient(connection.servers(), connection.env());
+    return new BucketClient(connection.serverRpc(), connection.env());
   }
 }

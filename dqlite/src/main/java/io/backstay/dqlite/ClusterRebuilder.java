@@ -44,7 +44,8 @@ public final class ClusterRebuilder {
     this.configuration = configuration;
     this.endPosition =
         new RaftPosition(
-            recoverableState.highestTerm() + TERMS_AHEAD, recoverableState.position().index() + 1);
+            recoverableState.highestTerm() + TERMS_AHEAD,
+            recoverableState.endPosition().index() + 1);
   }
 
   /**

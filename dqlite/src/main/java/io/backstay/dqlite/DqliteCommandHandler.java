@@ -20,16 +20,17 @@ public final class DqliteCommandHandler {
     switch (command) {
       case DqliteCommand.FindDqlite find -> {
         NodeDirectory home = NodeDirectory.requireStoppedNode(Path.of(find.path()), writerLookup);
-        return new Reply.DqliteFound(home.path().toString(), home.changeStamp(), home.files());
+        return new Reply.DqliteFound(
+            home.path().toString(), home.readChangeStamp(), home.listNodeFiles());
       }
       case DqliteCommand.ReadDqlite read -> {
         NodeDirectory home = nodeDirectory(read.path());
         return new Reply.DqliteChunk(
-            Bytes.of(home.read(read.file(), read.offset(), DqliteCommand.PART_BYTES)));
+            Bytes.of(home.readFileRange(read.file(), read.offset(), DqliteCommand.PART_BYTES)));
       }
       case DqliteCommand.WriteDqlite write ->
           nodeDirectory(write.path())
-              .writeRecoveredFile(
+              .writeRecoveredFilePart(
                   write.run(), write.file(), write.offset(), write.bytes().toArray());
       case DqliteCommand.QuarantineDqlite quarantine -> {
         DqliteSwapPlan exchange = quarantine.exchange();
@@ -46,6 +47,6 @@ public final class DqliteCommandHandler {
   }
 
   private NodeDirectory nodeDirectory(String path) throws IOException {
-    return NodeDirectory.of(Path.of(path), writerLookup);
+    return NodeDirectory.resolveAllowingMissing(Path.of(path), writerLookup);
   }
 }

@@ -86,10 +86,10 @@ public final class NodeDirectory {
   public static NodeDirectory requireStoppedNode(Path path, WriterLookup writerLookup)
       throws IOException, BackstayException {
     if (!Files.isDirectory(path)) throw notFound(path);
-    NodeDirectory found = of(path, writerLookup);
+    NodeDirectory found = resolveAllowingMissing(path, writerLookup);
     found.requireTrustedParents();
     found.requireUnused(found.home);
-    if (found.files().isEmpty())
+    if (found.listNodeFiles().isEmpty())
       throw ErrorCode.NOT_FOUND
           .exception("this is not a dqlite node directory")
           .found("%s contains no dqlite files, such as metadata1 or open-1".formatted(path))
@@ -101,7 +101,8 @@ public final class NodeDirectory {
    * Like {@link #requireStoppedNode}, but the directory may be missing, because it may have been
    * quarantined.
    */
-  public static NodeDirectory of(Path path, WriterLookup writerLookup) throws IOException {
+  public static NodeDirectory resolveAllowingMissing(Path path, WriterLookup writerLookup)
+      throws IOException {
     Path target =
         Files.isSymbolicLink(path) ? path.resolveSibling(Files.readSymbolicLink(path)) : path;
     Path parent = target.toAbsolutePath().normalize().getParent();
@@ -172,7 +173,7 @@ public final class NodeDirectory {
   }
 
   /** The files that a recovery reads, sorted by name. */
-  public List<DqliteFile> files() throws IOException {
+  public List<DqliteFile> listNodeFiles() throws IOException {
     List<DqliteFile> files = new ArrayList<>();
     for (Path file : all(home)) {
       String name = file.getFileName().toString();
@@ -182,7 +183,7 @@ public final class NodeDirectory {
   }
 
   /** A value that changes whenever the node writes or starts. */
-  public String changeStamp() throws IOException {
+  public String readChangeStamp() throws IOException {
     StringBuilder text = new StringBuilder();
     for (Path file : all(home))
       text.append(file.getFileName())
@@ -202,7 +203,7 @@ public final class NodeDirectory {
   }
 
   /** Reads up to {@code bytesMax} bytes of a file, starting at an offset. */
-  public byte[] read(String file, long offset, int bytesMax) throws IOException {
+  public byte[] readFileRange(String file, long offset, int bytesMax) throws IOException {
     try (FileChannel in =
         FileChannel.open(
             home.resolve(DqliteFile.requireValidName(file)),
@@ -222,11 +223,11 @@ public final class NodeDirectory {
    * Writes a part of a file to the new directory. The first part replaces an existing file. {@link
    * #quarantineOld} makes the files durable.
    */
-  public void writeRecoveredFile(String run, String file, long offset, byte[] part)
+  public void writeRecoveredFilePart(String run, String file, long offset, byte[] part)
       throws IOException, BackstayException {
     String name = DqliteFile.requireValidName(file);
     // The step is not approved yet, so require a real node directory next to the new one.
-    boolean isNode = Files.isDirectory(home) && !files().isEmpty();
+    boolean isNode = Files.isDirectory(home) && !listNodeFiles().isEmpty();
     if (!isNode && !Files.exists(oldPath(run))) throw notFound(home);
     Path made = recoveredPath(run);
     requireTrustedParents();
@@ -295,7 +296,7 @@ public final class NodeDirectory {
     if (Files.exists(oldPath(run))) return;
     requireNoLink(recoveredPath(run));
     requireUnused(home);
-    if (!changeStamp().equals(state))
+    if (!readChangeStamp().equals(state))
       throw ErrorCode.VERSION_CONFLICT
           .exception("the node has run since its files were read")
           .found("changed files in " + home)

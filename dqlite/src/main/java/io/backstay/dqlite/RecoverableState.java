@@ -25,17 +25,17 @@ public final class RecoverableState {
   private final Optional<RaftSnapshot> snapshot;
   private final List<DqliteLogEntry> entries;
   private final ClusterConfiguration configuration;
-  private final Optional<NodeDirectoryCopy> unusableCopy;
+  private final Optional<NodeDirectoryCopy> copyAfterLogGap;
 
   private RecoverableState(
       List<NodeDirectoryCopy> copies,
       Optional<RaftSnapshot> snapshot,
       List<DqliteLogEntry> entries,
-      Optional<NodeDirectoryCopy> unusableCopy)
+      Optional<NodeDirectoryCopy> copyAfterLogGap)
       throws IOException {
     this.snapshot = snapshot;
     this.entries = entries;
-    this.unusableCopy = unusableCopy;
+    this.copyAfterLogGap = copyAfterLogGap;
     this.configuration = lastConfiguration();
     this.copies = copies.stream().map(copy -> copy.withIdentityFrom(configuration)).toList();
   }
@@ -78,7 +78,7 @@ public final class RecoverableState {
         ends.add(new LogEnd(copy, Optional.empty(), Optional.of(snapshot)));
     }
     ends.sort(Comparator.comparing(LogEnd::position).reversed());
-    Optional<NodeDirectoryCopy> unusableCopy = Optional.empty();
+    Optional<NodeDirectoryCopy> copyAfterLogGap = Optional.empty();
     for (LogEnd end : ends) {
       if (end.snapshot().isPresent())
         return Optional.of(
@@ -88,17 +88,17 @@ public final class RecoverableState {
                     aligned,
                     value -> new RaftPosition(value.term(), value.index()).equals(end.position())),
                 List.of(),
-                unusableCopy));
-      Optional<RecoverableState> made = complete(aligned, end.run().orElseThrow(), unusableCopy);
+                copyAfterLogGap));
+      Optional<RecoverableState> made = complete(aligned, end.run().orElseThrow(), copyAfterLogGap);
       if (made.isPresent()) return made;
-      if (unusableCopy.isEmpty()) unusableCopy = Optional.of(end.copy());
+      if (copyAfterLogGap.isEmpty()) copyAfterLogGap = Optional.of(end.copy());
     }
     return Optional.empty();
   }
 
   /** Prepends earlier entries to the run until a snapshot or the very first entry is reached. */
   private static Optional<RecoverableState> complete(
-      List<NodeDirectoryCopy> copies, EntryRange end, Optional<NodeDirectoryCopy> unusableCopy)
+      List<NodeDirectoryCopy> copies, EntryRange end, Optional<NodeDirectoryCopy> copyAfterLogGap)
       throws IOException {
     EntryRange run = end;
     while (true) {
@@ -108,11 +108,11 @@ public final class RecoverableState {
         long next = base.get().index() + 1;
         List<DqliteLogEntry> entries =
             next > log.lastIndex() ? List.of() : log.tailFrom(next).entries();
-        return Optional.of(new RecoverableState(copies, base, entries, unusableCopy));
+        return Optional.of(new RecoverableState(copies, base, entries, copyAfterLogGap));
       }
       if (log.firstIndex() == 1)
         return Optional.of(
-            new RecoverableState(copies, Optional.empty(), log.entries(), unusableCopy));
+            new RecoverableState(copies, Optional.empty(), log.entries(), copyAfterLogGap));
       Optional<EntryRange> earlier =
           copies.stream()
               .map(NodeDirectoryCopy::ranges)
@@ -174,7 +174,7 @@ public final class RecoverableState {
         .orElseThrow(() -> new DamagedFileException("the log contains no member list"));
   }
 
-  public RaftPosition position() {
+  public RaftPosition endPosition() {
     return entries.isEmpty()
         ? snapshot
             .map(base -> new RaftPosition(base.term(), base.index()))
@@ -202,12 +202,12 @@ public final class RecoverableState {
 
   /** The copies whose logs end exactly at this state. */
   public List<NodeDirectoryCopy> newestCopies() {
-    return copies.stream().filter(copy -> copy.endPosition().equals(position())).toList();
+    return copies.stream().filter(copy -> copy.endPosition().equals(endPosition())).toList();
   }
 
   /** A copy whose newest entries are unusable, because no copy has the entries before them. */
-  public Optional<NodeDirectoryCopy> unusableCopy() {
-    return unusableCopy;
+  public Optional<NodeDirectoryCopy> copyAfterLogGap() {
+    return copyAfterLogGap;
   }
 
   long highestTerm() {
@@ -259,8 +259,9 @@ public final class RecoverableState {
   }
 
   private boolean isCovered(NodeDirectoryCopy copy) {
-    if (copy.endPosition().isNewerThan(position())) return false;
-    boolean isOlder = copy.storedIndex() <= position().index() && copy.term() <= position().term();
+    if (copy.endPosition().isNewerThan(endPosition())) return false;
+    boolean isOlder =
+        copy.storedIndex() <= endPosition().index() && copy.term() <= endPosition().term();
     return copy.isTailIntact() || isOlder;
   }
 
@@ -273,15 +274,15 @@ public final class RecoverableState {
         configuration.voters().stream()
             .filter(voter ->
                 copies.stream()
-                    .anyMatch(copy -> copy.belongsTo(voter) && copy.hadEntriesAfter(position())))
+                    .anyMatch(copy -> copy.belongsTo(voter) && copy.hadEntriesAfter(endPosition())))
             .count();
-    return unusableCopy.isPresent() || hadMore > configuration.voters().size() / 2
+    return copyAfterLogGap.isPresent() || hadMore > configuration.voters().size() / 2
         ? Completeness.INCOMPLETE
         : Completeness.UNKNOWN;
   }
 
   @Override
   public String toString() {
-    return Objects.toString(position());
+    return Objects.toString(endPosition());
   }
 }

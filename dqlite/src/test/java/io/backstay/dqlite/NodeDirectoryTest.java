@@ -27,7 +27,7 @@ class NodeDirectoryTest {
   }
 
   private static NodeDirectory home(Path path) throws IOException {
-    return NodeDirectory.of(path, _ -> Optional.empty());
+    return NodeDirectory.resolveAllowingMissing(path, _ -> Optional.empty());
   }
 
   /** Sends a recovered directory, in parts. */
@@ -44,7 +44,7 @@ class NodeDirectoryTest {
       for (int at = 0; at < content.length; at += 100) {
         byte[] part = new byte[Math.min(100, content.length - at)];
         System.arraycopy(content, at, part, 0, part.length);
-        home(node.directory()).writeRecoveredFile(RUN, name, at, part);
+        home(node.directory()).writeRecoveredFilePart(RUN, name, at, part);
       }
     }
     return ClusterRebuilder.endPosition(recoverableState);
@@ -58,7 +58,7 @@ class NodeDirectoryTest {
     Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r-----"));
     RaftPosition end = send(node);
     NodeDirectory home = home(node.directory());
-    String state = home.changeStamp();
+    String state = home.readChangeStamp();
     for (int i = 0; i < 2; i++) home.quarantineOld(RUN, state, end);
     assertThat(node.directory()).doesNotExist();
     for (int i = 0; i < 2; i++) home.installRecovered(RUN);
@@ -75,10 +75,10 @@ class NodeDirectoryTest {
     NodeDirectoryBuilder node = node();
     RaftPosition end = send(node);
     NodeDirectory home = home(node.directory());
-    String state = home.changeStamp();
+    String state = home.readChangeStamp();
     home.quarantineOld(RUN, state, end);
     for (int i = 0; i < 2; i++) home.rollBack(RUN);
-    assertThat(home.changeStamp()).isEqualTo(state);
+    assertThat(home.readChangeStamp()).isEqualTo(state);
     assertThat(directory.toFile().list()).containsExactlyInAnyOrder("node1", "ready");
   }
 
@@ -86,7 +86,7 @@ class NodeDirectoryTest {
   void aNodeThatHasRunMeanwhileKeepsItsDirectory() throws Exception {
     NodeDirectoryBuilder node = node();
     RaftPosition end = send(node);
-    String state = home(node.directory()).changeStamp();
+    String state = home(node.directory()).readChangeStamp();
     node.openSegment(1, 10, 2);
     assertThatThrownBy(() -> home(node.directory()).quarantineOld(RUN, state, end))
         .isInstanceOf(BackstayException.class)
@@ -99,8 +99,9 @@ class NodeDirectoryTest {
     NodeDirectoryBuilder node = node();
     RaftPosition end = send(node);
     NodeDirectory home = home(node.directory());
-    home.writeRecoveredFile(RUN, "%016d-%016d".formatted(end.index(), end.index()), 0, new byte[8]);
-    assertThatThrownBy(() -> home.quarantineOld(RUN, home.changeStamp(), end))
+    home.writeRecoveredFilePart(
+        RUN, "%016d-%016d".formatted(end.index(), end.index()), 0, new byte[8]);
+    assertThatThrownBy(() -> home.quarantineOld(RUN, home.readChangeStamp(), end))
         .hasMessageContaining("differs from what was sent");
     assertThat(node.directory()).exists();
   }
@@ -128,7 +129,7 @@ class NodeDirectoryTest {
     NodeDirectoryBuilder node = node();
     RaftPosition end = send(node);
     NodeDirectory home = home(node.directory());
-    home.quarantineOld(RUN, home.changeStamp(), end);
+    home.quarantineOld(RUN, home.readChangeStamp(), end);
     Files.createDirectory(node.directory());
     assertThatThrownBy(() -> home.installRecovered(RUN)).hasMessageContaining("started too early");
     Files.delete(node.directory());
@@ -141,7 +142,7 @@ class NodeDirectoryTest {
     NodeDirectoryBuilder node = node();
     RaftPosition end = send(node);
     NodeDirectory home = home(node.directory());
-    home.quarantineOld(RUN, home.changeStamp(), end);
+    home.quarantineOld(RUN, home.readChangeStamp(), end);
     assertThatThrownBy(
             () -> NodeDirectory.requireStoppedNode(node.directory(), _ -> Optional.empty()))
         .satisfies(
@@ -155,7 +156,7 @@ class NodeDirectoryTest {
     Path link = Files.createSymbolicLink(directory.resolve("current"), Path.of("node1"));
     NodeDirectory found = NodeDirectory.requireStoppedNode(link, _ -> Optional.empty());
     assertThat(found.path()).isEqualTo(node.directory().toRealPath());
-    found.quarantineOld(RUN, found.changeStamp(), send(node));
+    found.quarantineOld(RUN, found.readChangeStamp(), send(node));
     assertThat(home(link).path()).isEqualTo(found.path());
   }
 
@@ -165,7 +166,7 @@ class NodeDirectoryTest {
     NodeDirectory home = home(node().directory());
     Path elsewhere = Files.createDirectory(directory.resolve("elsewhere"));
     Files.createSymbolicLink(Path.of(home.path() + ".recovered-" + RUN), elsewhere);
-    assertThatThrownBy(() -> home.writeRecoveredFile(RUN, "metadata1", 0, new byte[1]))
+    assertThatThrownBy(() -> home.writeRecoveredFilePart(RUN, "metadata1", 0, new byte[1]))
         .hasMessageContaining("a link where the new directory should be");
     assertThat(elsewhere).isEmptyDirectory();
   }
@@ -180,7 +181,7 @@ class NodeDirectoryTest {
         .isInstanceOf(BackstayException.class)
         .hasMessageContaining("another user could replace");
     assertThatThrownBy(
-            () -> home(node.directory()).writeRecoveredFile(RUN, "metadata1", 0, new byte[1]))
+            () -> home(node.directory()).writeRecoveredFilePart(RUN, "metadata1", 0, new byte[1]))
         .hasMessageContaining("another user could replace");
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
     NodeDirectory.requireStoppedNode(node.directory(), _ -> Optional.empty());
@@ -190,8 +191,9 @@ class NodeDirectoryTest {
   void onlyFilesOfANodeAreReadAndWritten() throws Exception {
     NodeDirectory home = home(node().directory());
     for (String name : List.of("cluster.key", "../node1/metadata1", "corrupt-/../../x"))
-      assertThatThrownBy(() -> home.read(name, 0, 10)).isInstanceOf(IllegalArgumentException.class);
-    assertThat(home.files())
+      assertThatThrownBy(() -> home.readFileRange(name, 0, 10))
+          .isInstanceOf(IllegalArgumentException.class);
+    assertThat(home.listNodeFiles())
         .extracting(DqliteFile::name)
         .containsExactly("0000000000000001-0000000000000009", "info.yaml", "metadata1");
   }

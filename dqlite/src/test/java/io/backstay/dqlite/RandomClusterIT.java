@@ -61,7 +61,7 @@ class RandomClusterIT {
     Optional<RecoverableState> newest = RecoverableState.assemble(copies);
     if (newest.isEmpty() || newest.get().completeness() != Completeness.ALL) return false;
     RecoverableState found = newest.get();
-    assertThat(found.position().index()).as(history).isGreaterThanOrEqualTo(acknowledged.size());
+    assertThat(found.endPosition().index()).as(history).isGreaterThanOrEqualTo(acknowledged.size());
     for (DqliteLogEntry entry : found.entries())
       if (entry.index() <= acknowledged.size() && entry.index() > 1) {
         long term = acknowledged.get((int) entry.index() - 1);

@@ -32,7 +32,7 @@ class RecoverableStateIT {
   @Test
   void anOpenSegmentMayBeginWithANewTerm() throws IOException {
     one.closedSegment(1, 9, 1).openSegment(3, 10, 2, 2);
-    assertThat(newest(one).position()).isEqualTo(new RaftPosition(2, 11));
+    assertThat(newest(one).endPosition()).isEqualTo(new RaftPosition(2, 11));
     assertThat(newest(one).entries()).hasSize(11);
   }
 
@@ -41,7 +41,7 @@ class RecoverableStateIT {
   void aLaterTermIsNewerThanALongerLog() throws IOException {
     one.closedSegment(1, 20, 1);
     two.closedSegment(1, 10, 1).closedSegment(11, 12, 2);
-    assertThat(newest(one, two).position()).isEqualTo(new RaftPosition(2, 12));
+    assertThat(newest(one, two).endPosition()).isEqualTo(new RaftPosition(2, 12));
     assertThat(newest(one, two).newestCopies())
         .extracting(NodeDirectoryCopy::directory)
         .containsExactly(two.directory());
@@ -130,7 +130,7 @@ class RecoverableStateIT {
     one.delete("0000000000000006-0000000000000009");
     two.closedSegment(1, 12, 1);
     RecoverableState recoverableState = newest(one, two);
-    assertThat(recoverableState.position()).isEqualTo(new RaftPosition(1, 20));
+    assertThat(recoverableState.endPosition()).isEqualTo(new RaftPosition(1, 20));
     assertThat(recoverableState.entries()).hasSize(20);
     assertThat(recoverableState.completeness()).isEqualTo(Completeness.ALL);
   }
@@ -141,7 +141,7 @@ class RecoverableStateIT {
     one.snapshot(1, 5).closedSegment(12, 20, 1);
     two.snapshot(1, 14);
     RecoverableState recoverableState = newest(one, two);
-    assertThat(recoverableState.position()).isEqualTo(new RaftPosition(1, 20));
+    assertThat(recoverableState.endPosition()).isEqualTo(new RaftPosition(1, 20));
     assertThat(recoverableState.snapshot().orElseThrow().index()).isEqualTo(14);
     assertThat(recoverableState.entries()).hasSize(6);
     assertThat(recoverableState.completeness()).isEqualTo(Completeness.ALL);
@@ -151,8 +151,8 @@ class RecoverableStateIT {
   void theLossIsReportedIfThereIsNoOtherNode() throws IOException {
     one.of(1).snapshot(1, 5).closedSegment(12, 20, 1);
     RecoverableState recoverableState = newest(one);
-    assertThat(recoverableState.position()).isEqualTo(new RaftPosition(1, 5));
-    assertThat(recoverableState.unusableCopy()).isPresent();
+    assertThat(recoverableState.endPosition()).isEqualTo(new RaftPosition(1, 5));
+    assertThat(recoverableState.copyAfterLogGap()).isPresent();
     assertThat(recoverableState.completeness()).isEqualTo(Completeness.INCOMPLETE);
   }
 
@@ -163,7 +163,7 @@ class RecoverableStateIT {
     one.delete("0000000000000010-0000000000000015");
     two.closedSegment(1, 16, 1);
     RecoverableState recoverableState = newest(one, two);
-    assertThat(recoverableState.position()).isEqualTo(new RaftPosition(1, 17));
+    assertThat(recoverableState.endPosition()).isEqualTo(new RaftPosition(1, 17));
     assertThat(recoverableState.entries().getLast().readData())
         .isEqualTo(NodeDirectoryBuilder.data(17, 1));
     assertThat(recoverableState.copies().getFirst().isDamaged()).isTrue();
@@ -175,14 +175,14 @@ class RecoverableStateIT {
     one.closedSegment(1, 9, 1).openSegment(3, 16, 1, 1, 1);
     two.closedSegment(1, 9, 1).openSegment(3, 10, 1, 1, 1, 1, 1, 1, 1);
     for (RecoverableState recoverableState : List.of(newest(one, two), newest(two, one))) {
-      assertThat(recoverableState.position()).isEqualTo(new RaftPosition(1, 18));
+      assertThat(recoverableState.endPosition()).isEqualTo(new RaftPosition(1, 18));
       assertThat(recoverableState.entries().get(9).readData())
           .isEqualTo(NodeDirectoryBuilder.data(10, 1));
       assertThat(recoverableState.completeness()).isEqualTo(Completeness.ALL);
     }
     one.openSegment(3, 30, 1, 1, 1);
     three.closedSegment(1, 9, 1).openSegment(3, 10, 1, 1, 1, 1);
-    assertThat(newest(one, two, three).position()).isEqualTo(new RaftPosition(1, 16));
+    assertThat(newest(one, two, three).endPosition()).isEqualTo(new RaftPosition(1, 16));
     assertThat(newest(one, two, three).completeness()).isEqualTo(Completeness.ALL);
   }
 
@@ -210,7 +210,7 @@ class RecoverableStateIT {
         .isEqualTo(NodeDirectoryBuilder.data(17, 1));
 
     one.openSegment(1, 11, 2);
-    assertThat(newest(one).position()).isEqualTo(new RaftPosition(2, 11));
+    assertThat(newest(one).endPosition()).isEqualTo(new RaftPosition(2, 11));
     assertThat(newest(one).completeness()).isEqualTo(Completeness.INCOMPLETE);
   }
 
@@ -219,8 +219,8 @@ class RecoverableStateIT {
     one.closedSegment(1, 9, 1).openSegment(1, 10, 1, 1, 1).quarantine(100, "open-1");
     two.closedSegment(1, 10, 1);
 
-    assertThat(newest(one).position()).isEqualTo(new RaftPosition(1, 9));
-    assertThat(newest(one, two).position()).isEqualTo(new RaftPosition(1, 12));
+    assertThat(newest(one).endPosition()).isEqualTo(new RaftPosition(1, 9));
+    assertThat(newest(one, two).endPosition()).isEqualTo(new RaftPosition(1, 12));
   }
 
   /** Each batch has 48 bytes: 32 of headers, then 16 of data. */
@@ -256,7 +256,7 @@ class RecoverableStateIT {
     one.closedSegment(1, 9, 1).openSegment(3, 30, 1, 1);
     two.closedSegment(1, 16, 1);
     RecoverableState recoverableState = newest(one, two);
-    assertThat(recoverableState.position()).isEqualTo(new RaftPosition(1, 16));
+    assertThat(recoverableState.endPosition()).isEqualTo(new RaftPosition(1, 16));
     assertThat(recoverableState.completeness()).isEqualTo(Completeness.UNKNOWN);
   }
 }

@@ -83,7 +83,7 @@ public final class Gateway implements AutoCloseable {
    * @throws IOException if the address is in use, or the TLS files cannot be read
    */
   public void start() throws IOException, InterruptedException {
-    connection.awaitFirstView();
+    connection.awaitFirstCatalogView();
     web.start();
     surveyPoller.start();
     authenticator.startCatalogRetries();

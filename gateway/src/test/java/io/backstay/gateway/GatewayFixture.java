@@ -73,7 +73,7 @@ public final class GatewayFixture implements ClientConnection, ServerRpc, AutoCl
       };
   private final Path directory;
   private final CertificateAuthority ca;
-  private final CatalogService catalog;
+  private final CatalogService fetchCatalog;
   private final Signer operator;
   private final Map<String, Gateway> gateways = new TreeMap<>();
 
@@ -82,28 +82,30 @@ public final class GatewayFixture implements ClientConnection, ServerRpc, AutoCl
     ca = CertificateAuthority.create(directory.resolve("ca"), GROUP, env);
     operator = signer("ann", Role.OPERATOR);
     SignatureVerifier signatureVerifier =
-        ca.verifier()
-            .withOperators(key -> {
+        ca.signatureVerifier()
+            .restrictedToOperators(key -> {
               whileChecking.run();
               return !removedOperators.contains(key);
             });
-    catalog =
+    fetchCatalog =
         new CatalogService(
             GROUP,
             new MemoryDisk().directory("/c0"),
             new CatalogSigner(signer("c0", Role.CATALOG), signatureVerifier),
             env,
             new SimpleMeterRegistry());
-    catalog.start();
-    send("c0", new Command.WriteServer(new ServerRecord("c0", Role.CATALOG, "h1", "h1:1", ""), 0));
-    send("c0", new Command.WriteServer(new ServerRecord("a0", Role.ARCHIVE, "h2", "h2:1", ""), 0));
+    fetchCatalog.start();
+    callExpectingSuccess(
+        "c0", new Command.WriteServer(new ServerRecord("c0", Role.CATALOG, "h1", "h1:1", ""), 0));
+    callExpectingSuccess(
+        "c0", new Command.WriteServer(new ServerRecord("a0", Role.ARCHIVE, "h2", "h2:1", ""), 0));
     for (String name : List.of("g0", "g1")) {
       CertificateFiles files = ca.issue(name, Role.GATEWAY, directory);
       KeyPair key =
           new KeyPair(
               Pem.parseCertificate(Files.readAllBytes(files.certificate()), name).getPublicKey(),
               Pem.parsePrivateKey(Files.readAllBytes(files.key()), name));
-      send(
+      callExpectingSuccess(
           "c0",
           new Command.WriteServer(
               new ServerRecord(name, Role.GATEWAY, "h1", "h1:2", "")
@@ -129,12 +131,12 @@ public final class GatewayFixture implements ClientConnection, ServerRpc, AutoCl
   }
 
   public Signer signer(String name, Role role) throws IOException {
-    CertificateFiles files = ca.issueSigning(name, role, directory);
+    CertificateFiles files = ca.issueSigningKeyAndCert(name, role, directory);
     return Signer.load(files.key(), files.certificate());
   }
 
   public SignatureVerifier authority() {
-    return ca.verifier();
+    return ca.signatureVerifier();
   }
 
   public Gateway gateway(String name) {
@@ -204,7 +206,7 @@ public final class GatewayFixture implements ClientConnection, ServerRpc, AutoCl
       public Reply call(String server, Command command) throws IOException, InterruptedException {
         try {
           if (List.of("c0", CATALOG).contains(server) && !isCatalogDown)
-            return catalog.handle(peer, command);
+            return fetchCatalog.handle(peer, command);
           if (gateways.containsKey(server)) return gateways.get(server).handle(peer, command);
           if (others.isPresent()) return others.get().call(server, command);
           throw new UnreachableException(server + " is down", null);
@@ -216,16 +218,16 @@ public final class GatewayFixture implements ClientConnection, ServerRpc, AutoCl
       private volatile Reply.CatalogRecords copy;
 
       @Override
-      public CatalogView catalog() throws IOException, InterruptedException {
+      public CatalogView fetchCatalog() throws IOException, InterruptedException {
         if (!isCatalogDown || copy == null) copy = records();
         return new CatalogView(
             copy.version(),
             GROUP,
             env.now(),
             copy.servers(),
-            others.isPresent() ? others.get().catalog().volumes() : Map.of(),
+            others.isPresent() ? others.get().fetchCatalog().volumes() : Map.of(),
             Map.of(),
-            others.isPresent() ? others.get().catalog().reservations() : List.of(),
+            others.isPresent() ? others.get().fetchCatalog().reservations() : List.of(),
             List.of(),
             copy.revocations().orElse(RevocationList.NONE),
             isCatalogDown,
@@ -237,7 +239,7 @@ public final class GatewayFixture implements ClientConnection, ServerRpc, AutoCl
 
   private Reply.CatalogRecords records() throws IOException {
     try {
-      return (Reply.CatalogRecords) catalog.handle(OPERATOR, new Command.ReadCatalog());
+      return (Reply.CatalogRecords) fetchCatalog.handle(OPERATOR, new Command.ReadCatalog());
     } catch (BackstayException | InterruptedException e) {
       throw new IOException(e);
     }
@@ -249,8 +251,8 @@ public final class GatewayFixture implements ClientConnection, ServerRpc, AutoCl
   }
 
   @Override
-  public CatalogView catalog() throws IOException, InterruptedException {
-    return as(OPERATOR).catalog();
+  public CatalogView fetchCatalog() throws IOException, InterruptedException {
+    return as(OPERATOR).fetchCatalog();
   }
 
   @Override
@@ -264,12 +266,12 @@ public final class GatewayFixture implements ClientConnection, ServerRpc, AutoCl
   }
 
   @Override
-  public ServerRpc servers() {
+  public ServerRpc serverRpc() {
     return this;
   }
 
   @Override
-  public TemporalRunClient runs() throws UnreachableException {
+  public TemporalRunClient temporalRunClient() throws UnreachableException {
     throw new UnreachableException("no Temporal", null);
   }
 
@@ -286,6 +288,6 @@ public final class GatewayFixture implements ClientConnection, ServerRpc, AutoCl
   @Override
   public void close() {
     gateways.values().forEach(Gateway::close);
-    catalog.stop();
+    fetchCatalog.stop();
   }
 }

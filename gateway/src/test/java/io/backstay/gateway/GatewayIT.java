@@ -85,7 +85,7 @@ class GatewayIT {
   private String link() throws Exception {
     return group
         .console()
-        .issueLink(tokenRequest("*", Right.values()), List.of())
+        .issueLoginLink(tokenRequest("*", Right.values()), List.of())
         .value()
         .url()
         .split("#")[1];
@@ -369,11 +369,11 @@ class GatewayIT {
   void removingAGatewayRevokesAllTokens() throws Exception {
     AccessToken before = group.console().issueToken(tokenRequest("*", Right.SEE)).claims();
 
-    group.send("c0", new Command.RemoveServer("g0"));
+    group.callExpectingSuccess("c0", new Command.RemoveServer("g0"));
     group.later = Duration.ofSeconds(1);
     AccessToken after = group.console().issueToken(tokenRequest("*", Right.SEE)).claims();
 
-    assertThat(group.catalog().revocations().isRevoked(before)).isTrue();
+    assertThat(group.fetchCatalog().revocations().isRevoked(before)).isTrue();
     assertThat(group.console().listTokens()).containsExactly(after);
   }
 
@@ -600,11 +600,11 @@ class GatewayIT {
   /** The gateways of this test refuse the operator list. */
   @Test
   void aGatewayCannotKeepARemovalOfAnOperatorFromOtherServers() throws Exception {
-    group.send(
+    group.callExpectingSuccess(
         "c0", new Command.WriteServer(new ServerRecord("s0", Role.STORAGE, "h2", "h2:2", ""), 0));
     group.isCatalogDown = true;
 
-    assertThat(new ServerClient(group).announceOperators(group.signer().sign(new byte[1])))
+    assertThat(new ServerClient(group).broadcastOperatorList(group.signer().sign(new byte[1])))
         .containsKeys("g0", "s0");
   }
 }

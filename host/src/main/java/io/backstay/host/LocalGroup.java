@@ -115,7 +115,7 @@ public final class LocalGroup implements Closeable {
     if (archive.isEmpty())
       throw new UnreachableException(
           "this host has no operator key",
-          new NoOperatorKeyException(file.firstHostNode().addressHost()));
+          new NoOperatorKeyException(file.firstHostCatalogNode().addressHost()));
     synchronized (this) {
       connection.close();
       connection = new GroupConnection(layout, env, archive);
@@ -149,7 +149,8 @@ public final class LocalGroup implements Closeable {
     List<String> broken = files.brokenFiles();
     if (GroupFilesChecker.blocksCommands(broken))
       return Diagnosis.ofSingleProblem(
-          env.now(), HostInspection.damagedFilesProblem(layout.directory().toString(), broken));
+          env.now(),
+          HostInspection.damagedGroupFilesProblem(layout.directory().toString(), broken));
     GroupFile file = readGroupFile();
     boolean isLost = !LostServerDirectories.find(layout, file).names().isEmpty();
     if (!isLost && isStopped(file)) return Diagnosis.ofStoppedGroup(env.now(), file.group());
@@ -185,7 +186,7 @@ public final class LocalGroup implements Closeable {
       throws IOException, InterruptedException, BackstayException {
     if (!KitSourceFile.isIntact(layout.groupFile())) return;
     GroupFile file = readGroupFile();
-    String catalog = file.firstHostNode().name();
+    String catalog = file.firstHostCatalogNode().name();
     boolean runs = controller.findProcess(catalog).isPresent();
     if (new CatalogLossHandler(layout, file).usesRaft()) return; // A leader brings it up to date.
     if (file.hosts().isEmpty()
@@ -199,7 +200,7 @@ public final class LocalGroup implements Closeable {
     // A stale catalog may already be running, if no other host was reachable when it started.
     if (runs
         && new CatalogLossHandler(layout, file)
-            .checkFiles()
+            .checkForLostFiles()
             .filter(CatalogLossHandler.Loss::isStale)
             .isPresent()) controller.killProcess(catalog);
   }
@@ -263,7 +264,7 @@ public final class LocalGroup implements Closeable {
       throws BackstayException, IOException, InterruptedException {
     GroupFile file = requireRunning();
     ServerRpc servers = connection().serverRpc(file);
-    if (servers.catalog().server(server).isEmpty() && !file.hasLocalServer(server))
+    if (servers.fetchCatalog().findServer(server).isEmpty() && !file.hasLocalServer(server))
       throw ErrorCode.UNKNOWN_SERVER
           .exception("there is no server '%s'".formatted(server))
           .next("to see the group's servers: backstay status");
@@ -272,7 +273,7 @@ public final class LocalGroup implements Closeable {
   }
 
   /** Checks whether a Temporal server meets this group's requirements. Changes nothing. */
-  public List<TemporalValidator.Finding> checkTemporal(
+  public List<TemporalValidator.Finding> checkTemporalRequirements(
       TemporalClientConfig access, String namespace) throws BackstayException, IOException {
     GroupFile file = readGroupFile();
     try (TemporalValidator check =
@@ -360,15 +361,16 @@ public final class LocalGroup implements Closeable {
   public boolean isStopped(GroupFile file) {
     return !file.isOperatorHost()
         && !controller.isRunning(file)
-        && !GroupConnection.isListening(file.firstHostNode().address());
+        && !GroupConnection.isListening(file.firstHostCatalogNode().address());
   }
 
   /** Whether this is another host, and the first host's catalog node does not answer. */
-  public boolean isFirstHostLost() throws BackstayException, IOException, InterruptedException {
+  public boolean isFirstHostUnreachable()
+      throws BackstayException, IOException, InterruptedException {
     GroupFile file = readGroupFile();
     if (file.isFirstHost()) return false;
     try {
-      connection().requireReachable(file, file.firstHostNode());
+      connection().requireReachable(file, file.firstHostCatalogNode());
       return false;
     } catch (UnreachableException e) {
       return true;
@@ -401,7 +403,7 @@ public final class LocalGroup implements Closeable {
     throw ErrorCode.WRONG_STATE
         .exception(
             "a bucket's key belongs in the recovery kit, which only the first host can write")
-        .next("run this command on " + file.firstHostNode().addressHost());
+        .next("run this command on " + file.firstHostCatalogNode().addressHost());
   }
 
   /**

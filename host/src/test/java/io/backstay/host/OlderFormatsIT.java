@@ -44,7 +44,7 @@ class OlderFormatsIT {
     GroupLayout layout = new GroupLayout(directory);
     GroupFile file;
     try (GroupSetup setup = new GroupSetup(layout, Env.system())) {
-      file = setup.create(GroupOptions.DEFAULT);
+      file = setup.createOrUpdateFiles(GroupOptions.DEFAULT);
     }
     Path disk = Files.createDirectories(layout.serverDirectory(server));
     String identity =
@@ -52,7 +52,7 @@ class OlderFormatsIT {
             .formatted(server);
     Files.writeString(disk.resolve("identity"), identity);
 
-    assertThatThrownBy(new ServerDirectoryCheck(layout, server)::claim)
+    assertThatThrownBy(new ServerDirectoryCheck(layout, server)::verifyOrAssignIdentity)
         .hasMessageContaining(REFUSED);
     assertThat(LostServerDirectories.find(layout, file).names()).isEmpty();
     try (LocalGroup group = LocalGroup.of(directory)) {

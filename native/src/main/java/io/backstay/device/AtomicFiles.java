@@ -27,8 +27,8 @@ public final class AtomicFiles {
    * Reads a file of at most 64 MiB in a directory that may belong to another user. Fails on a link,
    * which could point to one of root's secrets, and on a named pipe, which would block.
    */
-  public static byte[] read(Path file) throws IOException {
-    return PathHandle.read(file, BYTES_MAX);
+  public static byte[] readUntrusted(Path file) throws IOException {
+    return PathHandle.readSmallFile(file, BYTES_MAX);
   }
 
   /**

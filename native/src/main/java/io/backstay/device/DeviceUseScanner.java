@@ -48,7 +48,7 @@ public final class DeviceUseScanner {
   }
 
   /** Describes each use of the disk and its partitions, such as "mounted at /srv/db". */
-  public List<String> usersOf(KernelDisk disk) throws IOException {
+  public List<String> describeUsesOf(KernelDisk disk) throws IOException {
     List<String> users = new ArrayList<>();
     for (Path part : disk.sysfsDirectories()) {
       List<Path> points = mountPoints(part);
@@ -66,7 +66,7 @@ public final class DeviceUseScanner {
   }
 
   /** The processes with an open file or their working directory below this directory. */
-  public List<String> processesUsing(Path directory) throws IOException {
+  public List<String> processesUsingDirectory(Path directory) throws IOException {
     Set<Path> processes = new TreeSet<>();
     openers()
         .forEach((path, users) -> {

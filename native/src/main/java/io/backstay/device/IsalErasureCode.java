@@ -70,7 +70,7 @@ public final class IsalErasureCode implements ErasureCode {
    *
    * @throws BackstayException if it is not installed
    */
-  public static IsalErasureCode of(ErasureScheme scheme) throws BackstayException {
+  public static IsalErasureCode load(ErasureScheme scheme) throws BackstayException {
     try {
       return new IsalErasureCode(scheme);
     } catch (UnsatisfiedLinkError | NoClassDefFoundError e) {

@@ -24,7 +24,7 @@ public record KernelDisk(String name) {
   /** The columns of the stat file that count completed reads, writes, discards and flushes. */
   private static final List<Integer> COMPLETED_COLUMNS = List.of(0, 4, 11, 15);
 
-  public static List<KernelDisk> all() throws IOException {
+  public static List<KernelDisk> listAll() throws IOException {
     return DeviceStackResolver.listDirectory(DISKS).stream()
         .map(directory -> new KernelDisk(directory.getFileName().toString()))
         .toList();
@@ -71,7 +71,7 @@ public record KernelDisk(String name) {
   }
 
   /** Writes an attribute, such as "queue/io_timeout". */
-  public void writeAttribute(String attribute, String value) throws IOException {
+  public void writeSysfsAttribute(String attribute, String value) throws IOException {
     Files.writeString(DISKS.resolve(name).resolve(attribute), value);
   }
 

@@ -202,8 +202,8 @@ public final class LinuxDeviceProvider implements DeviceProvider {
     try (PathHandle source = PathHandle.openDirectory(absolute(from).getParent());
         PathHandle target = PathHandle.openDirectory(absolute(to).getParent())) {
       LinuxFile.renameNoReplace(
-          source.path().resolve(absolute(from).getFileName()).toString(),
-          target.path().resolve(absolute(to).getFileName()).toString());
+          source.descriptorPath().resolve(absolute(from).getFileName()).toString(),
+          target.descriptorPath().resolve(absolute(to).getFileName()).toString());
       target.sync();
     } catch (FileAlreadyExistsException e) {
       throw new FileAlreadyExistsException(to);
@@ -223,7 +223,7 @@ public final class LinuxDeviceProvider implements DeviceProvider {
   @Override
   public void delete(String path) throws IOException {
     try (PathHandle parent = PathHandle.openDirectory(absolute(path).getParent())) {
-      if (parent.delete(absolute(path).getFileName().toString())) parent.sync();
+      if (parent.deleteChild(absolute(path).getFileName().toString())) parent.sync();
     } catch (NoSuchFileException e) {
       // The parent directory has been deleted, and the file with it.
     }

@@ -38,7 +38,7 @@ public final class LinuxPoolMounts implements PoolMounts {
   }
 
   @Override
-  public Optional<Directory> open(String path) throws IOException {
+  public Optional<Directory> openPoolDirectory(String path) throws IOException {
     Mount mount = requireMounted(path);
     Optional<Directory> directory =
         FileDirectory.openIfExists(Path.of(mount.mountPoint(), DIRECTORY));
@@ -90,13 +90,13 @@ public final class LinuxPoolMounts implements PoolMounts {
   }
 
   @Override
-  public Directory create(String path) throws IOException {
+  public Directory createPoolDirectory(String path) throws IOException {
     FileDirectory.openOrCreate(Path.of(requireMounted(path).mountPoint(), DIRECTORY));
-    return open(path).orElseThrow(() -> notMounted(path));
+    return openPoolDirectory(path).orElseThrow(() -> notMounted(path));
   }
 
   @Override
-  public Optional<String> smartWarning(String path) throws IOException {
+  public Optional<String> readSmartWarning(String path) throws IOException {
     Set<String> disks = requireMounted(path).disks();
     if (disks.isEmpty()) throw new IOException("no local disk was found under the file system");
     Optional<IOException> unknown = Optional.empty();

@@ -30,7 +30,7 @@ public final class LinuxSharedMemoryStore implements SharedMemoryStore {
   }
 
   @Override
-  public SharedMemory create(String name, int sizeBytes) throws IOException {
+  public SharedMemory createSegment(String name, int sizeBytes) throws IOException {
     if (sizeBytes <= 0 || sizeBytes % 4096 != 0)
       throw new IllegalArgumentException(
           "%d bytes is not a whole number of pages".formatted(sizeBytes));
@@ -49,7 +49,7 @@ public final class LinuxSharedMemoryStore implements SharedMemoryStore {
   }
 
   @Override
-  public Optional<SharedMemory> open(String name) throws IOException {
+  public Optional<SharedMemory> openSegment(String name) throws IOException {
     Path at = pathOf(name);
     try {
       return isOurs(at) ? Optional.of(map(at)) : Optional.empty();
@@ -69,7 +69,7 @@ public final class LinuxSharedMemoryStore implements SharedMemoryStore {
   }
 
   @Override
-  public void delete(String name) throws IOException {
+  public void deleteSegment(String name) throws IOException {
     Files.deleteIfExists(pathOf(name));
   }
 

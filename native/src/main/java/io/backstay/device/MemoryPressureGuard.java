@@ -26,7 +26,7 @@ public final class MemoryPressureGuard {
    * its writes are not throttled because of other devices' dirty pages. The flag belongs to a
    * thread, so a JVM can get it for all its threads only from its parent.
    */
-  public static Process startIoFlusher(ProcessStarter starter) throws IOException {
+  public static Process startProcessAsIoFlusher(ProcessStarter starter) throws IOException {
     return NativeCallExecutor.call(() -> {
       Syscalls.prctl(PR_SET_IO_FLUSHER, 1);
       try {

@@ -38,7 +38,7 @@ public final class NbdNetlink {
   }
 
   /** Empty if the driver is not loaded, is too old, or is hidden from this container. */
-  public static Optional<NbdNetlink> ifAvailable() throws IOException {
+  public static Optional<NbdNetlink> openIfAvailable() throws IOException {
     NetlinkRequest.Response response =
         new NetlinkRequest(CONTROLLER, CTRL_CMD_GETFAMILY)
             .putString(CTRL_ATTR_FAMILY_NAME, "nbd")
@@ -56,7 +56,7 @@ public final class NbdNetlink {
    * @param flags the server's transmission flags
    * @param reconnectTimeout how long requests wait for a new socket before they fail
    */
-  public KernelDisk connect(
+  public KernelDisk connectDevice(
       String backend, NativeSocket socket, long sizeBytes, int flags, Duration reconnectTimeout)
       throws IOException {
     NetlinkRequest request =
@@ -79,7 +79,7 @@ public final class NbdNetlink {
    *
    * @return false if the device has been disconnected for good, or has a different backend
    */
-  public boolean reconnect(KernelDisk disk, String backend, NativeSocket socket)
+  public boolean reconnectDevice(KernelDisk disk, String backend, NativeSocket socket)
       throws IOException {
     NetlinkRequest.Response response = with(socket, reconfigure(disk, backend)).send();
     if (response.errno() == Syscalls.EINVAL) return false;
@@ -88,7 +88,7 @@ public final class NbdNetlink {
   }
 
   /** The device must be connected, because newer kernels first wait for all its requests. */
-  public void resize(KernelDisk disk, String backend, long sizeBytes) throws IOException {
+  public void resizeDevice(KernelDisk disk, String backend, long sizeBytes) throws IOException {
     reconfigure(disk, backend)
         .putU64(ATTR_SIZE_BYTES, sizeBytes)
         .send()
@@ -96,7 +96,7 @@ public final class NbdNetlink {
   }
 
   /** Fails the device's waiting and future requests. It is freed when its last user closes it. */
-  public void disconnect(KernelDisk disk) throws IOException {
+  public void disconnectDevice(KernelDisk disk) throws IOException {
     request(CMD_DISCONNECT, disk).send().requireSuccess("disconnect " + disk.path());
   }
 

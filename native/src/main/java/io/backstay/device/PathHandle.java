@@ -52,47 +52,53 @@ public final class PathHandle implements Closeable {
 
   /** Opens an existing directory. */
   public static PathHandle openDirectory(Path path) throws IOException {
-    return walk(SafeLinkResolver.resolve(path.toAbsolutePath()), PathHandle::openChild);
+    return descend(SafeLinkResolver.resolve(path.toAbsolutePath()), PathHandle::openSubdirectory);
   }
 
   /**
    * Like {@link #openDirectory}, but durably creates missing directories with default permissions.
    */
   public static PathHandle createDirectories(Path path) throws IOException {
-    return walk(
+    return descend(
         SafeLinkResolver.resolve(path.toAbsolutePath()),
-        (parent, name) -> parent.createChild(name, new FileAttribute<?>[0]));
+        (parent, name) -> parent.openOrCreateSubdirectory(name, new FileAttribute<?>[0]));
   }
 
   /** Opens an existing regular file or block device. */
   public static PathHandle openFileOrDevice(Path path) throws IOException {
     Path real = SafeLinkResolver.resolve(path.toAbsolutePath());
     if (real.getParent() == null) throw new UnusablePathException(path + " is a directory");
-    try (PathHandle parent = walk(real.getParent(), PathHandle::openChild)) {
+    try (PathHandle parent = descend(real.getParent(), PathHandle::openSubdirectory)) {
       return parent.entry(real.getFileName().toString(), true);
     }
   }
 
-  /** Like {@link #read(String, int)}. The file itself must not be a link, whoever owns that. */
-  public static byte[] read(Path file, int bytesMax) throws IOException {
+  /**
+   * Like {@link #readSmallFile(String, int)}. The file itself must not be a link, whoever owns
+   * that.
+   */
+  public static byte[] readSmallFile(Path file, int bytesMax) throws IOException {
     try (PathHandle parent = openDirectory(file.toAbsolutePath().getParent())) {
-      return parent.read(file.getFileName().toString(), bytesMax);
+      return parent.readSmallFile(file.getFileName().toString(), bytesMax);
     }
   }
 
-  /** Opens an entry of a directory, as {@link #openChild} and {@link #createChild} do. */
+  /**
+   * Opens an entry of a directory, as {@link #openSubdirectory} and {@link
+   * #openOrCreateSubdirectory} do.
+   */
   public interface ChildOpener {
     PathHandle open(PathHandle parent, String name) throws IOException;
   }
 
-  private static PathHandle walk(Path real, ChildOpener childOpener) throws IOException {
+  private static PathHandle descend(Path real, ChildOpener childOpener) throws IOException {
     List<String> names = new ArrayList<>();
     real.forEach(name -> names.add(name.toString()));
-    return walk(new PathHandle(LinuxFile.open("/", Syscalls.O_PATH)), names, childOpener);
+    return descend(new PathHandle(LinuxFile.open("/", Syscalls.O_PATH)), names, childOpener);
   }
 
   /** Descends through the named directories. Takes ownership of {@code start}, even on failure. */
-  public static PathHandle walk(PathHandle start, List<String> names, ChildOpener childOpener)
+  public static PathHandle descend(PathHandle start, List<String> names, ChildOpener childOpener)
       throws IOException {
     PathHandle current = start;
     for (String name : names)
@@ -105,7 +111,7 @@ public final class PathHandle implements Closeable {
   // ---- entries of a directory
 
   /** Opens a subdirectory. */
-  public PathHandle openChild(String name) throws IOException {
+  public PathHandle openSubdirectory(String name) throws IOException {
     try {
       return open(name, Syscalls.O_DIRECTORY);
     } catch (UnusablePathException e) {
@@ -116,13 +122,14 @@ public final class PathHandle implements Closeable {
   }
 
   /** Opens a subdirectory. A missing one is created durably, with access only for its owner. */
-  public PathHandle createChild(String name) throws IOException {
-    return createChild(name, new FileAttribute<?>[] {PRIVATE_DIRECTORY});
+  public PathHandle openOrCreateSubdirectory(String name) throws IOException {
+    return openOrCreateSubdirectory(name, new FileAttribute<?>[] {PRIVATE_DIRECTORY});
   }
 
-  private PathHandle createChild(String name, FileAttribute<?>[] attributes) throws IOException {
+  private PathHandle openOrCreateSubdirectory(String name, FileAttribute<?>[] attributes)
+      throws IOException {
     try {
-      return openChild(name);
+      return openSubdirectory(name);
     } catch (NoSuchFileException missing) {
       try {
         Files.createDirectory(resolve(name), attributes);
@@ -132,18 +139,18 @@ public final class PathHandle implements Closeable {
         throw new AccessDeniedException(describe(name));
       }
       sync();
-      return openChild(name);
+      return openSubdirectory(name);
     }
   }
 
   /**
    * Creates a subdirectory that nobody else can modify, so that ordinary file operations are safe
-   * below its {@link #path}.
+   * below its {@link #descriptorPath}.
    */
-  public PathHandle createPrivateChild(String prefix) throws IOException {
-    String name = Files.createTempDirectory(path(), prefix).getFileName().toString();
-    PathHandle created = openChild(name);
-    try (DirectoryStream<Path> entries = Files.newDirectoryStream(created.path())) {
+  public PathHandle createPrivateSubdirectory(String prefix) throws IOException {
+    String name = Files.createTempDirectory(descriptorPath(), prefix).getFileName().toString();
+    PathHandle created = openSubdirectory(name);
+    try (DirectoryStream<Path> entries = Files.newDirectoryStream(created.descriptorPath())) {
       if (!entries.iterator().hasNext() && created.hasOwnerOfNewFiles()) return created;
       throw new UnusablePathException(describe(name) + " was replaced by another user");
     } catch (IOException e) {
@@ -157,23 +164,24 @@ public final class PathHandle implements Closeable {
     int flags = Syscalls.O_RDWR | Syscalls.O_CREAT | Syscalls.O_EXCL;
     try (LinuxFile probe =
         LinuxFile.open(resolve(OWNER_PROBE).toString(), flags, describe(OWNER_PROBE))) {
-      return Files.getOwner(Path.of(probe.pathOfDescriptor())).equals(Files.getOwner(path()));
+      return Files.getOwner(Path.of(probe.pathOfDescriptor()))
+          .equals(Files.getOwner(descriptorPath()));
     } finally {
-      delete(OWNER_PROBE);
+      deleteChild(OWNER_PROBE);
     }
   }
 
   /** Opens a regular file for reading. */
-  public FileChannel openFile(String name) throws IOException {
+  public FileChannel openChildFile(String name) throws IOException {
     try (PathHandle file = entry(name, false)) {
-      return FileChannel.open(file.path());
+      return FileChannel.open(file.descriptorPath());
     } catch (AccessDeniedException e) {
       throw new AccessDeniedException(describe(name));
     }
   }
 
   /** Creates a file that only its owner can access. Fails if the name exists, even as a link. */
-  public FileChannel createFile(String name) throws IOException {
+  public FileChannel createChildFile(String name) throws IOException {
     try {
       return FileChannel.open(
           resolve(name),
@@ -185,8 +193,8 @@ public final class PathHandle implements Closeable {
   }
 
   /** Reads a regular file. Fails if it is larger than the limit. */
-  public byte[] read(String name, int bytesMax) throws IOException {
-    try (InputStream in = Channels.newInputStream(openFile(name))) {
+  public byte[] readSmallFile(String name, int bytesMax) throws IOException {
+    try (InputStream in = Channels.newInputStream(openChildFile(name))) {
       byte[] content = in.readNBytes(bytesMax);
       if (in.read() < 0) return content;
       throw new UnusablePathException(
@@ -195,7 +203,7 @@ public final class PathHandle implements Closeable {
   }
 
   /** The entry's own attributes, even if it is a link; empty if it does not exist. */
-  public Optional<BasicFileAttributes> attributes(String name) throws IOException {
+  public Optional<BasicFileAttributes> readChildAttributes(String name) throws IOException {
     try {
       return Optional.of(
           Files.readAttributes(
@@ -206,8 +214,8 @@ public final class PathHandle implements Closeable {
   }
 
   /** Visits the names of all entries, in no particular order, without holding them in memory. */
-  public void scan(Directory.Visitor visitor) throws IOException {
-    try (DirectoryStream<Path> entries = Files.newDirectoryStream(path())) {
+  public void forEachChildName(Directory.Visitor visitor) throws IOException {
+    try (DirectoryStream<Path> entries = Files.newDirectoryStream(descriptorPath())) {
       for (Path entry : entries) visitor.visit(entry.getFileName().toString());
     } catch (DirectoryIteratorException e) {
       throw e.getCause();
@@ -215,32 +223,33 @@ public final class PathHandle implements Closeable {
   }
 
   /** Renames atomically, and replaces an existing file. Durable after {@link #sync}. */
-  public void rename(String from, String to) throws IOException {
+  public void renameChild(String from, String to) throws IOException {
     Files.move(resolve(from), resolve(to), StandardCopyOption.ATOMIC_MOVE);
   }
 
   /** Deletes a file, a link or an empty directory. Returns false if it did not exist. */
-  public boolean delete(String name) throws IOException {
+  public boolean deleteChild(String name) throws IOException {
     return Files.deleteIfExists(resolve(name));
   }
 
   /** Deletes an entry with everything in it. Does nothing if it does not exist. */
-  public void deleteTree(String name) throws IOException {
-    if (attributes(name).filter(BasicFileAttributes::isDirectory).isPresent())
-      try (PathHandle directory = openChild(name)) {
-        directory.scan(directory::deleteTree);
+  public void deleteChildTree(String name) throws IOException {
+    if (readChildAttributes(name).filter(BasicFileAttributes::isDirectory).isPresent())
+      try (PathHandle directory = openSubdirectory(name)) {
+        directory.forEachChildName(directory::deleteChildTree);
       }
-    delete(name);
+    deleteChild(name);
   }
 
   /** Makes the changes to this directory's entries durable. */
   public void sync() throws IOException {
-    LinuxFile.syncDirectory(path().toString());
+    LinuxFile.syncDirectory(descriptorPath().toString());
   }
 
   private PathHandle entry(String name, boolean mayBeDevice) throws IOException {
     PathHandle entry = open(name, 0);
-    BasicFileAttributes found = Files.readAttributes(entry.path(), BasicFileAttributes.class);
+    BasicFileAttributes found =
+        Files.readAttributes(entry.descriptorPath(), BasicFileAttributes.class);
     if (found.isRegularFile() || mayBeDevice && entry.isBlockDevice()) return entry;
     entry.close();
     throw new UnusablePathException(
@@ -261,7 +270,7 @@ public final class PathHandle implements Closeable {
   private Path resolve(String name) throws UnusablePathException {
     if (name.isEmpty() || name.equals(".") || name.equals("..") || name.contains("/"))
       throw new UnusablePathException("'%s' is not the name of a file".formatted(name));
-    return path().resolve(name);
+    return descriptorPath().resolve(name);
   }
 
   private String describe(String name) {
@@ -271,14 +280,14 @@ public final class PathHandle implements Closeable {
   // ---- the object itself
 
   public boolean isBlockDevice() throws IOException {
-    return FileKind.isBlockDevice((int) Files.getAttribute(path(), "unix:mode"));
+    return FileKind.isBlockDevice((int) Files.getAttribute(descriptorPath(), "unix:mode"));
   }
 
   /**
    * A path that leads to exactly this object while the handle is open. It also works in other
    * programs that run as this user.
    */
-  public Path path() {
+  public Path descriptorPath() {
     return Path.of(
         descriptor
             .pathOfDescriptor()

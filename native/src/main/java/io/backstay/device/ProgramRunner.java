@@ -41,7 +41,7 @@ public final class ProgramRunner {
   }
 
   /** The full path of a program, if it is installed. */
-  public String path(String name) {
+  public String resolveExecutable(String name) {
     return find(name).orElse(Path.of(name)).toString();
   }
 
@@ -91,7 +91,7 @@ public final class ProgramRunner {
   }
 
   private List<String> commandLine(String name, String... arguments) {
-    List<String> line = new ArrayList<>(List.of(path(name)));
+    List<String> line = new ArrayList<>(List.of(resolveExecutable(name)));
     line.addAll(List.of(arguments));
     return line;
   }

@@ -34,7 +34,7 @@ final class SmartctlReader {
             "timeout",
             "--signal=KILL",
             String.valueOf(TIMEOUT_SECONDS),
-            programRunner.path(PROGRAM),
+            programRunner.resolveExecutable(PROGRAM),
             "--json",
             "--nocheck=standby",
             "--health",

@@ -64,7 +64,7 @@ public final class UdevDiskHider {
    */
   public void hide(String volume, Path device) throws IOException, InterruptedException {
     if (!UdevMatch.isUdevRunning() || !Files.isWritable(DIRECTORY)) return;
-    Optional<UdevMatch> match = UdevMatch.of(device);
+    Optional<UdevMatch> match = UdevMatch.findForDevice(device);
     if (match.isEmpty()) {
       if (!Files.isRegularFile(device))
         LOG.warn("{} has no unique serial number, so it cannot be hidden from udev", device);

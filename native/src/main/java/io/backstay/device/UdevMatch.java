@@ -11,7 +11,7 @@ public record UdevMatch(String condition, boolean isPartition) {
    * Empty for a file, or for a disk without a unique hardware id. A condition on the device's name
    * could select a different disk after a reboot.
    */
-  public static Optional<UdevMatch> of(Path device) throws IOException {
+  public static Optional<UdevMatch> findForDevice(Path device) throws IOException {
     KernelFileId numbers = KernelFileId.of(device.toRealPath());
     if (!numbers.isBlockDevice()) return Optional.empty();
     Path sys = Path.of("/sys/dev/block", numbers.blockDevice()).toRealPath();

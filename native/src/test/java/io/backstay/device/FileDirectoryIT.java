@@ -66,7 +66,7 @@ class FileDirectoryIT extends DirectoryContract {
     Files.createSymbolicLink(directory.resolve("a/b/link"), secret);
     assertThatThrownBy(() -> made.read("link")).isInstanceOf(IOException.class);
     assertThatThrownBy(() -> made.openForAppend("link")).isInstanceOf(IOException.class);
-    assertThatThrownBy(() -> AtomicFiles.read(directory.resolve("a/b/link")))
+    assertThatThrownBy(() -> AtomicFiles.readUntrusted(directory.resolve("a/b/link")))
         .isInstanceOf(IOException.class);
     AtomicFiles.replace(directory.resolve("a/b/link"), new byte[] {8});
     assertThat(secret).hasBinaryContent(new byte[] {7});

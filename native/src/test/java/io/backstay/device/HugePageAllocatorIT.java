@@ -48,18 +48,18 @@ class HugePageAllocatorIT {
     LinuxSharedMemoryStore memories = LinuxSharedMemoryStore.ofThisHost();
     String name = "huge-pages-test-" + ProcessHandle.current().pid();
     try {
-      SharedMemory memory = memories.create(name, 8 * MIB);
+      SharedMemory memory = memories.createSegment(name, 8 * MIB);
       memory.put(5 * MIB, ByteBuffer.wrap(new byte[] {1, 2, 3}));
       memory.writeLong(7 * MIB, 42);
 
-      SharedMemory again = memories.open(name).orElseThrow();
+      SharedMemory again = memories.openSegment(name).orElseThrow();
 
       assertThat(again.slice(5 * MIB, 3)).isEqualTo(ByteBuffer.wrap(new byte[] {1, 2, 3}));
       assertThat(again.readLong(7 * MIB)).isEqualTo(42);
       assertThat(again.slice(0, 5 * MIB).mismatch(ByteBuffer.allocate(5 * MIB))).isEqualTo(-1);
       assertThat(kibibytes(again.slice(0, 8 * MIB), "ShmemPmdMapped:")).isGreaterThan(2 * 1024);
     } finally {
-      memories.delete(name);
+      memories.deleteSegment(name);
     }
   }
 

@@ -90,7 +90,7 @@ class IsalErasureCodeIT {
 
   private static ErasureCode isal(ErasureScheme scheme) {
     try {
-      return IsalErasureCode.of(scheme);
+      return IsalErasureCode.load(scheme);
     } catch (BackstayException e) {
       throw new AssertionError("libisal2 is not installed", e);
     }

@@ -45,10 +45,10 @@ class LinuxPoolMountsIT {
 
     PoolMounts ofTest = mounts.withFakeDisks();
     ofTest.requireBlank(first, List.of(second));
-    ofTest.create(first);
-    assertThat(ofTest.open(first)).isPresent();
-    assertThatThrownBy(() -> ofTest.smartWarning(first)).hasMessageContaining("no local disk");
-    assertThatThrownBy(() -> ofTest.open(directory.toString()))
+    ofTest.createPoolDirectory(first);
+    assertThat(ofTest.openPoolDirectory(first)).isPresent();
+    assertThatThrownBy(() -> ofTest.readSmartWarning(first)).hasMessageContaining("no local disk");
+    assertThatThrownBy(() -> ofTest.openPoolDirectory(directory.toString()))
         .isInstanceOf(UnusablePathException.class);
   }
 
@@ -73,9 +73,9 @@ class LinuxPoolMountsIT {
     List<String> paths = disks.mount(2, 1);
     String path = paths.getFirst();
     Files.createDirectory(Path.of(path, "lost+found"));
-    assertThat(mounts.open(path)).isEmpty();
+    assertThat(mounts.openPoolDirectory(path)).isEmpty();
 
-    Directory pool = mounts.create(path);
+    Directory pool = mounts.createPoolDirectory(path);
     mounts.requireBlank(path, List.of(path, paths.getLast(), directory.toString()));
 
     pool.writeAtomically("label", new byte[1]);
@@ -95,17 +95,19 @@ class LinuxPoolMountsIT {
   @Test
   void nothingIsWrittenWhileTheDiskIsUnmounted() throws IOException {
     String path = disks.mount(1, 1).getFirst();
-    Directory pool = mounts.create(path);
+    Directory pool = mounts.createPoolDirectory(path);
     pool.writeAtomically("label", new byte[1]);
 
     disks.remove(path);
     assertThatThrownBy(() -> pool.child("shards")).isInstanceOf(IOException.class);
-    assertThatThrownBy(() -> mounts.open(path)).isInstanceOf(UnusablePathException.class);
-    assertThatThrownBy(() -> mounts.create(path)).isInstanceOf(UnusablePathException.class);
+    assertThatThrownBy(() -> mounts.openPoolDirectory(path))
+        .isInstanceOf(UnusablePathException.class);
+    assertThatThrownBy(() -> mounts.createPoolDirectory(path))
+        .isInstanceOf(UnusablePathException.class);
     assertThat(Path.of(path)).isEmptyDirectory();
 
     disks.reinsert(path);
-    assertThat(mounts.open(path).orElseThrow().list()).containsExactly("label");
+    assertThat(mounts.openPoolDirectory(path).orElseThrow().list()).containsExactly("label");
   }
 
   @Test

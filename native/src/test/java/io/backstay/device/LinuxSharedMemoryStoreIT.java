@@ -23,13 +23,13 @@ class LinuxSharedMemoryStoreIT extends SharedMemoryStoreContract {
     assumeTrue(System.getProperty("user.name").equals("root"), "not root");
     String name = "stranger-" + ProcessHandle.current().pid();
     SharedMemoryStore memories = memories();
-    memories.create(name, 4096).close();
+    memories.createSegment(name, 4096).close();
     try {
-      assertThat(memories.open(name)).isPresent();
+      assertThat(memories.openSegment(name)).isPresent();
       Files.setAttribute(Path.of("/dev/shm/backstay-" + name), "unix:uid", OTHER_USER);
-      assertThat(memories.open(name)).isEmpty();
+      assertThat(memories.openSegment(name)).isEmpty();
     } finally {
-      memories.delete(name);
+      memories.deleteSegment(name);
     }
   }
 }

@@ -32,18 +32,21 @@ class PathHandleTest {
     Files.createSymbolicLink(shared.resolve("directory"), secret.getParent());
 
     try (PathHandle handle = PathHandle.openDirectory(shared)) {
-      assertThatThrownBy(() -> handle.read("file", 100)).hasMessageContaining("symbolic link");
-      assertThatThrownBy(() -> handle.openChild("directory")).hasMessageContaining("symbolic link");
-      assertThatThrownBy(() -> handle.createChild("directory"))
+      assertThatThrownBy(() -> handle.readSmallFile("file", 100))
           .hasMessageContaining("symbolic link");
-      assertThatThrownBy(() -> handle.createFile("file"))
+      assertThatThrownBy(() -> handle.openSubdirectory("directory"))
+          .hasMessageContaining("symbolic link");
+      assertThatThrownBy(() -> handle.openOrCreateSubdirectory("directory"))
+          .hasMessageContaining("symbolic link");
+      assertThatThrownBy(() -> handle.createChildFile("file"))
           .isInstanceOf(FileAlreadyExistsException.class);
-      assertThatThrownBy(() -> handle.delete("directory/key"))
+      assertThatThrownBy(() -> handle.deleteChild("directory/key"))
           .isInstanceOf(UnusablePathException.class);
-      assertThatThrownBy(() -> handle.openChild("..")).isInstanceOf(UnusablePathException.class);
+      assertThatThrownBy(() -> handle.openSubdirectory(".."))
+          .isInstanceOf(UnusablePathException.class);
     }
     try (PathHandle parent = PathHandle.openDirectory(directory)) {
-      parent.deleteTree("shared");
+      parent.deleteChildTree("shared");
     }
 
     assertThat(shared).doesNotExist();
@@ -56,8 +59,8 @@ class PathHandleTest {
       Files.move(shared, directory.resolve("moved"));
       Files.createSymbolicLink(shared, secret.getParent());
 
-      assertThat(handle.delete("key")).isFalse();
-      handle.createFile("new").close();
+      assertThat(handle.deleteChild("key")).isFalse();
+      handle.createChildFile("new").close();
     }
 
     assertThat(directory.resolve("moved/new")).exists();
@@ -66,10 +69,10 @@ class PathHandleTest {
 
   @Test
   void onlyRegularFilesWithinTheLimitAreRead() throws IOException {
-    assertThat(PathHandle.read(secret, 6)).hasSize(6);
-    assertThatThrownBy(() -> PathHandle.read(secret, 5))
+    assertThat(PathHandle.readSmallFile(secret, 6)).hasSize(6);
+    assertThatThrownBy(() -> PathHandle.readSmallFile(secret, 5))
         .hasMessageContaining("larger than 5 bytes");
-    assertThatThrownBy(() -> PathHandle.read(Path.of("/dev/zero"), 5))
+    assertThatThrownBy(() -> PathHandle.readSmallFile(Path.of("/dev/zero"), 5))
         .hasMessageContaining("not a regular file");
   }
 }

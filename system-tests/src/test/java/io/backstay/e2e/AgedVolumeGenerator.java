@@ -78,11 +78,11 @@ public final class AgedVolumeGenerator {
 
   static void generate(Path group, String volume, AgedVolume aged) throws Exception {
     Directory archive = FileDirectory.openOrCreate(group.resolve("servers/a0/archive"));
-    ServerConfig config = ServerConfig.read(new LiveGroup(group).layout().configFile("a0"));
+    ServerConfig config = ServerConfig.read(new LiveGroup(group).layout().serverConfigFile("a0"));
     if (config.pool().isEmpty()) writeHistory(archive, volume, aged);
     else
       try (Pool pool = openPool(config, archive)) {
-        writeHistory(pool.awaitRoot(), volume, aged);
+        writeHistory(pool.awaitRootDirectory(), volume, aged);
       }
     // The storage gets the newest state. A hash backup then connects its log with the history.
     AgedVolume.State state = aged.contentAt(aged.lastGid());
@@ -96,7 +96,7 @@ public final class AgedVolumeGenerator {
     Pool.Definition definition =
         Pool.Definition.of(config.pool().orElseThrow(), config.group(), config.name());
     PoolMounts mounts = new LinuxPoolMounts(new ProgramRunner("")).withFakeDisks();
-    ErasureCode code = IsalErasureCode.of(definition.scheme());
+    ErasureCode code = IsalErasureCode.load(definition.scheme());
     return Pool.start(definition, archive, mounts, code, Env.system(), () -> {});
   }
 
@@ -104,7 +104,7 @@ public final class AgedVolumeGenerator {
       throws Exception {
     VolumeMetadataStore<ArchiveVolume> store =
         new VolumeMetadataStore<>(root, ArchiveVolume.class, ArchiveVolume::empty);
-    store.load();
+    store.loadAll();
     aged.writeTo(store, volume, Env.system());
   }
 

@@ -86,7 +86,7 @@ class BlockedBackupIT {
 
   private ContinuousVolume add(String name, String... more) throws Exception {
     ContinuousVolume volume = ContinuousVolume.add(group, name, List.of("a0"), seed, more);
-    volume.writes().writeInterval(FAST);
+    volume.writes().setWriteInterval(FAST);
     return volume;
   }
 
@@ -109,7 +109,7 @@ class BlockedBackupIT {
 
   private static JsonNode storage(ContinuousVolume volume)
       throws IOException, InterruptedException {
-    return volume.status().path("hops").path("storage");
+    return volume.fetchStatus().path("hops").path("storage");
   }
 
   @Test
@@ -121,7 +121,7 @@ class BlockedBackupIT {
       leaveSpace(archive, SCARCE_MEBIBYTES);
       volume.await(
           "no space at the archive",
-          () -> volume.status().path("hops").path("proxies").toString().contains("no-space"));
+          () -> volume.fetchStatus().path("hops").path("proxies").toString().contains("no-space"));
       leaveSpace(archive, PLENTY_MEBIBYTES);
 
       volume.stopAndAwaitArchives();
@@ -140,7 +140,7 @@ class BlockedBackupIT {
       LiveGroup.signal("STOP", stopped);
       volume
           .writes()
-          .writeInterval(SLOW); // The proxy's disk fills up quickly, but the log does not.
+          .setWriteInterval(SLOW); // The proxy's disk fills up quickly, but the log does not.
       try {
         volume.await(
             "no space at the proxy",
@@ -163,23 +163,23 @@ class BlockedBackupIT {
       LiveGroup.RunningCommand backup =
           group.start("backup", "full", "overflow", "--rate-limit", "1MiB/s");
       TransferProbe.awaitBackedUp(group, "overflow", 2L * SeededVolumes.MIB);
-      int session = volume.status().path("log").path("session").asInt();
+      int session = volume.fetchStatus().path("log").path("session").asInt();
       long stopped = group.pid("p0");
       LiveGroup.signal("STOP", stopped);
       try {
         volume.await(
             "the log is given up",
             () ->
-                volume.status().path("log").hasNonNull("discarded")
-                    || volume.status().path("log").path("session").asInt() > session);
-        volume.writes().writeInterval(SLOW);
+                volume.fetchStatus().path("log").hasNonNull("discarded")
+                    || volume.fetchStatus().path("log").path("session").asInt() > session);
+        volume.writes().setWriteInterval(SLOW);
       } finally {
         LiveGroup.signal("CONT", stopped);
       }
 
       LiveGroup.CommandResult answer = backup.await();
       assertThat(answer.exitCode()).as(() -> answer + group.logs()).isZero();
-      assertThat(volume.status().path("log").path("session").asInt()).isGreaterThan(session);
+      assertThat(volume.fetchStatus().path("log").path("session").asInt()).isGreaterThan(session);
       volume.awaitPoints(IMAGES);
       volume.stopAndAwaitArchives();
       volume.assertImagesAreWhatWasWritten(IMAGES, random);

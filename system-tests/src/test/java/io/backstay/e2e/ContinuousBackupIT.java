@@ -161,7 +161,7 @@ class ContinuousBackupIT {
     volume.await(
         "p1 takes the log, and both archives see a gap",
         () ->
-            volume.status().path("hops").path("storage").path("proxy").asText().equals("p1")
+            volume.fetchStatus().path("hops").path("storage").path("proxy").asText().equals("p1")
                 && volume.archiveStatus("a0").path("chain").hasNonNull("missing")
                 && volume.archiveStatus("a1").path("chain").hasNonNull("missing"));
   }
@@ -177,7 +177,7 @@ class ContinuousBackupIT {
   }
 
   private static long latest(ContinuousVolume volume) throws IOException, InterruptedException {
-    return volume.status().path("log").path("newestCut").path("gid").asLong();
+    return volume.fetchStatus().path("log").path("newestCut").path("gid").asLong();
   }
 
   private static long diffsIn(Path directory) throws IOException {
@@ -248,7 +248,7 @@ class ContinuousBackupIT {
   /** Returns a time far in the past if the archive did not answer. */
   private static Instant upToDateAt(ContinuousVolume volume)
       throws IOException, InterruptedException {
-    var notified = volume.status().path("upToDateAt");
+    var notified = volume.fetchStatus().path("upToDateAt");
     return notified.isTextual() ? Instant.parse(notified.asText()) : Instant.EPOCH;
   }
 }

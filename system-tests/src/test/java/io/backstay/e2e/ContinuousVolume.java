@@ -77,13 +77,13 @@ final class ContinuousVolume extends WorkloadVolume {
   }
 
   @Override
-  public JsonNode status() {
+  public JsonNode fetchStatus() {
     return group.runChecked("volume", "show", name).path("volume");
   }
 
   /** The state of one archive, as {@code status} shows it. */
   JsonNode archiveStatus(String archive) throws IOException, InterruptedException {
-    for (JsonNode hop : status().path("hops").path("archives"))
+    for (JsonNode hop : fetchStatus().path("hops").path("archives"))
       if (hop.path("server").asText().equals(archive)) return hop;
     throw new AssertionError(archive + " is no archive of " + name);
   }
@@ -117,7 +117,7 @@ final class ContinuousVolume extends WorkloadVolume {
     long begun = Env.system().nanoTime();
     while (!condition.holds()) {
       if (Env.system().nanoTime() - begun > AWAIT_MAX.toNanos())
-        throw new AssertionError("not seen: %s%n%s%s".formatted(what, status(), group.logs()));
+        throw new AssertionError("not seen: %s%n%s%s".formatted(what, fetchStatus(), group.logs()));
       Env.system().sleep(POLL_INTERVAL);
     }
   }

@@ -167,7 +167,7 @@ class CrashLoopEndToEndIT {
   }
 
   private String metrics() throws IOException {
-    JsonNode config = Cbor.jsonMapper().readTree(group.layout().configFile("a0").toFile());
+    JsonNode config = Cbor.jsonMapper().readTree(group.layout().serverConfigFile("a0").toFile());
     URI page = URI.create("http://%s/metrics".formatted(config.path("metricsListen").asText()));
     try (InputStream text = page.toURL().openStream()) {
       return new String(text.readAllBytes(), StandardCharsets.UTF_8);

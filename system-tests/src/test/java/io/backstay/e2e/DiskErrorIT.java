@@ -95,7 +95,8 @@ class DiskErrorIT {
       volume.backUp();
       volume.writes().awaitMoreWrites(10);
       Files.createFile(flag);
-      volume.await("an error", () -> volume.status().path("errors").toString().contains("error"));
+      volume.await(
+          "an error", () -> volume.fetchStatus().path("errors").toString().contains("error"));
       Files.delete(flag);
       volume.writes().awaitMoreWrites(10);
       volume.awaitPoints(IMAGES);

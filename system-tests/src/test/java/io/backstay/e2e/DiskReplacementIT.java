@@ -158,7 +158,7 @@ class DiskReplacementIT {
     Path used = newDisk();
     Files.writeString(used.resolve("notes.txt"), "somebody's data");
     Path foreign = newDisk();
-    Pool.create(
+    Pool.createOnBlankDisks(
         new Pool.Definition("other/a0", new ErasureScheme(1, 0), List.of(foreign.toString())),
         new LinuxPoolMounts(new ProgramRunner("")),
         Env.system());

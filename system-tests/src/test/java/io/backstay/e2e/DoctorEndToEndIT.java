@@ -31,7 +31,7 @@ class DoctorEndToEndIT {
     System.out.println("seed=" + seed);
     try (LiveGroup group = LiveGroup.create(directory.resolve("group"), "--archives", "2");
         ContinuousVolume volume = ContinuousVolume.add(group, "db", List.of("a0", "a1"), seed)) {
-      volume.writes().writeInterval(REST);
+      volume.writes().setWriteInterval(REST);
       volume.backUp();
       assertThat(DoctorRemedyRunner.heal(group)).isEmpty();
 

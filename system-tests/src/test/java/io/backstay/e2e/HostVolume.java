@@ -52,7 +52,7 @@ final class HostVolume implements AutoCloseable {
     VolumeWriter writer =
         new VolumeWriter(name, SIZE, new SplittableRandom(name.hashCode()), Env.system());
     writer.addStorage(storage, () -> uri.replace(socket, hosts.pathOn(host, socket).toString()));
-    writer.client().writeInterval(BETWEEN_WRITES);
+    writer.client().setWriteInterval(BETWEEN_WRITES);
     writer.client().start();
     for (String archive : archives)
       hosts.succeed("h1", List.of("backstay backup full %s --archive %s".formatted(name, archive)));

@@ -65,14 +65,14 @@ class ImpostorServerIT {
 
   private GroupLayout otherGroup() throws Exception {
     GroupLayout other = new GroupLayout(directory.resolve("other"));
-    new GroupSetup(other, Env.system()).create(GroupOptions.DEFAULT);
+    new GroupSetup(other, Env.system()).createOrUpdateFiles(GroupOptions.DEFAULT);
     return other;
   }
 
   @Test
   @Execution(ExecutionMode.SAME_THREAD)
   void theArchiveOfAnotherGroupGetsNothingRuleK1() throws Exception {
-    ObjectNode config = atTheArchivesAddress(otherGroup().configFile("a0"));
+    ObjectNode config = atTheArchivesAddress(otherGroup().serverConfigFile("a0"));
     assertRefused("vol0", config, "certificate");
   }
 
@@ -182,7 +182,7 @@ class ImpostorServerIT {
     Path asking = Files.createDirectories(directory.resolve("asking"));
     Files.copy(group.directory().resolve("group.json"), asking.resolve("group.json"));
     GroupLayout other = new GroupLayout(directory.resolve("asking-other"));
-    new GroupSetup(other, Env.system()).create(GroupOptions.DEFAULT);
+    new GroupSetup(other, Env.system()).createOrUpdateFiles(GroupOptions.DEFAULT);
     Files.move(other.operatorDirectory(), asking.resolve("operator"));
     Files.move(other.caDirectory(), asking.resolve("ca"));
 

@@ -30,7 +30,7 @@ class KilledTargetSwitchIT {
     group = LiveGroup.create(directory.resolve("group"), "--storages", "2");
     volume = ContinuousVolume.add(group, "vol0", List.of("a0"), 3, "--server", "s0");
     group.runChecked("volume", "standby", "add", "vol0", "--server", "s1");
-    volume.addStorage("s1");
+    volume.startWritingToStorage("s1");
     volume.backUp();
   }
 
@@ -41,17 +41,17 @@ class KilledTargetSwitchIT {
   @ParameterizedTest(name = "{0} is killed while the target changes")
   @MethodSource("parties")
   void everyByteIsCorrect(String party) throws Exception {
-    String next = volume.status().path("storage").asText().equals("s0") ? "s1" : "s0";
+    String next = volume.fetchStatus().path("storage").asText().equals("s0") ? "s1" : "s0";
     LiveGroup.RunningCommand command = group.start("volume", "standby", "promote", "vol0", next);
     TransferProbe.awaitSent(group, next + "/storage", "vol0", 0, command);
     group.kill(party);
     LiveGroup.CommandResult answer = command.await();
     assertThat(answer.exitCode()).as("%s%n%s", answer, group.logs()).isZero();
-    assertThat(volume.status().path("storage").asText()).isEqualTo(next);
+    assertThat(volume.fetchStatus().path("storage").asText()).isEqualTo(next);
     volume.assertStoragesAreEqual();
     volume.restoreAndCompareArchives(System.out::println);
     volume.writes().start();
-    while (!volume.status().at("/standbys/0/state").asText().equals("SYNC_READY"))
+    while (!volume.fetchStatus().at("/standbys/0/state").asText().equals("SYNC_READY"))
       Env.system().sleep(LiveGroup.QUERY_INTERVAL);
   }
 }

@@ -45,11 +45,11 @@ class LeaderDeathIT {
           String leader = hosts.awaitHealthyLeader();
           change(servers, env.nanoTime());
           long begun = env.nanoTime();
-          hosts.kill(leader);
+          hosts.killServerAndKeepDown(leader);
           killed.add(change(servers, begun));
           hosts.restartKilled();
 
-          long pid = hosts.process(hosts.awaitHealthyLeader()).pid();
+          long pid = hosts.serverProcess(hosts.awaitHealthyLeader()).pid();
           change(servers, env.nanoTime());
           LiveGroup.signal("STOP", pid);
           try {
@@ -78,7 +78,8 @@ class LeaderDeathIT {
     long millis = Duration.ofNanos(env.nanoTime() - begunNanos).toMillis();
     assertThat(reply).isInstanceOf(Reply.Reserved.class);
     epochs.add(((Reply.Reserved) reply).reservation().epoch());
-    servers.send(ServerRpc.CATALOG, new Command.ReleaseReservation("vol0", epochs.getLast()));
+    servers.callExpectingSuccess(
+        ServerRpc.CATALOG, new Command.ReleaseReservation("vol0", epochs.getLast()));
     return millis;
   }
 

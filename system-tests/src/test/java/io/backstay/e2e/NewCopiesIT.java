@@ -70,7 +70,7 @@ class NewCopiesIT {
       Await.slowlyUntil(
           "both volumes have a new copy", () -> repairs(group).path("completed").asInt() == 2);
 
-      assertThat(volume.status().path("primary").asText()).isEqualTo("a0");
+      assertThat(volume.fetchStatus().path("primary").asText()).isEqualTo("a0");
       Path restored = directory.resolve("restored.img");
       group.runChecked("restore", "plain", "--archive", "a2", "--to", restored.toString());
       SeededVolumes.assertSameBytes(source, restored);
@@ -85,7 +85,7 @@ class NewCopiesIT {
       volume.writes().start();
       group.runChecked("drill", "end");
       volume.restoreAndCompareArchives(System.out::println);
-      assertThat(volume.status().path("archives")).hasSize(3);
+      assertThat(volume.fetchStatus().path("archives")).hasSize(3);
     }
   }
 

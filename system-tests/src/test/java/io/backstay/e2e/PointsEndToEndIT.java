@@ -272,7 +272,7 @@ class PointsEndToEndIT {
       volume.await("it is back", () -> volume.newestGid("a0") == gid);
 
       assertThat(strange).allSatisfy(file -> assertThat(file).exists());
-      assertThat(volume.status().path("errors").toString())
+      assertThat(volume.fetchStatus().path("errors").toString())
           .contains(strange.get(2).getFileName() + "");
       volume.assertImagesAreWhatWasWritten(4, new Random(seed));
     }

@@ -209,7 +209,7 @@ class RemoteFilesIT {
   /** A stolen gateway makes none of its own checks. */
   @Test
   void theArchiveItselfChecksTheTokenAlsoDuringADownload() throws Exception {
-    ServerConfig stolen = ServerConfig.read(first.layout().configFile("g0"));
+    ServerConfig stolen = ServerConfig.read(first.layout().serverConfigFile("g0"));
     String address =
         first
             .runChecked("server", "list")
@@ -298,7 +298,8 @@ class RemoteFilesIT {
 
   private List<String> temporaryDirectories() throws IOException {
     String archive =
-        Cbor.hash(ServerConfig.read(joined.layout().configFile("a1")).directory()).substring(0, 8);
+        Cbor.hash(ServerConfig.read(joined.layout().serverConfigFile("a1")).directory())
+            .substring(0, 8);
     return Stream.of(Path.of(System.getProperty("java.io.tmpdir")).toFile().list())
         .filter(name -> name.startsWith("backstay-files-" + archive))
         .toList();

@@ -42,7 +42,7 @@ class ReplacedServersIT {
             directory.resolve("group"), "--storages", "2", "--proxies", "2", "--archives", "2");
     volume = ContinuousVolume.add(group, "vol0", List.of("a0", "a1"), 3, "--server", "s0");
     group.runChecked("volume", "standby", "add", "vol0", "--server", "s1");
-    volume.addStorage("s1");
+    volume.startWritingToStorage("s1");
     group.runChecked("backup", "full", "vol0");
   }
 
@@ -62,7 +62,7 @@ class ReplacedServersIT {
       lose(server);
       List<String> treated =
           DoctorRemedyRunner.heal(group, "writes that your RAID did not send to s1");
-      if (server.startsWith("s")) volume.addStorage(server);
+      if (server.startsWith("s")) volume.startWritingToStorage(server);
       System.out.printf("%s: %s, %.0f s%n", server, treated, (System.nanoTime() - begun) / 1e9);
       assertThat(treated).isNotEmpty();
     }
@@ -74,14 +74,14 @@ class ReplacedServersIT {
   @Test
   void eachServerIsReplacedByANewOne() throws Exception {
     group.runChecked("up", "--storages", "3", "--proxies", "3", "--archives", "4");
-    String target = volume.status().path("storage").asText();
+    String target = volume.fetchStatus().path("storage").asText();
     group.runChecked("volume", "standby", "add", "vol0", "--server", "s2");
-    volume.addStorage("s2");
+    volume.startWritingToStorage("s2");
     replaceUnreachable(
         "the target", target, "s2", "volume", "standby", "promote", "vol0", "s2", "--yes");
     group.runChecked("volume", "standby", "remove", "vol0", "--server", target);
     group.runChecked("server", "remove", target);
-    String primary = volume.status().path("primary").asText();
+    String primary = volume.fetchStatus().path("primary").asText();
     replaceUnreachable(
         "the primary archive", primary, "a2", "server", "drain", primary, "--to", "a2");
     group.runChecked("server", "remove", primary);
@@ -91,7 +91,7 @@ class ReplacedServersIT {
     replace("the second archive", second, "a3", "server", "drain", second, "--to", "a3");
     group.runChecked("server", "remove", second);
     assertAllAreEqual(target.equals("s0") ? "s1" : "s0", "s2");
-    assertThat(volume.status().path("archives")).hasSize(2);
+    assertThat(volume.fetchStatus().path("archives")).hasSize(2);
   }
 
   /** Replaces a server that stays unreachable until the replacement is done. */
@@ -101,12 +101,12 @@ class ReplacedServersIT {
     volume.writer().removeStorage(old);
     LiveGroup.signal("STOP", pid);
     replace(what, old, next, command);
-    JsonNode before = volume.status();
+    JsonNode before = volume.fetchStatus();
     LiveGroup.signal("CONT", pid);
     while (group.backstay("status").json().toString().contains("\"state\":\"DOWN\""))
       Env.system().sleep(LiveGroup.QUERY_INTERVAL);
     for (String field : List.of("storage", "primary", "archives", "proxies"))
-      assertThat(volume.status().path(field))
+      assertThat(volume.fetchStatus().path(field))
           .as("%s after %s is back", field, old)
           .isEqualTo(before.path(field));
   }
@@ -115,7 +115,7 @@ class ReplacedServersIT {
     long begun = System.nanoTime();
     LiveGroup.RunningCommand running = group.start(command);
     if (next.startsWith("p"))
-      while (!volume.status().path("proxies").toString().contains(next)
+      while (!volume.fetchStatus().path("proxies").toString().contains(next)
           && running.process().isAlive()) Env.system().sleep(LiveGroup.QUERY_INTERVAL);
     else
       TransferProbe.awaitSent(

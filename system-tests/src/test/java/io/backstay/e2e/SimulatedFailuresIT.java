@@ -30,7 +30,7 @@ class SimulatedFailuresIT {
     System.out.println("seed=" + seed);
     try (LiveGroup group = LiveGroup.create(directory.resolve("group"), "--test");
         ContinuousVolume volume = ContinuousVolume.add(group, "db", List.of("a0"), seed)) {
-      volume.writes().writeInterval(REST);
+      volume.writes().setWriteInterval(REST);
       volume.backUp();
 
       // The process that replaces the killed one ends the failure by itself, without a supervisor.
@@ -46,13 +46,14 @@ class SimulatedFailuresIT {
       simulate(group, "fail-disk", "a0", "--duration", "3s");
       awaitEnd(group, volume);
       simulate(group, "fail-disk", "s0", "--duration", "1h");
-      volume.await("an error", () -> volume.status().path("errors").toString().contains("error"));
+      volume.await(
+          "an error", () -> volume.fetchStatus().path("errors").toString().contains("error"));
       group.runChecked("drill", "end");
       awaitEnd(group, volume);
       simulate(group, "partition", "s0", "p0", "--duration", "1h");
       volume.await(
           "a log that is not sent",
-          () -> volume.status().path("errors").toString().contains("no proxy"));
+          () -> volume.fetchStatus().path("errors").toString().contains("no proxy"));
       group.runChecked("drill", "end");
       awaitEnd(group, volume);
 

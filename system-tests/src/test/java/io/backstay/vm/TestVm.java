@@ -122,7 +122,7 @@ final class TestVm implements AutoCloseable {
     Files.writeString(
         wrapper,
         "#!/bin/sh\n[ ! -e \"$0-$1\" ] || . \"$0-$1\"\nexec %s -c 'qemu:///session?socket=%s' \"$@\"\n"
-            .formatted(system.path("virsh"), at("libvirt/libvirt-sock")));
+            .formatted(system.resolveExecutable("virsh"), at("libvirt/libvirt-sock")));
     Files.setPosixFilePermissions(wrapper, PosixFilePermissions.fromString("rwxr-xr-x"));
     startLibvirt();
     Files.createDirectories(at("second"));
@@ -142,7 +142,7 @@ final class TestVm implements AutoCloseable {
     List<String> command = new ArrayList<>();
     if (System.getProperty("user.name").equals("root"))
       command.addAll(List.of("unshare", "--user", "--map-user=1000", "--map-group=1000"));
-    command.add(programRunner.path("libvirtd"));
+    command.add(programRunner.resolveExecutable("libvirtd"));
     ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
     for (String variable : List.of("RUNTIME_DIR", "CONFIG_HOME", "CACHE_HOME", "DATA_HOME"))
       builder.environment().put("XDG_" + variable, directory.toString());

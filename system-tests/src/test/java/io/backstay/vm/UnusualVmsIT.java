@@ -393,7 +393,7 @@ class UnusualVmsIT {
       Overview overview =
           Overview.of(
               client.status().report(),
-              Optional.of(client.connection().servers().catalog()),
+              Optional.of(client.connection().serverRpc().fetchCatalog()),
               List.of());
 
       assertThat(overview.rows())

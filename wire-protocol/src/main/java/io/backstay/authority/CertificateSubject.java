@@ -36,7 +36,7 @@ public record CertificateSubject(Peer peer, Map<String, Long> volumes) {
     if (volumes.isEmpty() == (peer.role() == Role.CLIENT)) {
       throw new IllegalArgumentException(
           "%s lists %d volumes: a client must list the volumes it may use, and other roles must not list any"
-              .formatted(PeerUri.of(peer), volumes.size()));
+              .formatted(PeerUri.format(peer), volumes.size()));
     }
   }
 
@@ -46,7 +46,8 @@ public record CertificateSubject(Peer peer, Map<String, Long> volumes) {
    * @throws CertificateException unless the certificate contains exactly one identity in this
    *     format
    */
-  public static CertificateSubject of(X509Certificate certificate) throws CertificateException {
+  public static CertificateSubject fromCertificate(X509Certificate certificate)
+      throws CertificateException {
     Peer peer = PeerUri.peer(certificate);
     Map<String, Long> volumes = new TreeMap<>();
     String start = uriPrefix(peer);
@@ -54,7 +55,7 @@ public record CertificateSubject(Peer peer, Map<String, Long> volumes) {
       if (!uri.startsWith(start)) {
         throw new CertificateException(
             "the certificate of %s lists '%s', which is a volume in another group"
-                .formatted(PeerUri.of(peer), uri));
+                .formatted(PeerUri.format(peer), uri));
       }
       put(uri.substring(start.length()), volumes);
     }
@@ -80,7 +81,7 @@ public record CertificateSubject(Peer peer, Map<String, Long> volumes) {
   /** The subject alternative names for a certificate of this subject. */
   public List<String> uris() {
     String start = uriPrefix(peer);
-    List<String> uris = new ArrayList<>(List.of(PeerUri.of(peer)));
+    List<String> uris = new ArrayList<>(List.of(PeerUri.format(peer)));
     new TreeMap<>(volumes)
         .forEach((volume, createdVersion) -> uris.add(start + volume + "/" + createdVersion));
     return uris;

@@ -29,7 +29,7 @@ public final class PeerUri {
 
   private PeerUri() {}
 
-  public static String of(Peer peer) {
+  public static String format(Peer peer) {
     return SCHEME + "://" + peer.group() + "/" + peer.role().externalName() + "/" + peer.name();
   }
 
@@ -78,7 +78,7 @@ public final class PeerUri {
     try {
       URI uri = URI.create(text);
       String[] path = uri.getRawPath().split("/", -1);
-      if (path.length != 3 || !text.equals(of(peer(uri.getRawAuthority(), path)))) {
+      if (path.length != 3 || !text.equals(format(peer(uri.getRawAuthority(), path)))) {
         throw new IllegalArgumentException("not of the form backstay://GROUP/ROLE/NAME");
       }
       return peer(uri.getRawAuthority(), path);

@@ -70,7 +70,7 @@ public final class SignatureVerifier {
    *
    * @param keys tests a key in the format of {@link PeerUri#keyHash}
    */
-  public SignatureVerifier withOperators(Predicate<String> keys) {
+  public SignatureVerifier restrictedToOperators(Predicate<String> keys) {
     return new SignatureVerifier(group, ca, keys);
   }
 
@@ -191,11 +191,12 @@ public final class SignatureVerifier {
    *
    * @throws BackstayException not-authorised, wrong-group
    */
-  public Optional<CatalogNodeList> newerNodeList(
+  public Optional<CatalogNodeList> newestVerifiedNodeList(
       Optional<CatalogNodeList> known, Optional<SignedContent> offered) throws BackstayException {
     if (offered.isEmpty()) return known;
     // The operator who signed the group's list may have been removed before this server joined.
-    if (known.isEmpty()) return Optional.of(withOperators(_ -> true).verifyNodeList(offered.get()));
+    if (known.isEmpty())
+      return Optional.of(restrictedToOperators(_ -> true).verifyNodeList(offered.get()));
     long version =
         content(offered.get(), offered.get().content().toArray(), CatalogNodeList.class).version();
     return version > known.get().version() ? Optional.of(verifyNodeList(offered.get())) : known;
@@ -218,7 +219,7 @@ public final class SignatureVerifier {
     if (!content(proof, verify(proof, Role.CATALOG), CatalogDigest.class).equals(expected))
       throw verificationError(
           "the copy of the catalog does not match its signature", records.version().toString(), "");
-    Optional<CatalogNodeList> list = newerNodeList(known, records.nodes());
+    Optional<CatalogNodeList> list = newestVerifiedNodeList(known, records.nodes());
     if (list.isEmpty()) return;
     String key = signerKeyHash(proof);
     if (list.get().nodes().stream().noneMatch(node -> node.signingKey().equals(key)))
@@ -264,13 +265,13 @@ public final class SignatureVerifier {
       throws BackstayException {
     Peer signer = signer(certificate);
     if (!signer.group().equals(group)) {
-      throw wrongGroup("a signature of " + PeerUri.of(signer));
+      throw wrongGroup("a signature of " + PeerUri.format(signer));
     }
     checkIssued(certificate, signer, at);
     checkForSigning(certificate, signer);
     if (signer.role() != required) {
       throw verificationError(
-          "signed by " + PeerUri.of(signer) + ", which is not authorised to sign this",
+          "signed by " + PeerUri.format(signer) + ", which is not authorised to sign this",
           "role " + signer.role().externalName() + ", expected role " + required.externalName(),
           "");
     }
@@ -278,7 +279,7 @@ public final class SignatureVerifier {
       throw verificationError(
           "this server does not recognise the operator",
           "a signature by %s, whose key has changed since this host joined"
-              .formatted(PeerUri.of(signer)),
+              .formatted(PeerUri.format(signer)),
           "if the operator has a new key, invite this host again: backstay host invite HOST");
     byte[] content = signed.content().toArray();
     checkSignature(signed, content, certificate, signer);
@@ -315,7 +316,7 @@ public final class SignatureVerifier {
     } catch (CertPathValidatorException e) {
       throw verificationError(
           "the certificate of "
-              + PeerUri.of(signer)
+              + PeerUri.format(signer)
               + " is not valid under this group's CA at "
               + at,
           e.getMessage(),
@@ -331,7 +332,7 @@ public final class SignatureVerifier {
       List<String> usages = certificate.getExtendedKeyUsage();
       if (usages != null && usages.contains(SIGNING_USAGE)) return;
       throw verificationError(
-          "the certificate of " + PeerUri.of(signer) + " is not a signing certificate",
+          "the certificate of " + PeerUri.format(signer) + " is not a signing certificate",
           "extended key usages " + usages,
           "sign with the signing key, not the TLS key");
     } catch (CertificateException e) {
@@ -350,11 +351,11 @@ public final class SignatureVerifier {
       right = signature.verify(signed.signature().toArray());
     } catch (GeneralSecurityException e) {
       throw verificationError(
-          "the signature of " + PeerUri.of(signer) + " cannot be read", "" + e, "");
+          "the signature of " + PeerUri.format(signer) + " cannot be read", "" + e, "");
     }
     if (!right) {
       throw verificationError(
-          "the signature of " + PeerUri.of(signer) + " is wrong",
+          "the signature of " + PeerUri.format(signer) + " is wrong",
           "it does not match these %d bytes".formatted(content.length),
           "");
     }

@@ -65,7 +65,7 @@ public record Diff(Snap from, Snap to, boolean mergeable, boolean compared, Inst
   }
 
   /** Empty if this is not the name of a wdiff. */
-  public static Optional<Diff> parse(String fileName) {
+  public static Optional<Diff> parseFileName(String fileName) {
     Matcher name = NAME.matcher(fileName);
     if (!name.matches()) return Optional.empty();
     try {

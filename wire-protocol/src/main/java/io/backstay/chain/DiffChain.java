@@ -38,7 +38,7 @@ public final class DiffChain {
     NOT_APPLICABLE
   }
 
-  public static Relation relation(Snap snap, Diff diff) {
+  public static Relation relationToSnap(Snap snap, Diff diff) {
     if (diff.compared())
       return diff.from().equals(snap) ? Relation.APPLICABLE : Relation.NOT_APPLICABLE;
     if (diff.from().begin() > snap.begin()) return Relation.TOO_NEW;
@@ -46,7 +46,7 @@ public final class DiffChain {
   }
 
   public static boolean isApplicable(Snap snap, Diff diff) {
-    return relation(snap, diff) == Relation.APPLICABLE;
+    return relationToSnap(snap, diff) == Relation.APPLICABLE;
   }
 
   /**
@@ -55,7 +55,7 @@ public final class DiffChain {
   public static Snap snapAfter(Snap snap, Diff diff) {
     if (!isApplicable(snap, diff))
       throw new IllegalArgumentException(
-          "%s cannot be applied to %s: %s".formatted(diff, snap, relation(snap, diff)));
+          "%s cannot be applied to %s: %s".formatted(diff, snap, relationToSnap(snap, diff)));
     return diff.isClean() ? advanceTo(diff.to().begin(), snap.end()) : diff.to();
   }
 

@@ -53,7 +53,7 @@ public final class DirectoryListing {
   }
 
   /** Whether entries were left out. */
-  public boolean hasMore() {
+  public boolean isTruncated() {
     return firstDropped.isPresent();
   }
 }

@@ -36,7 +36,7 @@ public record FileEntry(
     if (sizeBytes < 0) throw new IllegalArgumentException("a file has a negative size");
   }
 
-  public static FileEntry directory(String path) {
+  public static FileEntry forDirectory(String path) {
     return new FileEntry(path, Kind.DIRECTORY, 0, Optional.empty(), Optional.empty());
   }
 

@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * Receives a copy of a file, a directory or a whole point. Each {@link #begin} of a file is
+ * Receives a copy of a file, a directory or a whole point. Each {@link #beginEntry} of a file is
  * followed by exactly as many bytes as its size.
  */
 public interface FileSink {
@@ -14,7 +14,8 @@ public interface FileSink {
    *     directory may come after its content, or not at all
    * @param mode the Unix permissions, 0 to 0777
    */
-  void begin(FileEntry entry, int mode) throws BackstayException, IOException, InterruptedException;
+  void beginEntry(FileEntry entry, int mode)
+      throws BackstayException, IOException, InterruptedException;
 
   /**
    * Begins a file that has several names. Its content follows each time, because not every sink can
@@ -24,7 +25,7 @@ public interface FileSink {
    */
   default void beginHardLink(FileEntry entry, int mode, String inode)
       throws BackstayException, IOException, InterruptedException {
-    begin(entry, mode);
+    beginEntry(entry, mode);
   }
 
   /** The buffer is valid only during the call. */
@@ -35,5 +36,5 @@ public interface FileSink {
   /**
    * Everything so far is unreliable because of a damaged file. The copy starts again without it.
    */
-  void restart() throws BackstayException, IOException, InterruptedException;
+  void discardAllAndRestart() throws BackstayException, IOException, InterruptedException;
 }

@@ -69,7 +69,7 @@ public record AccessToken(
   public AccessToken {
     if (id == null || !isValidId(id))
       throw new IllegalArgumentException("the id of a token must have 16 hex digits");
-    Names.requireValidNew("token", name);
+    Names.requireValidUnquarantined("token", name);
     Objects.requireNonNull(use, "use");
     Objects.requireNonNull(issued, "issued");
     if (volumes == null || !VOLUMES.matcher(volumes).matches())

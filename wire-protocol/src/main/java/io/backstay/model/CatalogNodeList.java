@@ -63,7 +63,7 @@ public record CatalogNodeList(
   }
 
   /** The implicit list of a group with one node. Its version is 0. */
-  public static CatalogNodeList of(String group, Node only) {
+  public static CatalogNodeList singleNode(String group, Node only) {
     return new CatalogNodeList(group, 0, 1, only.name(), List.of(only), List.of());
   }
 
@@ -99,7 +99,8 @@ public record CatalogNodeList(
   }
 
   /** The next list. Nodes and keys that it drops are retired. */
-  public CatalogNodeList nextVersion(int newVoters, String newAuthority, List<Node> newNodes) {
+  public CatalogNodeList nextVersionWithNodes(
+      int newVoters, String newAuthority, List<Node> newNodes) {
     Set<String> kept = keys(newNodes);
     List<Node> gone = new ArrayList<>(retired);
     nodes.stream().filter(node -> !kept.containsAll(keys(List.of(node)))).forEach(gone::add);
@@ -109,7 +110,7 @@ public record CatalogNodeList(
   /** The next list, in which this node is added or replaces the node with its name. */
   public CatalogNodeList withNode(Node node) {
     Stream<Node> others = nodes.stream().filter(existing -> !existing.name().equals(node.name()));
-    return nextVersion(voters, authority, Stream.concat(others, Stream.of(node)).toList());
+    return nextVersionWithNodes(voters, authority, Stream.concat(others, Stream.of(node)).toList());
   }
 
   /**
@@ -117,7 +118,7 @@ public record CatalogNodeList(
    * issued after this one.
    */
   public CatalogNodeList forRecovery(Node only) {
-    CatalogNodeList next = nextVersion(1, only.name(), List.of(only));
+    CatalogNodeList next = nextVersionWithNodes(1, only.name(), List.of(only));
     return new CatalogNodeList(
         group, version + GroupHistory.ABOVE_PARENT, 1, only.name(), next.nodes, next.retired);
   }

@@ -33,7 +33,7 @@ public record ConsoleEndpoint(String listen, Optional<String> url, Optional<Tls>
     url = url.map(ConsoleEndpoint::validateUrl);
     boolean isEncrypted =
         tls.isPresent() || url.filter(address -> address.startsWith("https:")).isPresent();
-    if (!isEncrypted && !isLoopback(ServerRecord.hostOf(listen)))
+    if (!isEncrypted && !isLoopback(ServerRecord.hostOfAddress(listen)))
       throw new IllegalArgumentException(
           "the console cannot use plain HTTP on %s: specify a TLS certificate, or the https URL of a reverse proxy"
               .formatted(listen));
@@ -50,7 +50,7 @@ public record ConsoleEndpoint(String listen, Optional<String> url, Optional<Tls>
       throw new IllegalArgumentException(
           "'%s' is not a URL for the console: use https://HOST or https://HOST:PORT, without a path"
               .formatted(url));
-    if (url.startsWith("http:") && !isLoopback(ServerRecord.hostOf(parts.group(1))))
+    if (url.startsWith("http:") && !isLoopback(ServerRecord.hostOfAddress(parts.group(1))))
       throw new IllegalArgumentException("the console's URL must use https: " + url);
     return url.toLowerCase(Locale.ROOT)
         .replaceFirst("/$", "")

@@ -180,7 +180,7 @@ public enum ErrorCode {
 
   /** The code with the given name; {@link #OTHER} for a name from a newer release. */
   @JsonCreator
-  public static ErrorCode of(String word) {
+  public static ErrorCode fromExternalName(String word) {
     return Arrays.stream(values())
         .filter(code -> code.externalName().equals(word))
         .findFirst()

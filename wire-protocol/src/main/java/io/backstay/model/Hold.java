@@ -34,7 +34,7 @@ public record Hold(String operation, long gid, Instant expiry) {
   }
 
   /** Id of the hold on an old point that was fetched from a bucket. */
-  public static String fetchHoldId(long gid) {
+  public static String holdIdForFetchedPoint(long gid) {
     return "fetch/" + gid;
   }
 

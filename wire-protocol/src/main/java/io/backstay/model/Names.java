@@ -42,11 +42,11 @@ public final class Names {
   public static String requireValid(String what, String name) {
     return name != null && QUARANTINED_NAME.matcher(name).matches()
         ? name
-        : requireValidNew(what, name);
+        : requireValidUnquarantined(what, name);
   }
 
   /** Like {@link #requireValid}, but does not accept the name of a quarantined copy. */
-  public static String requireValidNew(String what, String name) {
+  public static String requireValidUnquarantined(String what, String name) {
     if (name == null || !NAME.matcher(name).matches()) {
       throw new IllegalArgumentException(
           "'%s' is not a valid %s name: use 1 to 63 letters, digits, '_' or '-', starting with a letter or digit"
@@ -90,7 +90,7 @@ public final class Names {
   }
 
   /** Whether the selection may match more than one volume. */
-  public static boolean canMatchMany(String wanted) {
+  public static boolean isMultiVolumeSelector(String wanted) {
     return wanted.contains("*") || wanted.contains(",") || wanted.startsWith(VM);
   }
 
@@ -113,7 +113,7 @@ public final class Names {
    *
    * @param charactersMax must be greater than 9
    */
-  public static String shorten(String name, int charactersMax) {
+  public static String shortenWithChecksum(String name, int charactersMax) {
     if (name.length() <= charactersMax) return name;
     CRC32C sum = new CRC32C();
     sum.update(name.getBytes(StandardCharsets.UTF_8));
@@ -121,7 +121,7 @@ public final class Names {
   }
 
   /** The first few names for a message, such as "a, b, c and 480 more". */
-  public static String summarize(List<String> names) {
+  public static String formatFirstFew(List<String> names) {
     if (names.size() <= SHOWN_MAX) return String.join(", ", names);
     return "%s and %d more"
         .formatted(String.join(", ", names.subList(0, SHOWN_MAX)), names.size() - SHOWN_MAX);

@@ -53,7 +53,7 @@ public record OpenRun(
   }
 
   /** This run with another plan and cancellation flag. */
-  public OpenRun withState(Optional<SavedPlan> newPlan, boolean isCancelled) {
+  public OpenRun withPlanAndCancellation(Optional<SavedPlan> newPlan, boolean isCancelled) {
     return new OpenRun(
         workflowId, originalRunId, type, input, started, newPlan, schedule, isCancelled);
   }

@@ -55,7 +55,7 @@ public enum OperationKind {
   }
 
   /** Whether repeating the operation is harmless: at worst, it creates an extra point. */
-  public boolean isRepeatable() {
+  public boolean isSafeToRepeat() {
     return this == SNAPSHOT
         || this == VERIFY
         || this == REPLICATE

@@ -29,11 +29,11 @@ public record PathPermission(
   }
 
   public boolean covers(String ofVolume, String host, String path) {
-    return volume.equals(ofVolume) && paths.contains(hostPath(host, path));
+    return volume.equals(ofVolume) && paths.contains(formatHostPath(host, path));
   }
 
   /** Formats a path as HOST:/absolute/path. */
-  public static String hostPath(String host, String path) {
+  public static String formatHostPath(String host, String path) {
     return host + ":" + path;
   }
 }

@@ -106,7 +106,7 @@ public record Point(
   }
 
   /** A copy of this point with the given lock expiry. */
-  public Point lockedUntil(Instant end) {
+  public Point withLockUntil(Instant end) {
     return PointBuilder.builder(this).lockedUntil(Optional.of(end)).build();
   }
 
@@ -116,12 +116,12 @@ public record Point(
   }
 
   /** The earliest time at which the volume may have had this state. */
-  public Instant earliestTime() {
+  public Instant earliestPossibleTime() {
     return timeRange.map(TimeRange::earliest).orElse(time);
   }
 
   /** The time by which the volume had certainly reached this state. */
-  public Instant latestTime() {
+  public Instant latestPossibleTime() {
     return timeRange.map(TimeRange::latest).orElse(time);
   }
 
@@ -129,7 +129,7 @@ public record Point(
    * Whether the volume had exactly these bytes at the given time. Always false if the point's time
    * is in doubt, because it is not known how long the clock was wrong.
    */
-  public boolean isExactAt(Instant then) {
+  public boolean matchesVolumeAt(Instant then) {
     return timeRange.isEmpty() && !then.isBefore(time) && !then.isAfter(unchangedUntil());
   }
 

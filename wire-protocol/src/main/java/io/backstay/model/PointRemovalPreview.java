@@ -25,7 +25,7 @@ public record PointRemovalPreview(
     Optional<Long> nextGid) {
   public static final int ROWS_MAX = 500;
 
-  public static final PointRemovalPreview NONE = of(List.of(), 0);
+  public static final PointRemovalPreview NONE = pageOfDecisions(List.of(), 0);
 
   /** Identifies a point. */
   public record PointId(long gid, Instant time) {
@@ -49,7 +49,7 @@ public record PointRemovalPreview(
       return !reasons.isEmpty();
     }
 
-    public boolean covers(long gid) {
+    public boolean containsGid(long gid) {
       return first.gid <= gid && gid <= last.gid;
     }
 
@@ -77,7 +77,8 @@ public record PointRemovalPreview(
    * @param decisions in gid order
    * @param fromGid the page begins at this point; earlier points are only counted
    */
-  public static PointRemovalPreview of(Iterable<PointRemovalDecision> decisions, long fromGid) {
+  public static PointRemovalPreview pageOfDecisions(
+      Iterable<PointRemovalDecision> decisions, long fromGid) {
     long kept = 0;
     long removed = 0;
     Optional<PointId> firstRemoved = Optional.empty();

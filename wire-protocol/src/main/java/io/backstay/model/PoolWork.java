@@ -51,7 +51,7 @@ public sealed interface PoolWork extends Work.ForPool {
     }
 
     /** The {@link Grant#command} that permits this work; its target is the path. */
-    public String grantCommand() {
+    public String commandNameForGrant() {
       return "disk-" + change.externalName() + (acceptLoss ? "-accepting-loss" : "");
     }
 

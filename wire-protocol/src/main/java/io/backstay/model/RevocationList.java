@@ -49,13 +49,13 @@ public record RevocationList(Instant upTo, List<RevokedToken> tokens) {
     if (all.size() > TOKENS_MAX) all.removeIf(revokedToken -> revokedToken.end().isBefore(now));
     RevocationList next = new RevocationList(upTo, all);
     return all.size() > TOKENS_MAX
-        ? next.withAllUpTo(
+        ? next.withAllRevokedUpTo(
             Collections.min(all, Comparator.comparing(RevokedToken::issued)).issued())
         : next;
   }
 
   /** These revocations, plus all tokens issued up to the given time. */
-  public RevocationList withAllUpTo(Instant time) {
+  public RevocationList withAllRevokedUpTo(Instant time) {
     if (!time.isAfter(upTo)) return this;
     return new RevocationList(
         time, tokens.stream().filter(token -> token.issued().isAfter(time)).toList());

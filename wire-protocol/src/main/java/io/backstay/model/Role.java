@@ -23,7 +23,7 @@ public enum Role {
   }
 
   /** Whether servers with this role hold the data of volumes. */
-  public boolean storesVolumes() {
+  public boolean holdsVolumeData() {
     return this == STORAGE || this == PROXY || this == ARCHIVE;
   }
 

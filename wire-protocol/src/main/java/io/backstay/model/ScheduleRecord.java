@@ -158,7 +158,7 @@ public record ScheduleRecord(
   }
 
   /** A copy of this schedule, paused or resumed at the given time. */
-  public ScheduleRecord paused(boolean nowPaused, Instant now) {
+  public ScheduleRecord withPaused(boolean nowPaused, Instant now) {
     return new ScheduleRecord(
         name,
         version,

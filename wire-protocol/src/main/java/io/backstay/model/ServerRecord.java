@@ -60,7 +60,7 @@ public record ServerRecord(
   }
 
   /** A copy of this record with the given group protocol version. */
-  public ServerRecord withProtocol(int version) {
+  public ServerRecord withProtocolVersion(int version) {
     return new ServerRecord(
         name, role, host, address, metricsAddress, labels, key, Optional.of(version));
   }
@@ -84,11 +84,11 @@ public record ServerRecord(
 
   /** Name or IP address of the server's host. */
   public String addressHost() {
-    return hostOf(address);
+    return hostOfAddress(address);
   }
 
   /** Extracts the host: "h1" from "h1:17700", "::1" from "[::1]:17700". */
-  public static String hostOf(String address) {
+  public static String hostOfAddress(String address) {
     return address.replaceFirst(":\\d+$", "").replaceAll("^\\[|]$", "");
   }
 

@@ -16,7 +16,7 @@ public record SharedRetention(String group, String volumes, RetentionPolicy poli
     Objects.requireNonNull(policy, "policy");
   }
 
-  public boolean covers(String volume) {
+  public boolean coversVolume(String volume) {
     return Names.selectorPattern(volumes).matcher(volume).matches();
   }
 }

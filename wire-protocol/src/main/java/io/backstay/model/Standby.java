@@ -23,7 +23,7 @@ public record Standby(
   }
 
   /** A copy of this standby with a different value of {@code successor}. */
-  public Standby withSuccessor(boolean isSuccessor) {
+  public Standby withSuccessorFlag(boolean isSuccessor) {
     return new Standby(storage, device, log, source, isSuccessor);
   }
 }

@@ -31,7 +31,7 @@ public record VmDisk(String uuid, String target) {
   }
 
   /** Parses a pseudo path. Empty if it is the path of an ordinary file or device. */
-  public static Optional<VmDisk> parse(String path) {
+  public static Optional<VmDisk> parsePseudoPath(String path) {
     Matcher disk = PATH.matcher(path);
     return disk.matches()
         ? Optional.of(new VmDisk(disk.group(1), disk.group(2)))
@@ -41,7 +41,7 @@ public record VmDisk(String uuid, String target) {
   /** The targets of this VM's disks among the given paths, in the same order. */
   public List<String> diskNamesIn(Collection<String> paths) {
     return paths.stream()
-        .flatMap(path -> parse(path).stream())
+        .flatMap(path -> parsePseudoPath(path).stream())
         .filter(disk -> disk.uuid.equals(uuid))
         .map(VmDisk::target)
         .distinct()
@@ -49,7 +49,7 @@ public record VmDisk(String uuid, String target) {
   }
 
   /** Whether this is the VM's definition, which is backed up like a disk. */
-  public boolean isDefinition() {
+  public boolean isVmDefinition() {
     return target.equals(DEFINITION);
   }
 

@@ -61,13 +61,13 @@ public record VmRestoreRequest(
   }
 
   public VmRestoreRequest {
-    Names.requireValidNew("volume", volume);
+    Names.requireValidUnquarantined("volume", volume);
     Names.requireValid("server", storage);
     if (purpose == null)
       throw new IllegalArgumentException("'purpose' is missing: specify ORIGINAL or COPY");
     if (name.isPresent() != (purpose == Purpose.COPY))
       throw new IllegalArgumentException("a copy needs a name, and only a copy can have one");
-    name.ifPresent(given -> Names.requireValidNew("VM", given));
+    name.ifPresent(given -> Names.requireValidUnquarantined("VM", given));
     if (directory.filter(path -> !path.startsWith("/")).isPresent())
       throw new IllegalArgumentException("the directory is not absolute: " + directory.get());
     start = purpose == Purpose.REHEARSAL || Boolean.TRUE.equals(start);

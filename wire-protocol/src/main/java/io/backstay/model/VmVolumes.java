@@ -24,20 +24,20 @@ public record VmVolumes(VolumeRecord definition, Map<String, VolumeRecord> disks
   public static SortedMap<String, VmVolumes> groupByPrefix(Collection<VolumeRecord> records) {
     SortedMap<String, VmVolumes> vms = new TreeMap<>();
     for (VolumeRecord record : records)
-      if (isDefinition(record))
+      if (isDefinitionVolume(record))
         vms.put(prefixOf(record.volume()), new VmVolumes(record, new TreeMap<>()));
     for (VolumeRecord record : records)
-      VmDisk.parse(record.device())
-          .filter(disk -> !disk.isDefinition() && record.volume().endsWith("-" + disk.target()))
+      VmDisk.parsePseudoPath(record.device())
+          .filter(disk -> !disk.isVmDefinition() && record.volume().endsWith("-" + disk.target()))
           .ifPresent(disk ->
               Optional.ofNullable(vms.get(prefixOf(record.volume())))
                   .ifPresent(vm -> vm.disks.put(disk.target(), record)));
     return vms;
   }
 
-  public static boolean isDefinition(VolumeRecord record) {
+  public static boolean isDefinitionVolume(VolumeRecord record) {
     return record.volume().endsWith(SUFFIX)
-        && VmDisk.parse(record.device()).filter(VmDisk::isDefinition).isPresent();
+        && VmDisk.parsePseudoPath(record.device()).filter(VmDisk::isVmDefinition).isPresent();
   }
 
   /** "web" for "web-vda". */
@@ -57,7 +57,7 @@ public record VmVolumes(VolumeRecord definition, Map<String, VolumeRecord> disks
     String valid = name.replaceAll("[^A-Za-z0-9_-]", "-").replaceAll("^[_-]+", "");
     String plain = valid.isEmpty() ? "vm" : valid;
     return Stream.of(plain, plain + "-" + uuid.substring(0, UUID_CHARACTERS))
-        .map(prefix -> Names.shorten(prefix, PREFIX_CHARACTERS_MAX))
+        .map(prefix -> Names.shortenWithChecksum(prefix, PREFIX_CHARACTERS_MAX))
         .toList();
   }
 
@@ -66,7 +66,7 @@ public record VmVolumes(VolumeRecord definition, Map<String, VolumeRecord> disks
   }
 
   public String vmUuid() {
-    return VmDisk.parse(definition.device()).orElseThrow().uuid();
+    return VmDisk.parsePseudoPath(definition.device()).orElseThrow().uuid();
   }
 
   /** The storage server that reads the VM. */
@@ -76,7 +76,7 @@ public record VmVolumes(VolumeRecord definition, Map<String, VolumeRecord> disks
 
   /** Whether the target, which may be the definition, is backed up from this VM and server. */
   public boolean isBackedUpFrom(String server, VmDisk disk) {
-    VolumeRecord record = disk.isDefinition() ? definition : disks.get(disk.target());
+    VolumeRecord record = disk.isVmDefinition() ? definition : disks.get(disk.target());
     return record != null
         && record.storage().equals(server)
         && record.device().equals(disk.pseudoPath());

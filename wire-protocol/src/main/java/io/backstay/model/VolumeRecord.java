@@ -126,7 +126,7 @@ public record VolumeRecord(
   }
 
   /** This record, renamed for a copy of the volume that an archive has quarantined. */
-  public VolumeRecord withName(String name) {
+  public VolumeRecord withQuarantineName(String name) {
     return toBuilder().volume(name).build();
   }
 
@@ -166,7 +166,7 @@ public record VolumeRecord(
   }
 
   /** Whether new writes reach this archive through the log. */
-  public boolean streamsTo(String archive) {
+  public boolean streamsLogToArchive(String archive) {
     return log.isPresent() && retired.isEmpty() && archives.contains(archive);
   }
 
@@ -243,17 +243,17 @@ public record VolumeRecord(
   }
 
   /** Whether the given storage server sends its log to the archives. */
-  public boolean sendsLog(String server) {
-    return storage.equals(server) || standby(server).filter(Standby::successor).isPresent();
+  public boolean isLogSentBy(String server) {
+    return storage.equals(server) || findStandby(server).filter(Standby::successor).isPresent();
   }
 
-  public Optional<Standby> standby(String server) {
+  public Optional<Standby> findStandby(String server) {
     return standbys.stream().filter(standby -> standby.storage().equals(server)).findFirst();
   }
 
   /** A copy of this record with the device and log used on the given storage server. */
-  public VolumeRecord forStorage(String server) {
-    return standby(server).map(place -> builderFor(place).build()).orElse(this);
+  public VolumeRecord withDevicesOfStorage(String server) {
+    return findStandby(server).map(place -> builderFor(place).build()).orElse(this);
   }
 
   /** The next version of this record, with these standbys. */
@@ -264,7 +264,7 @@ public record VolumeRecord(
   /** The next version of this record, in which a standby and the target swap roles. */
   public VolumeRecord withTargetStorage(String server) {
     Stream<Standby> others = standbys.stream().filter(standby -> !standby.storage().equals(server));
-    return builderFor(standby(server).orElseThrow())
+    return builderFor(findStandby(server).orElseThrow())
         .version(version + 1)
         .storage(server)
         .standbys(Stream.concat(Stream.of(targetAsStandby()), others).toList())
@@ -279,7 +279,7 @@ public record VolumeRecord(
     WriteLogConfig plan = log.orElseThrow();
     return toBuilder()
         .device(place.device())
-        .log(Optional.of(place.log().withOptions(plan.onFull(), plan.cutSeconds())))
+        .log(Optional.of(place.log().withPolicyAndCutInterval(plan.onFull(), plan.cutSeconds())))
         .source(place.source());
   }
 
@@ -318,7 +318,7 @@ public record VolumeRecord(
   }
 
   /** The archive to name in a run's input; null for the primary, which is the default. */
-  public String nullIfPrimary(String archive) {
+  public String archiveOrNullIfPrimary(String archive) {
     return archive.equals(primary) ? null : archive;
   }
 
@@ -343,7 +343,8 @@ public record VolumeRecord(
     boolean sameStorages = later.storage.equals(storage) && later.standbys.equals(standbys);
     if (log.isPresent() && !sameStorages) return later.volume.equals(volume);
     Optional<WriteLogConfig> sameLog =
-        later.log.map(plan -> log.orElseThrow().withOptions(plan.onFull(), plan.cutSeconds()));
+        later.log.map(
+            plan -> log.orElseThrow().withPolicyAndCutInterval(plan.onFull(), plan.cutSeconds()));
     return later.equals(
         toBuilder()
             .version(later.version)

@@ -34,7 +34,7 @@ public record WriteLogConfig(
   }
 
   /** A copy of this plan with different settings. */
-  public WriteLogConfig withOptions(LogFullPolicy newOnFull, int newCutSeconds) {
+  public WriteLogConfig withPolicyAndCutInterval(LogFullPolicy newOnFull, int newCutSeconds) {
     return new WriteLogConfig(path, sizeBytes, tailBytes, newOnFull, newCutSeconds);
   }
 

@@ -20,7 +20,7 @@ public final class BackgroundTask {
    */
   public BackgroundTask(String name, Body body, Env env) {
     this.name = name;
-    this.thread = env.fork(name, () -> run(body));
+    this.thread = env.startVirtualThread(name, () -> run(body));
   }
 
   private void run(Body body) {

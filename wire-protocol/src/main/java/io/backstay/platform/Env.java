@@ -25,15 +25,15 @@ public interface Env {
   WakeSignal newSignal();
 
   /** Starts a virtual thread. An exception from the body is logged, and ends only that thread. */
-  Thread fork(String name, Runnable body);
+  Thread startVirtualThread(String name, Runnable body);
 
   /** Forks a thread for each task. The gate opens when all have ended. */
-  default WakeSignal forkAll(String name, List<Runnable> tasks) {
+  default WakeSignal startVirtualThreads(String name, List<Runnable> tasks) {
     WakeSignal ended = newSignal();
     AtomicInteger running = new AtomicInteger(tasks.size());
     if (tasks.isEmpty()) ended.signal();
     for (Runnable task : tasks)
-      fork(
+      startVirtualThread(
           name,
           () -> {
             try {
@@ -51,11 +51,11 @@ public interface Env {
   }
 
   /**
-   * Like {@link #fork}, but starts a platform thread. Use it for the few threads that spend most of
-   * their time in blocking system calls and must wake up quickly.
+   * Like {@link #startVirtualThread}, but starts a platform thread. Use it for the few threads that
+   * spend most of their time in blocking system calls and must wake up quickly.
    */
-  default Thread forkPlatform(String name, Runnable body) {
-    return fork(name, body);
+  default Thread startPlatformThread(String name, Runnable body) {
+    return startVirtualThread(name, body);
   }
 
   /**
@@ -63,8 +63,8 @@ public interface Env {
    * system call to such a thread, doubling the context switches. The number of threads is limited,
    * so the task must not wait for another such task.
    */
-  default void offload(String name, Runnable task) {
-    fork(name, task);
+  default void offloadDiskIo(String name, Runnable task) {
+    startVirtualThread(name, task);
   }
 
   /** Not for secrets. If you need many random bytes, use this only to seed another generator. */

@@ -7,7 +7,7 @@ public final class ExponentialBackoff {
   private ExponentialBackoff() {}
 
   /** Doubles {@code first} the given number of times, up to {@code max}. */
-  public static Duration exponential(Duration first, int doublings, Duration max) {
+  public static Duration delayAfterDoublings(Duration first, int doublings, Duration max) {
     Duration delay = first;
     for (int i = 0; i < doublings && delay.compareTo(max) < 0; i++) delay = nextDelay(delay, max);
     return delay;

@@ -34,8 +34,8 @@ public abstract class ForwardingEnv implements Env {
   }
 
   @Override
-  public Thread fork(String name, Runnable body) {
-    return delegate.fork(name, body);
+  public Thread startVirtualThread(String name, Runnable body) {
+    return delegate.startVirtualThread(name, body);
   }
 
   @Override

@@ -26,18 +26,18 @@ public final class MonitoredEnv extends ForwardingEnv {
   }
 
   @Override
-  public Thread fork(String name, Runnable body) {
-    return delegate.fork(name, monitored(name, body));
+  public Thread startVirtualThread(String name, Runnable body) {
+    return delegate.startVirtualThread(name, monitored(name, body));
   }
 
   @Override
-  public Thread forkPlatform(String name, Runnable body) {
-    return delegate.forkPlatform(name, monitored(name, body));
+  public Thread startPlatformThread(String name, Runnable body) {
+    return delegate.startPlatformThread(name, monitored(name, body));
   }
 
   @Override
-  public void offload(String name, Runnable task) {
-    delegate.offload(name, monitored(name, task));
+  public void offloadDiskIo(String name, Runnable task) {
+    delegate.offloadDiskIo(name, monitored(name, task));
   }
 
   private Runnable monitored(String name, Runnable body) {

@@ -83,7 +83,7 @@ public final class PeriodicTask {
    * Starts a virtual thread. The first run is after one interval, unless {@link #wake} was called.
    */
   public PeriodicTask start() {
-    thread = Optional.of(env.fork(name, this::loop));
+    thread = Optional.of(env.startVirtualThread(name, this::loop));
     return this;
   }
 
@@ -95,7 +95,7 @@ public final class PeriodicTask {
 
   /** Like {@link #start}, for a task that may block in the kernel, such as on a hung disk. */
   public PeriodicTask startOnPlatformThread() {
-    thread = Optional.of(env.forkPlatform(name, this::loop));
+    thread = Optional.of(env.startPlatformThread(name, this::loop));
     return this;
   }
 

@@ -16,7 +16,7 @@ public interface PoolMounts {
    * @return empty if a file system is mounted there but has no such directory
    * @throws UnusablePathException if no file system is mounted there
    */
-  Optional<Directory> open(String path) throws IOException;
+  Optional<Directory> openPoolDirectory(String path) throws IOException;
 
   /**
    * Checks that a disk can join a pool. Changes nothing. An empty pool directory counts as blank.
@@ -28,12 +28,12 @@ public interface PoolMounts {
   void requireBlank(String path, Collection<String> others) throws IOException;
 
   /** Durably creates the pool's directory on a disk that has passed {@link #requireBlank}. */
-  Directory create(String path) throws IOException;
+  Directory createPoolDirectory(String path) throws IOException;
 
   /**
    * The problem that the disk's SMART data shows. Empty if it shows none.
    *
    * @throws IOException if there is no such data, or it cannot be read
    */
-  Optional<String> smartWarning(String path) throws IOException;
+  Optional<String> readSmartWarning(String path) throws IOException;
 }

@@ -17,11 +17,11 @@ public interface SharedMemoryStore {
    *
    * @throws NoSpaceException if the host does not have enough memory
    */
-  SharedMemory create(String name, int sizeBytes) throws IOException;
+  SharedMemory createSegment(String name, int sizeBytes) throws IOException;
 
   /** Opens an existing segment, if any. Throws an IOException if it belongs to another user. */
-  Optional<SharedMemory> open(String name) throws IOException;
+  Optional<SharedMemory> openSegment(String name) throws IOException;
 
   /** Deletes a shared memory segment. Does nothing if there is none. */
-  void delete(String name) throws IOException;
+  void deleteSegment(String name) throws IOException;
 }

@@ -43,15 +43,15 @@ public record SourceIdentity(String device, String content) {
    * Also true for the same file system on another device, which must be a copy of the source, such
    * as a nightly snapshot. A source without any identity cannot be recognised.
    */
-  public boolean matchesPath(DeviceProvider devices, String path) throws IOException {
+  public boolean matchesDeviceOrCopyAt(DeviceProvider devices, String path) throws IOException {
     String found = devices.deviceIdentity(path);
 
     if (!device.isEmpty() && device.equals(found)) return true;
-    return matches(of(devices, path, found));
+    return matchesDeviceOrCopy(of(devices, path, found));
   }
 
-  /** Like {@link #matchesPath}, with an identity that was already read. */
-  public boolean matches(SourceIdentity found) {
+  /** Like {@link #matchesDeviceOrCopyAt}, with an identity that was already read. */
+  public boolean matchesDeviceOrCopy(SourceIdentity found) {
     if (!device.isEmpty() && device.equals(found.device)) return true;
     if (!content.isEmpty() && !found.content.isEmpty()) return content.equals(found.content);
     return device.isEmpty() || found.device.isEmpty();
@@ -61,13 +61,13 @@ public record SourceIdentity(String device, String content) {
   public boolean matchesDeviceAt(DeviceProvider devices, String path) throws IOException {
     String found = devices.deviceIdentity(path);
     if (!device.isEmpty() && !found.isEmpty()) return device.equals(found);
-    return matchesPath(devices, path);
+    return matchesDeviceOrCopyAt(devices, path);
   }
 
   /** Like {@link #matchesDeviceAt}, with an identity that was already read. */
   public boolean matchesDevice(SourceIdentity found) {
     return device.isEmpty() || found.device.isEmpty()
-        ? matches(found)
+        ? matchesDeviceOrCopy(found)
         : device.equals(found.device);
   }
 

@@ -57,17 +57,17 @@ enum SystemEnv implements Env {
   }
 
   @Override
-  public Thread fork(String name, Runnable body) {
+  public Thread startVirtualThread(String name, Runnable body) {
     return Thread.ofVirtual().name(name).start(body);
   }
 
   @Override
-  public Thread forkPlatform(String name, Runnable body) {
+  public Thread startPlatformThread(String name, Runnable body) {
     return Thread.ofPlatform().daemon().name(name).start(body);
   }
 
   @Override
-  public void offload(String name, Runnable task) {
+  public void offloadDiskIo(String name, Runnable task) {
     OFFLOADED.execute(task);
   }
 

@@ -83,7 +83,7 @@ public record DiffPack(List<DiffRecord> records, int bodyBytes) {
   }
 
   /** Writes the header's 4096 bytes at the buffer's position and advances it. */
-  public void write(ByteBuffer into) {
+  public void writeHeader(ByteBuffer into) {
     ByteBuffer out = BufferFields.nextSlice(into, HEADER_BYTES);
     out.putInt(0, 0).putShort(4, (short) records.size()).putShort(6, (short) 0);
     out.putInt(8, bodyBytes).putInt(12, 0);
@@ -93,7 +93,7 @@ public record DiffPack(List<DiffRecord> records, int bodyBytes) {
   }
 
   /** Writes the last pack, which marks the end of a wdiff. */
-  public static void writeEnd(ByteBuffer into) {
+  public static void writeEndMarker(ByteBuffer into) {
     ByteBuffer out = BufferFields.nextSlice(into, HEADER_BYTES);
     BufferFields.zero(out, 0, HEADER_BYTES);
     out.put(6, (byte) END);

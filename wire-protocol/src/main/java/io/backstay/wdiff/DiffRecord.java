@@ -81,7 +81,8 @@ public record DiffRecord(
   }
 
   /** Creates a record without payload. */
-  public static DiffRecord withoutData(long offsetSectors, int sectors, Kind kind, int dataOffset) {
+  public static DiffRecord createWithoutPayload(
+      long offsetSectors, int sectors, Kind kind, int dataOffset) {
     return new DiffRecord(offsetSectors, sectors, kind, Compression.Type.NONE, dataOffset, 0, 0);
   }
 

@@ -194,7 +194,7 @@ public record DiffSidecar(
   }
 
   /** The part of this wdiff after {@code cut}, which may be any of its cuts except the last. */
-  public DiffSidecar sliceAfter(Cut cut) {
+  public DiffSidecar sliceAfterCut(Cut cut) {
     List<Cut> rest = cuts.stream().filter(later -> later.gid() > cut.gid()).toList();
     return DiffSidecarBuilder.builder(this)
         .from(Snap.clean(cut.gid()))
@@ -231,18 +231,18 @@ public record DiffSidecar(
    * The gids in a sidecar's name, formatted as in {@link Diff#formatGids}; empty for any other
    * name.
    */
-  public static Optional<String> parseGids(String fileName) {
+  public static Optional<String> parseGidsFromFileName(String fileName) {
     Matcher name = NAME.matcher(fileName);
     return name.matches() ? Optional.of(name.group(2)) : Optional.empty();
   }
 
-  /** CRC32C of block i of the wdiff, counted from {@link #tableOffset}. */
+  /** CRC32C of block i of the wdiff, counted from {@link #checksummedStartOffset}. */
   public int blockChecksum(int block) {
     return checksums.view().order(ByteOrder.LITTLE_ENDIAN).getInt(Integer.BYTES * block);
   }
 
   /** The offset in the wdiff where the part covered by {@link #checksums} starts. */
-  public long tableOffset() {
+  public long checksummedStartOffset() {
     return table.map(ChecksumTable::at).orElse(0L);
   }
 

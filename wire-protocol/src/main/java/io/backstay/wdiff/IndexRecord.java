@@ -64,7 +64,7 @@ public record IndexRecord(long offsetSectors, int sectors, Kind kind, PayloadSli
     if (kind == Kind.NORMAL) requirePiece(sectors, data);
     else if (!data.equals(PayloadSlice.NONE))
       throw new IllegalArgumentException("a %s record with a payload".formatted(kind));
-    DiffRecord.withoutData(offsetSectors, sectors, Kind.DISCARD, 0);
+    DiffRecord.createWithoutPayload(offsetSectors, sectors, Kind.DISCARD, 0);
   }
 
   private static void requirePiece(int sectors, PayloadSlice data) {

@@ -28,6 +28,6 @@ public record CatalogDigest(CatalogVersion version, String volumes, String rest)
             records.revocations(),
             records.nodes(),
             records.active());
-    return new CatalogDigest(records.version(), hashOfVolumes, Cbor.sortedHash(rest));
+    return new CatalogDigest(records.version(), hashOfVolumes, Cbor.hashIgnoringMapOrder(rest));
   }
 }

@@ -92,13 +92,13 @@ public record CatalogView(
         .next("check the servers with 'backstay status', then try again");
   }
 
-  public Optional<ServerRecord> server(String name) {
+  public Optional<ServerRecord> findServer(String name) {
     return servers.stream().filter(server -> server.name().equals(name)).findFirst();
   }
 
   /** The name of a server's host. For a server that was removed, returns the server's own name. */
-  public String hostOf(String server) {
-    return server(server).map(ServerRecord::host).orElse(server);
+  public String hostOfServer(String server) {
+    return findServer(server).map(ServerRecord::host).orElse(server);
   }
 
   public List<ServerRecord> servers(Role role) {

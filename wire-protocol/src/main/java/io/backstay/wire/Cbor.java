@@ -144,7 +144,7 @@ public final class Cbor {
   }
 
   /** Like {@link #hash(Object)}, but independent of the order in which maps list their entries. */
-  public static String sortedHash(Object value) {
+  public static String hashIgnoringMapOrder(Object value) {
     return hash(CBOR.writer(SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS), value);
   }
 

@@ -14,7 +14,7 @@ public interface Channel extends Closeable {
   Peer peer();
 
   /** The certificate that the peer presented. Empty for in-memory channels, which need none. */
-  default Optional<X509Certificate> certificate() {
+  default Optional<X509Certificate> peerCertificate() {
     return Optional.empty();
   }
 

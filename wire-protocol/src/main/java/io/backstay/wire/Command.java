@@ -164,7 +164,7 @@ public sealed interface Command {
       this(Optional.of(volume));
     }
 
-    public boolean includes(String name) {
+    public boolean includesVolume(String name) {
       return volume.map(name::equals).orElse(true);
     }
   }
@@ -398,7 +398,7 @@ public sealed interface Command {
       long fromGid)
       implements Command {
     /** Asks for the first page, using the volume's own policy. */
-    public static PlanRetention of(String volume) {
+    public static PlanRetention forCurrentPolicy(String volume) {
       return new PlanRetention(volume, Optional.empty(), Optional.empty(), 0);
     }
   }
@@ -459,7 +459,7 @@ public sealed interface Command {
     }
 
     /** Asks for the point with this gid. */
-    public static ListPoints of(String volume, long gid) {
+    public static ListPoints forGid(String volume, long gid) {
       return new ListPoints(volume, gid, 0).upToGid(gid);
     }
 
@@ -480,7 +480,7 @@ public sealed interface Command {
     }
 
     /** Whether the point passes the filters. */
-    public boolean accepts(Point point) {
+    public boolean matchesPoint(Point point) {
       boolean isOfKind =
           switch (only) {
             case ANY -> true;
@@ -504,14 +504,14 @@ public sealed interface Command {
       int wanted = isBackwards ? Math.min(newest, POINTS_MAX) : POINTS_MAX;
       List<Point> found =
           (isBackwards ? candidates.reversed() : candidates)
-              .stream().filter(this::accepts).limit(wanted + 1L).toList();
+              .stream().filter(this::matchesPoint).limit(wanted + 1L).toList();
       boolean more = found.size() > wanted;
       if (more) found = found.subList(0, wanted);
       return new Reply.Points(isBackwards ? found.reversed() : found, more, Optional.of(count));
     }
 
     /** The request for the next page, if any. Applies only when listing from the oldest point. */
-    public Optional<ListPoints> nextPage(Reply.Points page) {
+    public Optional<ListPoints> nextPageRequest(Reply.Points page) {
       if (!page.more() || page.points().isEmpty()) return Optional.empty();
       long last = page.points().getLast().gid();
       if (last < fromGid)
@@ -688,7 +688,7 @@ public sealed interface Command {
     public StartRun {
       Objects.requireNonNull(token, "token");
       // The names of quarantined copies would get around the limit on runs per volume.
-      Names.requireValidNew("volume", volume);
+      Names.requireValidUnquarantined("volume", volume);
       if (action == null)
         throw new IllegalArgumentException(
             "the action must be backup, snapshot, verify, rehearsal or restore");

@@ -51,11 +51,11 @@ public record CrashSeries(
   }
 
   public boolean hasEnded(Instant now) {
-    return !isLastWithin(SERIES_ENDS_AFTER, now);
+    return !isLastCrashWithin(SERIES_ENDS_AFTER, now);
   }
 
   /** Whether the last crash was within {@code duration} of now. Tolerates clock skew. */
-  public boolean isLastWithin(Duration duration, Instant now) {
+  public boolean isLastCrashWithin(Duration duration, Instant now) {
     return Duration.between(last, now).abs().compareTo(duration) < 0;
   }
 }

@@ -51,7 +51,7 @@ public final class FrameCodec {
   /** The lengths from the first 16 bytes of a frame. */
   public record Header(int headBytes, int payloadBytes, int checksum) {
     /** Bytes between the header and the payload. */
-    public int prefixBytes() {
+    public int headAndChecksumBytes() {
       return headBytes + 4 * Payload.blockCount(payloadBytes);
     }
 
@@ -69,7 +69,7 @@ public final class FrameCodec {
   }
 
   /** The whole frame except for its payload. */
-  public static ByteBuffer encodePrefix(Frame frame) {
+  public static ByteBuffer encodeWithoutPayload(Frame frame) {
     byte[] head = Cbor.write(frame.message());
     if (head.length > HEAD_BYTES_MAX) {
       throw new HeadTooLargeException(
@@ -120,7 +120,7 @@ public final class FrameCodec {
   /**
    * Checks and decodes the part between header and payload.
    *
-   * @param prefix exactly {@link Header#prefixBytes()} bytes
+   * @param prefix exactly {@link Header#headAndChecksumBytes()} bytes
    * @param payload exactly the payload, or an empty buffer
    * @param release runs when the payload is closed, or immediately if there is no payload
    */

@@ -25,7 +25,7 @@ public record Membership(
     servers = List.copyOf(servers);
   }
 
-  public Optional<ServerRecord> server(String name) {
+  public Optional<ServerRecord> findServer(String name) {
     return servers.stream().filter(server -> server.name().equals(name)).findFirst();
   }
 
@@ -45,18 +45,20 @@ public record Membership(
     return list.filter(all -> all.isRetiredNode(server)).isPresent();
   }
 
-  public boolean isReplicated() {
+  public boolean isCatalogReplicated() {
     return list.filter(CatalogNodeList::isReplicated).isPresent();
   }
 
   /** The node on the first host. Empty only while a new group is starting. */
-  public Optional<ServerRecord> firstHostNode() {
-    return list.isPresent() ? server(list.get().authority()) : catalogNodes().stream().findFirst();
+  public Optional<ServerRecord> catalogNodeOnFirstHost() {
+    return list.isPresent()
+        ? findServer(list.get().authority())
+        : catalogNodes().stream().findFirst();
   }
 
   /** The node on the active host. */
-  public Optional<ServerRecord> activeNode() {
-    return active.isPresent() ? server(active.get().node()) : firstHostNode();
+  public Optional<ServerRecord> catalogNodeOnActiveHost() {
+    return active.isPresent() ? findServer(active.get().node()) : catalogNodeOnFirstHost();
   }
 
   public long activeHostGeneration() {
@@ -69,7 +71,7 @@ public record Membership(
    * @param configured its address according to this host's files
    */
   public String temporalAddress(String configured) {
-    return activeNode()
+    return catalogNodeOnActiveHost()
         .map(node ->
             node.address().replaceFirst(":\\d+$", "")
                 + configured.substring(configured.lastIndexOf(':')))

@@ -506,7 +506,7 @@ public sealed interface Message {
   record FilesListed(List<FileEntry> entries) implements Message {}
 
   /**
-   * See {@link io.backstay.files.FileSink#begin} and {@link
+   * See {@link io.backstay.files.FileSink#beginEntry} and {@link
    * io.backstay.files.FileSink#beginHardLink}.
    */
   record FileBegin(FileEntry entry, int mode, Optional<String> inode) implements Message {}
@@ -516,7 +516,7 @@ public sealed interface Message {
 
   record FileZeroes(long lengthBytes) implements Message {}
 
-  /** See {@link io.backstay.files.FileSink#restart}. */
+  /** See {@link io.backstay.files.FileSink#discardAllAndRestart}. */
   record FilesRestart() implements Message {}
 
   /**

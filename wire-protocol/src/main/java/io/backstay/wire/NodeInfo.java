@@ -103,7 +103,7 @@ public record NodeInfo(
   }
 
   /** The node's name in a Raft id. */
-  public static String nameOf(String id) {
+  public static String nodeNameOfRaftId(String id) {
     return id.split("@", -1)[0];
   }
 

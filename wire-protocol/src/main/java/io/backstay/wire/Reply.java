@@ -529,7 +529,7 @@ public sealed interface Reply {
     }
 
     /** Empty if the server is not an archive that uses this bucket. */
-    public Optional<BucketInfo> bucket(String name) {
+    public Optional<BucketInfo> findBucket(String name) {
       return buckets.stream().filter(bucket -> bucket.name().equals(name)).findFirst();
     }
 
@@ -800,7 +800,7 @@ public sealed interface Reply {
           active);
     }
 
-    public Optional<ServerRecord> server(String name) {
+    public Optional<ServerRecord> findServer(String name) {
       return servers.stream().filter(server -> server.name().equals(name)).findFirst();
     }
   }
@@ -845,9 +845,9 @@ public sealed interface Reply {
 
   /** What a removal would do. Lists no points if the volume has no retention policy. */
   record RemovalDecisionList(PointRemovalPreview summary) implements Reply {
-    /** See {@link PointRemovalPreview#of}. */
+    /** See {@link PointRemovalPreview#pageOfDecisions}. */
     public static RemovalDecisionList from(long gid, Iterable<PointRemovalDecision> all) {
-      return new RemovalDecisionList(PointRemovalPreview.of(all, gid));
+      return new RemovalDecisionList(PointRemovalPreview.pageOfDecisions(all, gid));
     }
   }
 

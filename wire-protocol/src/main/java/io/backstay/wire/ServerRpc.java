@@ -41,7 +41,7 @@ public interface ServerRpc {
   }
 
   /** The newest records: from the catalog or, failing that, the last durable copy. */
-  CatalogView catalog() throws IOException, InterruptedException;
+  CatalogView fetchCatalog() throws IOException, InterruptedException;
 
   /**
    * Sends one command and returns its reply, which must have the expected type.
@@ -62,7 +62,7 @@ public interface ServerRpc {
    *
    * @return the replies, by server
    */
-  default <T extends Reply> Map<String, T> queryAll(
+  default <T extends Reply> Map<String, T> queryAllSkippingFailures(
       Collection<String> servers, Command command, Class<T> expected, Env env, Duration timeout)
       throws InterruptedException {
     Map<String, T> replies = new ConcurrentHashMap<>();
@@ -77,12 +77,12 @@ public interface ServerRpc {
           Thread.currentThread().interrupt();
         }
       });
-    env.forkAll("ask", queries).await(timeout);
+    env.startVirtualThreads("ask", queries).await(timeout);
     return new TreeMap<>(replies);
   }
 
   /** Like {@link #query}, for a command whose reply does not matter. */
-  default void send(String server, Command command)
+  default void callExpectingSuccess(String server, Command command)
       throws BackstayException, IOException, InterruptedException {
     query(server, command, Reply.class);
   }

@@ -39,7 +39,7 @@ public record TrashEntry(
    *
    * @param replies replies by server name
    */
-  public static List<TrashEntry> listFrom(Map<String, Reply.Volumes> replies) {
+  public static List<TrashEntry> listFromReplies(Map<String, Reply.Volumes> replies) {
     List<TrashEntry> all = new ArrayList<>();
     replies.forEach((server, answer) -> {
       for (Reply.VolumeInfo info : answer.volumes())
@@ -79,14 +79,14 @@ public record TrashEntry(
    * @return empty only if every archive reports that it has no such copy
    * @throws UnreachableException if no reachable archive has the copy but an unreachable one might
    */
-  public static Optional<VolumeRecord> findVolumeRecord(ServerRpc servers, String copy)
+  public static Optional<VolumeRecord> fetchDeletedVolumeRecord(ServerRpc servers, String copy)
       throws IOException, InterruptedException {
     Optional<UnreachableException> unanswered = Optional.empty();
-    for (ServerRecord archive : servers.catalog().servers(Role.ARCHIVE)) {
+    for (ServerRecord archive : servers.fetchCatalog().servers(Role.ARCHIVE)) {
       try {
         Reply reply = servers.call(archive.name(), new Command.FindVolumeRecord(copy));
         if (reply instanceof Reply.SignedRecord signed)
-          return Optional.of(Cbor.decodeVolumeRecord(signed.record()).withName(copy));
+          return Optional.of(Cbor.decodeVolumeRecord(signed.record()).withQuarantineName(copy));
         if (reply instanceof Reply.Refused refused
             && refused.error().code().retryAdvice() == ErrorCode.RetryAdvice.RETRY)
           throw new UnreachableException(

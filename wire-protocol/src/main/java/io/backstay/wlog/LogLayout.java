@@ -34,8 +34,8 @@ public record LogLayout(int blockBytes, int metadataBlocks, long ringBlocks) {
           "a log device needs 0 or more metadata blocks and at least 1 ring block; got %d and %d"
               .formatted(metadataBlocks, ringBlocks));
     }
-    long end = ringOffset(blockBytes, metadataBlocks) + ringBlocks;
-    if (ringBlocks > Long.MAX_VALUE / blockBytes - ringOffset(blockBytes, metadataBlocks)) {
+    long end = ringStartBlock(blockBytes, metadataBlocks) + ringBlocks;
+    if (ringBlocks > Long.MAX_VALUE / blockBytes - ringStartBlock(blockBytes, metadataBlocks)) {
       throw new IllegalArgumentException(
           "a log device of %d blocks of %d bytes is larger than any device"
               .formatted(end, blockBytes));
@@ -49,11 +49,11 @@ public record LogLayout(int blockBytes, int metadataBlocks, long ringBlocks) {
    */
   public static LogLayout forDevice(int blockBytes, long deviceBytes) {
     requireValidBlockSize(blockBytes);
-    long ringBlocks = deviceBytes / blockBytes - ringOffset(blockBytes, 0);
+    long ringBlocks = deviceBytes / blockBytes - ringStartBlock(blockBytes, 0);
     if (ringBlocks < 1) {
       throw new IllegalArgumentException(
           "a log device with blocks of %d bytes needs more than %d bytes, found %d"
-              .formatted(blockBytes, ringOffset(blockBytes, 0) * blockBytes, deviceBytes));
+              .formatted(blockBytes, ringStartBlock(blockBytes, 0) * blockBytes, deviceBytes));
     }
     return new LogLayout(blockBytes, 0, ringBlocks);
   }
@@ -69,33 +69,33 @@ public record LogLayout(int blockBytes, int metadataBlocks, long ringBlocks) {
     return blockBytes == SMALL_BLOCK_BYTES || blockBytes == LARGE_BLOCK_BYTES;
   }
 
-  private static long ringOffset(int blockBytes, int metadataBlocks) {
+  private static long ringStartBlock(int blockBytes, int metadataBlocks) {
     return FIRST_SUPER_BYTES / blockBytes + 2L + metadataBlocks;
   }
 
   /** The first block of the ring. */
-  public long ringOffset() {
-    return ringOffset(blockBytes, metadataBlocks);
+  public long ringStartBlock() {
+    return ringStartBlock(blockBytes, metadataBlocks);
   }
 
   /** Position of the second copy of the super sector, in bytes. */
   public long secondSuperOffsetBytes() {
-    return (ringOffset() - 1) * blockBytes;
+    return (ringStartBlock() - 1) * blockBytes;
   }
 
   /** Number of bytes of the device that this layout uses. */
   public long sizeBytes() {
-    return (ringOffset() + ringBlocks) * blockBytes;
+    return (ringStartBlock() + ringBlocks) * blockBytes;
   }
 
   /** The device block that stores the given lsid. */
-  public long physicalBlock(long lsid) {
-    return ringOffset() + lsid % ringBlocks;
+  public long physicalBlockOfLsid(long lsid) {
+    return ringStartBlock() + lsid % ringBlocks;
   }
 
   /** Position of an lsid's block on the device, in bytes. */
   public long physicalOffsetBytes(long lsid) {
-    return physicalBlock(lsid) * blockBytes;
+    return physicalBlockOfLsid(lsid) * blockBytes;
   }
 
   /** Number of blocks from an lsid (inclusive) to the end of the ring: 1 to ringBlocks. */

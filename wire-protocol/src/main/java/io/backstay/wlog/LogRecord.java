@@ -87,7 +87,7 @@ public record LogRecord(
   }
 
   /** Number of data blocks that this record occupies in its pack; 0 for a discard. */
-  public int dataBlocks(int blockBytes) {
+  public int dataBlockCount(int blockBytes) {
     return kind == Kind.DISCARD ? 0 : (int) LogLayout.sectorsToBlocks(sizeSectors, blockBytes);
   }
 

@@ -23,12 +23,12 @@ public final class PackBuilder {
   }
 
   /** Number of records that can still be added. */
-  public int recordsLeft() {
+  public int freeRecordSlots() {
     return PackHeader.recordsMax(blockBytes) - records.size();
   }
 
   /** Number of data blocks so far. */
-  public int dataBlocks() {
+  public int dataBlockCount() {
     return blocks;
   }
 
@@ -80,14 +80,14 @@ public final class PackBuilder {
   }
 
   private long add(LogRecord record) {
-    if (recordsLeft() == 0 || record.dataBlocks(blockBytes) > dataBlocksLeft()) {
+    if (freeRecordSlots() == 0 || record.dataBlockCount(blockBytes) > dataBlocksLeft()) {
       throw new IllegalStateException(
           "the pack at lsid %d has %d records and %d blocks, so %s does not fit"
               .formatted(lsid, records.size(), blocks, record));
     }
     records.add(record);
     long at = nextLsid();
-    blocks += record.dataBlocks(blockBytes);
+    blocks += record.dataBlockCount(blockBytes);
     return at;
   }
 

@@ -24,7 +24,7 @@ import java.util.Optional;
  *
  * <p>A record's data never wraps around the end of the ring: if the next write would cross the end,
  * a padding record fills the rest of the lap ({@link LogLayout#paddingBlocks}). A pack as a whole
- * may wrap. The next pack's header is at {@link #nextLsid()}.
+ * may wrap. The next pack's header is at {@link #nextPackLsid()}.
  *
  * <p>The constructor checks that the position of each record follows from the lengths of the
  * earlier ones. {@link PackBuilder} creates headers, {@link PackHeaderReader} reads them.
@@ -74,7 +74,7 @@ public record PackHeader(int blockBytes, long lsid, List<LogRecord> records) {
                   .formatted(i, record.sizeSectors()));
         }
       }
-      blocks += record.dataBlocks(blockBytes);
+      blocks += record.dataBlockCount(blockBytes);
       if (blocks > DATA_BLOCKS_MAX) {
         return Optional.of(
             "more than %d blocks of data in one pack, starting at record %d"
@@ -93,19 +93,19 @@ public record PackHeader(int blockBytes, long lsid, List<LogRecord> records) {
   }
 
   /** Number of data blocks after the header. */
-  public int dataBlocks() {
+  public int dataBlockCount() {
     LogRecord last = records.getLast();
-    return last.lsidLocal() - 1 + last.dataBlocks(blockBytes);
+    return last.lsidLocal() - 1 + last.dataBlockCount(blockBytes);
   }
 
   /** Number of bytes of header and data. */
   public long sizeBytes() {
-    return (1L + dataBlocks()) * blockBytes;
+    return (1L + dataBlockCount()) * blockBytes;
   }
 
   /** The lsid of the next pack's header. */
-  public long nextLsid() {
-    return lsid + 1 + dataBlocks();
+  public long nextPackLsid() {
+    return lsid + 1 + dataBlockCount();
   }
 
   /** The lsid of a record's data. */
@@ -135,7 +135,7 @@ public record PackHeader(int blockBytes, long lsid, List<LogRecord> records) {
     }
     ByteOrder order = into.order();
     into.order(ByteOrder.LITTLE_ENDIAN);
-    into.putInt(at, 0).putShort(at + 4, (short) TYPE).putShort(at + 6, (short) dataBlocks());
+    into.putInt(at, 0).putShort(at + 4, (short) TYPE).putShort(at + 6, (short) dataBlockCount());
     into.putLong(at + 8, lsid).putShort(at + 16, (short) records.size());
     into.putShort(at + 18, (short) paddingCount()).putInt(at + 20, 0);
     for (int i = 0; i < records.size(); i++) records.get(i).write(into, recordOffset(at, i), lsid);

@@ -77,10 +77,10 @@ public record PackHeaderReader(int blockBytes, int salt, PaddingMode paddingMode
     Optional<String> fault = PackHeader.validationError(blockBytes, lsid, records);
     if (fault.isPresent()) return new PackReadResult.Invalid(fault.get());
     PackHeader header = new PackHeader(blockBytes, lsid, records);
-    if (header.dataBlocks() != total || header.paddingCount() != padded) {
+    if (header.dataBlockCount() != total || header.paddingCount() != padded) {
       return invalid(
           "the header declares %d blocks and %d paddings, but its records add up to %d and %d",
-          total, padded, header.dataBlocks(), header.paddingCount());
+          total, padded, header.dataBlockCount(), header.paddingCount());
     }
     return new PackReadResult.Pack(header);
   }

@@ -120,7 +120,7 @@ public final class RedoScanner {
           int kept = deliverRecords(pack, sink);
           if (kept < pack.records().size()) return tornResult(pack, kept, packs);
           sink.onPackEnd(pack);
-          lsid = pack.nextLsid();
+          lsid = pack.nextPackLsid();
         }
       }
     }
@@ -130,7 +130,7 @@ public final class RedoScanner {
   private int deliverRecords(PackHeader pack, Sink sink) throws IOException {
     int kept = 0;
     for (LogRecord record : pack.records()) {
-      int blocks = record.dataBlocks(layout.blockBytes());
+      int blocks = record.dataBlockCount(layout.blockBytes());
       ByteBuffer content = window.read(pack.lsidOf(record), blocks);
       if (!record.matchesChecksum(content.slice(0, record.dataBytes()), reader.salt())) break;
       sink.onRecord(pack, record, content);
@@ -143,7 +143,7 @@ public final class RedoScanner {
     LogRecord lost = pack.records().get(kept);
     TornPack torn = new TornPack(pack, kept);
     return new Result(
-        torn.validPrefix().map(PackHeader::nextLsid).orElse(pack.lsid()),
+        torn.validPrefix().map(PackHeader::nextPackLsid).orElse(pack.lsid()),
         packs,
         Optional.of(torn),
         "record %d of the pack at lsid %d (%d sectors at sector %d): its data at lsid %d does not match checksum %08x"
@@ -157,13 +157,13 @@ public final class RedoScanner {
   }
 
   private Optional<String> misplaced(PackHeader pack, long limitLsid) {
-    if (pack.nextLsid() > limitLsid) {
+    if (pack.nextPackLsid() > limitLsid) {
       return Optional.of(
           "a pack that extends to lsid %d, beyond the scan limit at %d"
-              .formatted(pack.nextLsid(), limitLsid));
+              .formatted(pack.nextPackLsid(), limitLsid));
     }
     for (LogRecord record : pack.records()) {
-      int blocks = record.dataBlocks(layout.blockBytes());
+      int blocks = record.dataBlockCount(layout.blockBytes());
       if (record.kind() != Kind.DISCARD && blocks > layout.blocksToRingEnd(pack.lsidOf(record))) {
         return Optional.of(
             "a pack with %d blocks at lsid %d, extending past the end of the ring"

@@ -98,7 +98,7 @@ public record SuperSector(
   }
 
   /** This log with a new, empty session that starts at the given lsid. */
-  public SuperSector withSession(SessionUuid newUuid, int newSalt, long lsid) {
+  public SuperSector withNewEmptySession(SessionUuid newUuid, int newSalt, long lsid) {
     return new SuperSector(
         blockBytes, metadataBlocks, newSalt, newUuid, name, ringBlocks, lsid, lsid, volumeSectors);
   }

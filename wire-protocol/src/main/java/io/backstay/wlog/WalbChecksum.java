@@ -30,26 +30,26 @@ public final class WalbChecksum {
 
   /** The checksum of the buffer's remaining bytes. */
   public static int of(ByteBuffer bytes, int salt) {
-    return ofSum(sum(salt, bytes, bytes.position(), bytes.remaining()));
+    return finishSum(addToSum(salt, bytes, bytes.position(), bytes.remaining()));
   }
 
   /** The checksum of {@code length} bytes from the absolute index {@code from}. */
   public static int of(ByteBuffer bytes, int from, int length, int salt) {
-    return ofSum(sum(salt, bytes, from, length));
+    return finishSum(addToSum(salt, bytes, from, length));
   }
 
   /** Converts a sum, which must include the salt, to a checksum. */
-  public static int ofSum(int sum) {
+  public static int finishSum(int sum) {
     return -sum;
   }
 
   /** Adds the buffer's remaining bytes to a sum. */
-  public static int sum(int before, ByteBuffer bytes) {
-    return sum(before, bytes, bytes.position(), bytes.remaining());
+  public static int addToSum(int before, ByteBuffer bytes) {
+    return addToSum(before, bytes, bytes.position(), bytes.remaining());
   }
 
   /** Adds {@code length} bytes from the absolute index {@code from} to a sum. */
-  public static int sum(int before, ByteBuffer bytes, int from, int length) {
+  public static int addToSum(int before, ByteBuffer bytes, int from, int length) {
     Objects.checkFromIndexSize(from, length, bytes.limit());
     int whole = length & -8;
     int sum = before + (bytes.hasArray() ? onHeap(bytes, from, whole) : direct(bytes, from, whole));

@@ -141,11 +141,11 @@ public final class WlogReader {
         yield end(at, EndReason.END_BLOCK);
       }
       case PackReadResult.Pack(PackHeader found) -> {
-        if (found.nextLsid() > header.endLsid().orElse(Long.MAX_VALUE)) {
+        if (found.nextPackLsid() > header.endLsid().orElse(Long.MAX_VALUE)) {
           yield reportFault(
               at,
               "a pack that extends to lsid %d, but the wlog's header says it ends at %d"
-                  .formatted(found.nextLsid(), header.endLsid().getAsLong()));
+                  .formatted(found.nextPackLsid(), header.endLsid().getAsLong()));
         }
         pack = found;
         records = found.records().iterator();
@@ -168,7 +168,7 @@ public final class WlogReader {
   private Optional<WlogItem> readRecord(LogRecord record) throws IOException {
     long at = offset;
     long recordLsid = pack.lsidOf(record);
-    int bytes = record.dataBlocks(header.blockBytes()) * header.blockBytes();
+    int bytes = record.dataBlockCount(header.blockBytes()) * header.blockBytes();
     if (bytes > data.capacity()) {
       data = ByteBuffer.allocateDirect(Math.max(bytes, 2 * data.capacity()));
     }
@@ -192,7 +192,7 @@ public final class WlogReader {
                       WalbChecksum.of(blocks, 0, record.dataBytes(), header.salt()),
                       record.checksum())));
     }
-    if (!records.hasNext()) lsid = pack.nextLsid();
+    if (!records.hasNext()) lsid = pack.nextPackLsid();
     return Optional.of(new WlogItem.IoRecord(at, pack, record, blocks));
   }
 

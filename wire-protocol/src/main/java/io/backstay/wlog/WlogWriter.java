@@ -39,20 +39,20 @@ public final class WlogWriter {
     return nextLsid;
   }
 
-  /** Writes a pack's header; its {@link PackHeader#dataBlocks()} blocks of data come next. */
+  /** Writes a pack's header; its {@link PackHeader#dataBlockCount()} blocks of data come next. */
   public void writePackHeader(PackHeader pack) throws IOException {
     OptionalLong end = header.endLsid();
     require(
         pack.lsid() == nextLsid && pack.blockBytes() == header.blockBytes(),
         "a pack at lsid %d with blocks of %d bytes".formatted(pack.lsid(), pack.blockBytes()));
     require(
-        end.isEmpty() || pack.nextLsid() <= end.getAsLong(),
-        "a pack that extends to lsid " + pack.nextLsid());
+        end.isEmpty() || pack.nextPackLsid() <= end.getAsLong(),
+        "a pack that extends to lsid " + pack.nextPackLsid());
     block.clear();
     pack.write(block, header.salt());
     write(block.flip());
-    nextLsid = pack.nextLsid();
-    dataLeft = (long) pack.dataBlocks() * header.blockBytes();
+    nextLsid = pack.nextPackLsid();
+    dataLeft = (long) pack.dataBlockCount() * header.blockBytes();
   }
 
   /** Writes the next piece of the pack's data, from the buffer's position to its limit. */

@@ -45,7 +45,7 @@ class DiffChainTest {
     "'|3,9|', 3-->8 C, NOT_APPLICABLE"
   })
   void anInapplicableDiffIsRefused(String from, String diff, Relation relation) {
-    assertThat(DiffChain.relation(snap(from), diff(diff))).isEqualTo(relation);
+    assertThat(DiffChain.relationToSnap(snap(from), diff(diff))).isEqualTo(relation);
     assertThatIllegalArgumentException()
         .isThrownBy(() -> DiffChain.snapAfter(snap(from), diff(diff)))
         .withMessageContaining(relation.name());

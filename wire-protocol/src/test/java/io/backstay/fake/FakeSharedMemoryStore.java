@@ -22,7 +22,7 @@ final class FakeSharedMemoryStore implements SharedMemoryStore {
   }
 
   @Override
-  public SharedMemory create(String name, int sizeBytes) throws IOException {
+  public SharedMemory createSegment(String name, int sizeBytes) throws IOException {
     return disk.operate(
         mount,
         "share " + name,
@@ -36,7 +36,7 @@ final class FakeSharedMemoryStore implements SharedMemoryStore {
   }
 
   @Override
-  public Optional<SharedMemory> open(String name) throws IOException {
+  public Optional<SharedMemory> openSegment(String name) throws IOException {
     return disk.operate(
         mount,
         "open-shared " + name,
@@ -46,7 +46,7 @@ final class FakeSharedMemoryStore implements SharedMemoryStore {
   }
 
   @Override
-  public void delete(String name) throws IOException {
+  public void deleteSegment(String name) throws IOException {
     disk.operate(mount, "delete-shared " + name, () -> disk.shared().remove(name));
   }
 }

@@ -18,13 +18,13 @@ class FakeSharedMemoryStoreTest extends SharedMemoryStoreContract {
 
   @Test
   void sharedMemorySurvivesAProcessCrashButNotAPowerLoss() throws IOException {
-    memories().create("tail", 4096).writeLong(8, 7);
+    memories().createSegment("tail", 4096).writeLong(8, 7);
     String boot = memories().bootId();
     disk.killProcess();
-    assertThat(memories().open("tail").orElseThrow().readLong(8)).isEqualTo(7);
+    assertThat(memories().openSegment("tail").orElseThrow().readLong(8)).isEqualTo(7);
     assertThat(memories().bootId()).isEqualTo(boot);
     disk.powerLoss(new Random(1));
-    assertThat(memories().open("tail")).isEmpty();
+    assertThat(memories().openSegment("tail")).isEmpty();
     assertThat(memories().bootId()).isNotEqualTo(boot);
   }
 }

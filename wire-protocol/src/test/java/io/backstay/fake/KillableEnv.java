@@ -71,8 +71,8 @@ public final class KillableEnv extends ForwardingEnv {
   }
 
   @Override
-  public Thread fork(String name, Runnable body) {
-    return delegate.fork(name, () -> live(body));
+  public Thread startVirtualThread(String name, Runnable body) {
+    return delegate.startVirtualThread(name, () -> live(body));
   }
 
   private void live(Runnable body) {

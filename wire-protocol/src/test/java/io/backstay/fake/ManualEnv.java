@@ -56,8 +56,8 @@ public final class ManualEnv implements Env {
   }
 
   @Override
-  public Thread fork(String name, Runnable body) {
-    return Env.system().fork(name, body);
+  public Thread startVirtualThread(String name, Runnable body) {
+    return Env.system().startVirtualThread(name, body);
   }
 
   @Override

@@ -39,7 +39,7 @@ final class MemoryChannel implements Channel {
   public void send(Frame frame) throws IOException, InterruptedException {
     try (var payload = frame.payload()) {
       wire.onOperation(owner, "send " + frame.message().getClass().getSimpleName(), peer.name());
-      ByteBuffer prefix = FrameCodec.encodePrefix(frame);
+      ByteBuffer prefix = FrameCodec.encodeWithoutPayload(frame);
       ByteBuffer bytes = ByteBuffer.allocate(prefix.remaining() + payload.sizeBytes());
       bytes.put(prefix).put(payload.bytes()).flip();
       wire.damage(owner.self().name(), peer.name(), bytes);
@@ -93,14 +93,14 @@ final class MemoryChannel implements Channel {
 
   private static Frame decoded(ByteBuffer bytes) throws IOException {
     FrameCodec.Header header = FrameCodec.decodeHeader(bytes);
-    if (bytes.remaining() != header.prefixBytes() + header.payloadBytes()) {
+    if (bytes.remaining() != header.headAndChecksumBytes() + header.payloadBytes()) {
       throw new MalformedFrameException(
           "a frame of %d bytes says that %d follow its header"
-              .formatted(bytes.limit(), header.prefixBytes() + header.payloadBytes()));
+              .formatted(bytes.limit(), header.headAndChecksumBytes() + header.payloadBytes()));
     }
-    ByteBuffer prefix = bytes.slice(bytes.position(), header.prefixBytes());
+    ByteBuffer prefix = bytes.slice(bytes.position(), header.headAndChecksumBytes());
     ByteBuffer payload =
-        bytes.slice(bytes.position() + header.prefixBytes(), header.payloadBytes());
+        bytes.slice(bytes.position() + header.headAndChecksumBytes(), header.payloadBytes());
     return FrameCodec.decode(header, prefix, payload, () -> {});
   }
 }

@@ -75,7 +75,7 @@ public final class MemoryPoolMounts implements PoolMounts {
   }
 
   @Override
-  public Optional<Directory> open(String path) throws IOException {
+  public Optional<Directory> openPoolDirectory(String path) throws IOException {
     Directory top = top(path);
     String name = DIRECTORY.substring(1);
     return top.exists(name) ? Optional.of(top.child(name)) : Optional.empty();
@@ -83,21 +83,21 @@ public final class MemoryPoolMounts implements PoolMounts {
 
   @Override
   public void requireBlank(String path, Collection<String> others) throws IOException {
-    Optional<Directory> own = open(path);
+    Optional<Directory> own = openPoolDirectory(path);
     if (top(path).list().size() > (own.isPresent() ? 1 : 0)
         || (own.isPresent() && !own.get().list().isEmpty()))
       throw new UnusablePathException(path + " is not blank");
   }
 
   @Override
-  public Directory create(String path) throws IOException {
+  public Directory createPoolDirectory(String path) throws IOException {
     Directory directory = top(path).child(DIRECTORY.substring(1));
     top(path).sync();
     return directory;
   }
 
   @Override
-  public Optional<String> smartWarning(String path) throws IOException {
+  public Optional<String> readSmartWarning(String path) throws IOException {
     if (withoutSmart.contains(path)) throw new IOException("it is asleep");
     return Optional.ofNullable(warnings.get(path));
   }

@@ -19,7 +19,7 @@ class DirectoryListingTest {
     for (String name : List.of("d", "b", "c", "a")) listing.add(link(name, 1));
 
     assertThat(listing.entries()).extracting(FileEntry::path).containsExactly("a", "b");
-    assertThat(listing.hasMore()).isTrue();
+    assertThat(listing.isTruncated()).isTrue();
   }
 
   @Test
@@ -30,6 +30,6 @@ class DirectoryListingTest {
 
     assertThat(listing.entries()).hasSizeBetween(1, 100);
     assertThat(listing.entries().getFirst().path()).isEqualTo("0000");
-    assertThat(listing.hasMore()).isTrue();
+    assertThat(listing.isTruncated()).isTrue();
   }
 }

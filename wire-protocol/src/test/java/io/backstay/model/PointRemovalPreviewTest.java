@@ -32,7 +32,7 @@ class PointRemovalPreviewTest {
   @Test
   void aMillionPointsWithFewDecisionsNeedFewRows() throws Exception {
     PointRemovalPreview summary =
-        PointRemovalPreview.of(points(1_000_000, g -> g == 0 || g >= 900_000), 0);
+        PointRemovalPreview.pageOfDecisions(points(1_000_000, g -> g == 0 || g >= 900_000), 0);
     assertThat(summary.rows()).extracting(Row::points).containsExactly(1L, 899_999L, 100_000L);
     assertThat(summary.kept()).isEqualTo(100_001);
     assertThat(summary.firstRemoved().map(PointId::gid)).contains(1L);
@@ -46,7 +46,7 @@ class PointRemovalPreviewTest {
     List<Row> rows = new ArrayList<>();
     for (Optional<Long> from = Optional.of(0L); from.isPresent(); ) {
       PointRemovalPreview page =
-          PointRemovalPreview.of(points(3000, gid -> gid % 3 == 0), from.get());
+          PointRemovalPreview.pageOfDecisions(points(3000, gid -> gid % 3 == 0), from.get());
       assertThat(page.rows()).hasSize(PointRemovalPreview.ROWS_MAX);
       assertThat(page.kept()).isEqualTo(1000);
       assertThat(page.removed()).isEqualTo(2000);

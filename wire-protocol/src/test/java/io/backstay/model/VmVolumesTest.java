@@ -25,7 +25,9 @@ class VmVolumesTest {
     for (String name : List.of("db.1", "\u00fc", "-", "x".repeat(200)))
       for (String prefix :
           VmVolumes.candidatePrefixes(name, "be1293b6-bb1d-4feb-912d-2115ec49db1e"))
-        assertThat(VmVolumes.prefixOf(Names.requireValidNew("volume", prefix + "-definition")))
+        assertThat(
+                VmVolumes.prefixOf(
+                    Names.requireValidUnquarantined("volume", prefix + "-definition")))
             .isEqualTo(prefix);
   }
 

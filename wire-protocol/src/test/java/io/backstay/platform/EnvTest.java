@@ -13,7 +13,7 @@ class EnvTest {
         () -> {
           throw new IllegalStateException("expected by the test");
         };
-    WakeSignal ended = Env.system().forkAll("test", List.of(failing, () -> {}));
+    WakeSignal ended = Env.system().startVirtualThreads("test", List.of(failing, () -> {}));
     assertThat(ended.await(Duration.ofMinutes(1))).isTrue();
   }
 }

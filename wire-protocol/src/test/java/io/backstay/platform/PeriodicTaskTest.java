@@ -74,7 +74,7 @@ class PeriodicTaskTest {
 
   @Test
   void aCrashedThreadIsReportedForADay() throws Exception {
-    time.fork(
+    time.startVirtualThread(
             "sender",
             () -> {
               throw new IllegalStateException("bug");

@@ -17,12 +17,12 @@ public abstract class SharedMemoryStoreContract {
 
   @AfterEach
   void forget() throws IOException {
-    memories().delete(NAME);
+    memories().deleteSegment(NAME);
   }
 
   @Test
   void writtenDataSurvivesReopening() throws IOException {
-    try (SharedMemory memory = memories().create(NAME, BYTES)) {
+    try (SharedMemory memory = memories().createSegment(NAME, BYTES)) {
       assertThat(memory.sizeBytes()).isEqualTo(BYTES);
       assertThat(memory.readLong(4096)).as("zero at first").isZero();
       ByteBuffer text = ByteBuffer.wrap("a block".getBytes(StandardCharsets.US_ASCII));
@@ -30,7 +30,7 @@ public abstract class SharedMemoryStoreContract {
       assertThat(text.remaining()).as("the buffer stays").isEqualTo(7);
       memory.writeLong(4096, 0x0102030405060708L);
     }
-    try (SharedMemory again = memories().open(NAME).orElseThrow()) {
+    try (SharedMemory again = memories().openSegment(NAME).orElseThrow()) {
       assertThat(again.readLong(4096)).isEqualTo(0x0102030405060708L);
       assertThat(again.slice(4096, 8).get(0)).as("little-endian").isEqualTo((byte) 8);
       byte[] found = new byte[7];
@@ -41,22 +41,22 @@ public abstract class SharedMemoryStoreContract {
 
   @Test
   void slicesAreSuitableForDirectIo() throws IOException {
-    try (SharedMemory memory = memories().create(NAME, BYTES)) {
+    try (SharedMemory memory = memories().createSegment(NAME, BYTES)) {
       assertThat(BufferPool.isAligned(memory.slice(8192, 4096))).isTrue();
     }
   }
 
   @Test
   void aNewMemoryReplacesTheOldAndADeletedOneIsGone() throws IOException {
-    try (SharedMemory memory = memories().create(NAME, BYTES)) {
+    try (SharedMemory memory = memories().createSegment(NAME, BYTES)) {
       memory.writeLong(0, 1);
     }
-    try (SharedMemory memory = memories().create(NAME, BYTES)) {
+    try (SharedMemory memory = memories().createSegment(NAME, BYTES)) {
       assertThat(memory.readLong(0)).isZero();
     }
-    memories().delete(NAME);
-    memories().delete(NAME);
-    assertThat(memories().open(NAME)).isEmpty();
+    memories().deleteSegment(NAME);
+    memories().deleteSegment(NAME);
+    assertThat(memories().openSegment(NAME)).isEmpty();
   }
 
   @Test

@@ -19,7 +19,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 class WdiffFormatsTest {
   private static final DiffRecord NORMAL =
       new DiffRecord(8, 2, Kind.NORMAL, Compression.Type.ZSTD, 0, 100, 0x11223344);
-  private static final DiffRecord DISCARD = DiffRecord.withoutData(0x102030, 5, Kind.DISCARD, 100);
+  private static final DiffRecord DISCARD =
+      DiffRecord.createWithoutPayload(0x102030, 5, Kind.DISCARD, 100);
 
   @Test
   void aFileThatIsNotAWdiffIsReportedAsSuch() {
@@ -55,7 +56,7 @@ class WdiffFormatsTest {
   })
   void aPackThatBreaksARuleIsInvalidAndSaysWhich(int at, int value, String found) {
     ByteBuffer pack = ByteBuffer.allocate(4096).order(ByteOrder.LITTLE_ENDIAN);
-    new DiffPack(List.of(NORMAL, DISCARD), 100).write(pack);
+    new DiffPack(List.of(NORMAL, DISCARD), 100).writeHeader(pack);
     pack.flip();
     boolean wide = at == 16 || at == 24 || at == 8 || at == 32 || at == 36 || at == 56;
     if (wide) pack.putInt(at, value);
@@ -77,7 +78,7 @@ class WdiffFormatsTest {
   @Test
   void theOffsetOfARecordWithoutPayloadIsIgnored() {
     ByteBuffer pack = ByteBuffer.allocate(4096).order(ByteOrder.LITTLE_ENDIAN);
-    new DiffPack(List.of(NORMAL, DISCARD), 100).write(pack);
+    new DiffPack(List.of(NORMAL, DISCARD), 100).writeHeader(pack);
     pack.flip().putInt(64, 7777);
     pack.putInt(0, 0).putInt(0, WalbChecksum.of(pack, 0));
     assertThat(DiffPack.read(pack))
@@ -86,7 +87,7 @@ class WdiffFormatsTest {
 
   @Test
   void anUnsortedPackCannotBeCreated() {
-    DiffRecord overlapping = DiffRecord.withoutData(9, 1, Kind.ALLZERO, 100);
+    DiffRecord overlapping = DiffRecord.createWithoutPayload(9, 1, Kind.ALLZERO, 100);
     assertThatIllegalArgumentException()
         .isThrownBy(() -> new DiffPack(List.of(NORMAL, overlapping), 100))
         .withMessage("record 1 is for sector 9, but the previous one extends to 10");

@@ -26,11 +26,11 @@ class WdiffSamplesTest {
     header.write(again);
     while (DiffPack.read(wdiff.position(again.position()))
         instanceof ReadResult.Pack(DiffPack pack)) {
-      pack.write(again);
+      pack.writeHeader(again);
       again.put(wdiff.slice(again.position(), pack.bodyBytes()));
     }
     assertThat(DiffPack.read(wdiff)).isInstanceOf(ReadResult.End.class);
-    DiffPack.writeEnd(again);
+    DiffPack.writeEndMarker(again);
     assertThat(again.flip()).isEqualTo(wdiff.rewind());
   }
 

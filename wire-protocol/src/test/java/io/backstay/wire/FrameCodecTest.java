@@ -58,7 +58,7 @@ class FrameCodecTest {
   @Test
   void aFrameMatchesTheDocumentedLayout() {
     ByteBuffer prefix =
-        FrameCodec.encodePrefix(
+        FrameCodec.encodeWithoutPayload(
             new Frame(
                 new Message.ImageDurable(65536),
                 Payload.of(ByteBuffer.wrap(new byte[] {1, 2, 3}), () -> {})));
@@ -125,7 +125,7 @@ class FrameCodecTest {
 
   @Test
   void anyDamageToHeaderOrHeadIsRefused() {
-    ByteBuffer good = FrameCodec.encodePrefix(Frame.of(new Message.ImageDurable(77)));
+    ByteBuffer good = FrameCodec.encodeWithoutPayload(Frame.of(new Message.ImageDurable(77)));
     for (int at = 0; at < good.limit(); at++) {
       byte[] bad = new byte[good.limit()];
       good.duplicate().get(bad);
@@ -145,12 +145,12 @@ class FrameCodecTest {
   }
 
   private static Frame roundTrip(Frame frame) throws IOException {
-    return decode(FrameCodec.encodePrefix(frame), frame.payload().bytes());
+    return decode(FrameCodec.encodeWithoutPayload(frame), frame.payload().bytes());
   }
 
   private static Frame decode(ByteBuffer prefix, ByteBuffer payload) throws IOException {
     FrameCodec.Header header = FrameCodec.decodeHeader(prefix);
-    if (header.prefixBytes() != prefix.remaining())
+    if (header.headAndChecksumBytes() != prefix.remaining())
       throw new MalformedFrameException("lengths do not fit");
     return FrameCodec.decode(header, prefix, payload, () -> {});
   }

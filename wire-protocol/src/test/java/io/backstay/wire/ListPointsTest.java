@@ -24,21 +24,21 @@ class ListPointsTest {
 
   @Test
   void theNextPageStartsAfterTheLastPoint() {
-    assertThat(ALL.nextPage(new Reply.Points(points(3, 7), true)))
+    assertThat(ALL.nextPageRequest(new Reply.Points(points(3, 7), true)))
         .contains(new Command.ListPoints("vol0", 8L, 0));
-    assertThat(ALL.nextPage(new Reply.Points(points(3, 7), false))).isEmpty();
+    assertThat(ALL.nextPageRequest(new Reply.Points(points(3, 7), false))).isEmpty();
   }
 
   @Test
   void anAnswerWithoutPointsIsTheLast() {
-    assertThat(ALL.nextPage(new Reply.Points(List.of(), true))).isEmpty();
+    assertThat(ALL.nextPageRequest(new Reply.Points(List.of(), true))).isEmpty();
   }
 
   /** Otherwise the request would be repeated forever. */
   @Test
   void anAnswerThatDoesNotAdvanceIsADefect() {
     Command.ListPoints rest = new Command.ListPoints("vol0", 8L, 0);
-    assertThatThrownBy(() -> rest.nextPage(new Reply.Points(points(3, 7), true)))
+    assertThatThrownBy(() -> rest.nextPageRequest(new Reply.Points(points(3, 7), true)))
         .isInstanceOf(IllegalStateException.class)
         .hasMessage("requested points starting at gid 8, but the last point returned is 7");
   }

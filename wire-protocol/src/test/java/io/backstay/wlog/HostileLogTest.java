@@ -54,7 +54,7 @@ class HostileLogTest {
       block.putInt(0, 0).putInt(0, WalbChecksum.of(block, SALT));
       PackHeaderReader reader = new PackHeaderReader(blockBytes, SALT, PaddingMode.MAY_BE_EMPTY);
       if (reader.read(block, lsid) instanceof PackReadResult.Pack(PackHeader header)) {
-        assertThat(header.nextLsid()).as("seed %d", seed).isGreaterThan(header.lsid());
+        assertThat(header.nextPackLsid()).as("seed %d", seed).isGreaterThan(header.lsid());
         assertThat(header.lsid()).as("seed %d", seed).isEqualTo(lsid);
       }
     }
@@ -70,7 +70,7 @@ class HostileLogTest {
       fixChecksum(head, 4, 4096);
       SuperSectorPair both = SuperSectorPair.read(head);
       try {
-        assertThat(both.validSector().layout().physicalBlock(Long.MAX_VALUE)).isPositive();
+        assertThat(both.validSector().layout().physicalBlockOfLsid(Long.MAX_VALUE)).isPositive();
         valid++;
       } catch (MalformedLogException expected) {
         assertThat(expected).hasMessageStartingWith("not a log device: ");

@@ -20,7 +20,7 @@ class PackHeaderTest {
     for (int blockBytes : new int[] {512, 4096}) {
       PackBuilder pack = new PackBuilder(blockBytes, 1000);
       pack.addDiscard(1, LogRecord.DISCARD_SECTORS_MAX);
-      for (int i = 1; pack.recordsLeft() > 1; i++) pack.addWrite(i * 16L, i, i * 77);
+      for (int i = 1; pack.freeRecordSlots() > 1; i++) pack.addWrite(i * 16L, i, i * 77);
       pack.addPadding(4);
       PackHeader header = pack.build();
       assertThat(header.records()).hasSize(blockBytes == 512 ? 15 : 127);
@@ -49,13 +49,13 @@ class PackHeaderTest {
     assertThat(pack.addWrite(0, 9, 0)).isEqualTo(1);
     assertThat(pack.addWrite(0, 8, 0)).isEqualTo(3);
     assertThat(pack.addWrite(0, 1, 0)).isEqualTo(4);
-    assertThat(pack.build().dataBlocks()).isEqualTo(4);
+    assertThat(pack.build().dataBlockCount()).isEqualTo(4);
   }
 
   @Test
   void theFirstRecordsOfATornPackMakeAPack() {
     PackHeader kept = onePack().truncatedTo(1);
-    assertThat(kept.nextLsid()).isEqualTo(10);
+    assertThat(kept.nextPackLsid()).isEqualTo(10);
     assertThat(reader.read(written(kept), 7)).isEqualTo(new PackReadResult.Pack(kept));
   }
 

@@ -96,11 +96,11 @@ class RedoScannerTest {
       int seed, RingWriter log, long from, ScanOutcome scanOutcome) throws IOException {
     if (scanOutcome.end.torn().flatMap(TornPack::validPrefix).isEmpty()) return;
     PackHeader kept = scanOutcome.end.torn().flatMap(TornPack::validPrefix).get();
-    assertThat(kept.nextLsid()).isEqualTo(scanOutcome.end.lsid());
+    assertThat(kept.nextPackLsid()).isEqualTo(scanOutcome.end.lsid());
     int at = (int) log.layout.physicalOffsetBytes(kept.lsid());
     kept.write(ByteBuffer.wrap(log.device).position(at), SALT);
     // The next block may or may not contain data; as in rule L5, it is overwritten with zeroes.
-    int next = (int) log.layout.physicalOffsetBytes(kept.nextLsid());
+    int next = (int) log.layout.physicalOffsetBytes(kept.nextPackLsid());
     Arrays.fill(log.device, next, next + log.layout.blockBytes(), (byte) 0);
     ScanOutcome again = walk(log, from);
     assertThat(again.records).as("seed %d", seed).isEqualTo(scanOutcome.records);
@@ -119,7 +119,7 @@ class RedoScannerTest {
     log.device[(int) log.layout.physicalOffsetBytes(pack.lsidOf(third)) + 100]++;
     ScanOutcome scanOutcome = walk(log, 0);
     assertThat(scanOutcome.end.torn()).contains(new TornPack(pack, 2));
-    assertThat(scanOutcome.end.lsid()).isEqualTo(pack.truncatedTo(2).nextLsid());
+    assertThat(scanOutcome.end.lsid()).isEqualTo(pack.truncatedTo(2).nextPackLsid());
     assertThat(scanOutcome.end.found())
         .startsWith("record 2 of the pack at lsid " + pack.lsid())
         .contains("does not match checksum");
@@ -130,7 +130,7 @@ class RedoScannerTest {
     Random random = new Random(3);
     RingWriter log = log(random);
     long from = log.lsid();
-    long middle = log.pack(6).nextLsid();
+    long middle = log.pack(6).nextPackLsid();
     log.pack(6);
     RedoScanner scan =
         new RedoScanner(

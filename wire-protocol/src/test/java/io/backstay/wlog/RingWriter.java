@@ -76,6 +76,6 @@ final class RingWriter {
       System.arraycopy(content, 0, device, at, content.length);
       records.add(new WrittenRecord(header.lsidOf(record), record, WlogSamples.sha256(content)));
     }
-    lsid = header.nextLsid();
+    lsid = header.nextPackLsid();
   }
 }

@@ -77,13 +77,13 @@ class SuperSectorTest {
   void theLayoutMatchesWalb() {
     LogLayout small = LogLayout.forDevice(512, 8 << 20);
     LogLayout large = LogLayout.forDevice(4096, 8 << 20);
-    assertThat(small.ringOffset()).isEqualTo(10);
+    assertThat(small.ringStartBlock()).isEqualTo(10);
     assertThat(small.ringBlocks()).isEqualTo(16374);
     assertThat(small.secondSuperOffsetBytes()).isEqualTo(4608);
-    assertThat(large.ringOffset()).isEqualTo(3);
+    assertThat(large.ringStartBlock()).isEqualTo(3);
     assertThat(large.ringBlocks()).isEqualTo(2045);
     assertThat(large.secondSuperOffsetBytes()).isEqualTo(8192);
-    assertThat(large.physicalBlock(2045 + 7)).isEqualTo(10);
+    assertThat(large.physicalBlockOfLsid(2045 + 7)).isEqualTo(10);
     assertThat(large.blocksToRingEnd(2044)).isEqualTo(1);
     assertThat(large.paddingBlocks(2040, 5)).isZero();
     assertThat(large.paddingBlocks(2040, 6)).isEqualTo(5);

@@ -49,10 +49,10 @@ class WalbChecksumTest {
     byte[] bytes = new byte[1001];
     new Random(7).nextBytes(bytes);
     ByteBuffer buffer = ByteBuffer.wrap(bytes);
-    int sum = WalbChecksum.sum(42, buffer.slice(0, 508));
-    sum = WalbChecksum.sum(sum, buffer.slice(508, 4));
-    sum = WalbChecksum.sum(sum, buffer, 512, 489);
-    assertThat(WalbChecksum.ofSum(sum)).isEqualTo(simple(bytes, 42));
+    int sum = WalbChecksum.addToSum(42, buffer.slice(0, 508));
+    sum = WalbChecksum.addToSum(sum, buffer.slice(508, 4));
+    sum = WalbChecksum.addToSum(sum, buffer, 512, 489);
+    assertThat(WalbChecksum.finishSum(sum)).isEqualTo(simple(bytes, 42));
   }
 
   @Test

@@ -78,7 +78,7 @@ public record CopyConditions(
   }
 
   /** Treats the catalog's record as healthy, because other servers have copies of it. */
-  public CopyConditions withHealthyRecord() {
+  public CopyConditions withHealthyCatalogRecord() {
     Map<VolumeCopy, CopyCondition> left = new TreeMap<>(copies);
     left.replaceAll(
         (copy, condition) -> copy.kind() == Kind.RECORD ? CopyCondition.HEALTHY : condition);

@@ -92,7 +92,7 @@ public final class CopyExaminer {
 
   private long gid(String archive) {
     return evidence
-        .infoAt(archive)
+        .infoFromServer(archive)
         .flatMap(Reply.VolumeInfo::newestPoint)
         .map(Point::gid)
         .orElse(-1L);
@@ -105,7 +105,7 @@ public final class CopyExaminer {
   }
 
   private boolean isUnreachable(Kind kind, String server) {
-    if (evidence.isReachable(server)) return false;
+    if (evidence.isServerReachable(server)) return false;
     String since =
         Optional.ofNullable(evidence.lastSeen().get(server))
             .map(last -> " since " + time(last))
@@ -120,7 +120,7 @@ public final class CopyExaminer {
   }
 
   private Optional<Reply.VolumeInfo> storage() {
-    return evidence.infoAt(record.storage());
+    return evidence.infoFromServer(record.storage());
   }
 
   private void examineSource() {
@@ -193,7 +193,7 @@ public final class CopyExaminer {
   private boolean isSource(SourceIdentity found) {
     return record.kind() == VolumeKind.LOGGED
         ? record.source().matchesDevice(found)
-        : record.source().matches(found);
+        : record.source().matchesDeviceOrCopy(found);
   }
 
   private void examineLog() {
@@ -240,7 +240,7 @@ public final class CopyExaminer {
     setCondition(
         Kind.STANDBY,
         storage,
-        evidence.infoAt(storage).isPresent() ? CopyCondition.HEALTHY : CopyCondition.LOST,
+        evidence.infoFromServer(storage).isPresent() ? CopyCondition.HEALTHY : CopyCondition.LOST,
         "%s has no such volume".formatted(storage));
   }
 
@@ -248,7 +248,10 @@ public final class CopyExaminer {
     boolean hasBackup =
         record.archives().stream()
             .anyMatch(archive ->
-                evidence.infoAt(archive).flatMap(Reply.VolumeInfo::newestPoint).isPresent());
+                evidence
+                    .infoFromServer(archive)
+                    .flatMap(Reply.VolumeInfo::newestPoint)
+                    .isPresent());
     boolean isNew = !hasBackup && !info.state().startsWith("TARGET");
     return isBackedUpNow() || log.discarded().isEmpty() && (log.protectedNow() || isNew);
   }
@@ -272,7 +275,7 @@ public final class CopyExaminer {
 
   private void examineArchive(String archive) {
     if (isUnreachable(Kind.ARCHIVE, archive)) return;
-    Optional<Reply.VolumeInfo> info = evidence.infoAt(archive);
+    Optional<Reply.VolumeInfo> info = evidence.infoFromServer(archive);
     if (info.isEmpty()) {
       setCondition(
           Kind.ARCHIVE,
@@ -303,7 +306,7 @@ public final class CopyExaminer {
     if (deliveries(archive).anyMatch(delivery -> delivery.diffs() > 0)) catchingUp.add(archive);
     Optional<String> gap = info.chain().flatMap(Reply.ChainInfo::missing);
     Optional<Long> missed = missed(archive);
-    if (!record.streamsTo(archive) || isBackedUpNow()) {
+    if (!record.streamsLogToArchive(archive) || isBackedUpNow()) {
       setCondition(Kind.ARCHIVE, archive, CopyCondition.HEALTHY, "");
     } else if (late.isPresent()) {
       setCondition(Kind.ARCHIVE, archive, CopyCondition.OUTDATED, describe(archive, late.get()));
@@ -351,7 +354,7 @@ public final class CopyExaminer {
 
   private Stream<Reply.DeliveryInfo> deliveries(String archive) {
     return evidence.replies().keySet().stream()
-        .flatMap(server -> evidence.infoAt(server).stream())
+        .flatMap(server -> evidence.infoFromServer(server).stream())
         .flatMap(info -> info.spool().stream())
         .flatMap(spool -> spool.deliveries().stream())
         .filter(delivery -> delivery.archive().equals(archive));
@@ -380,13 +383,13 @@ public final class CopyExaminer {
 
   /** Data that the archive should have, according to other servers. */
   private Optional<String> newer(String archive, Reply.VolumeInfo info) {
-    Instant until = OverdueChecker.upToDateAt(info).orElseThrow();
+    Instant until = OverdueChecker.newestRestorableTime(info).orElseThrow();
     Optional<String> ahead =
         record.archives().stream()
             .filter(other ->
                 evidence
-                    .infoAt(other)
-                    .flatMap(OverdueChecker::upToDateAt)
+                    .infoFromServer(other)
+                    .flatMap(OverdueChecker::newestRestorableTime)
                     .filter(time -> time.isAfter(until.plus(LATE)) || isFinal(archive))
                     .isPresent())
             .filter(other -> hasMore(other, info))
@@ -428,7 +431,10 @@ public final class CopyExaminer {
   private boolean hasMore(String other, Reply.VolumeInfo info) {
     Optional<Long> has = info.chain().flatMap(Reply.ChainInfo::latestGid);
     Optional<Long> found =
-        evidence.infoAt(other).flatMap(Reply.VolumeInfo::chain).flatMap(Reply.ChainInfo::latestGid);
+        evidence
+            .infoFromServer(other)
+            .flatMap(Reply.VolumeInfo::chain)
+            .flatMap(Reply.ChainInfo::latestGid);
     return has.isEmpty() || found.isEmpty() || found.get() > has.get();
   }
 

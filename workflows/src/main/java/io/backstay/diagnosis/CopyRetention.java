@@ -34,8 +34,8 @@ public record CopyRetention(
     Optional<RetentionPolicy> policy =
         info.policy().or(() -> SharedRetentionLookup.findPolicy(schedules, record, archive));
     Optional<ScheduleRecord> schedule =
-        policy.flatMap(
-            _ -> new RetentionScheduleResolver(schedules).forCopy(record, archive, info));
+        policy.flatMap(_ ->
+            new RetentionScheduleResolver(schedules).findScheduleForCopy(record, archive, info));
     return new CopyRetention(
         policy.map(CopyRetention::formatOptions),
         policy.isPresent() && info.policy().isEmpty(),

@@ -40,11 +40,11 @@ final class LogPipelineDiagnoser {
   LogPipelineDiagnoser(VolumeEvidence evidence) {
     this.evidence = evidence;
     this.record = evidence.record();
-    this.log = evidence.infoAt(record.storage()).flatMap(Reply.VolumeInfo::log);
+    this.log = evidence.infoFromServer(record.storage()).flatMap(Reply.VolumeInfo::log);
     // A proxy that was removed from the record may still have diffs.
     for (String server : evidence.replies().keySet())
       evidence
-          .infoAt(server)
+          .infoFromServer(server)
           .flatMap(Reply.VolumeInfo::spool)
           .ifPresent(spool -> spools.put(server, spool));
   }
@@ -102,7 +102,7 @@ final class LogPipelineDiagnoser {
               again));
     // Without a cut, only the archive can tell how old these writes are.
     Optional<Instant> archived =
-        evidence.infoAt(record.primary()).flatMap(OverdueChecker::upToDateAt);
+        evidence.infoFromServer(record.primary()).flatMap(OverdueChecker::newestRestorableTime);
     if (shipping.unsentBytes() > 0
         && oldest.isEmpty()
         && archived.filter(this::isLateWrite).isPresent())
@@ -132,7 +132,7 @@ final class LogPipelineDiagnoser {
         .map(since ->
             new Problem(
                 Kind.DIFFS_REJECTED,
-                Subject.volumeAt(record.volume(), delivery.archive()),
+                Subject.volumeOnServer(record.volume(), delivery.archive()),
                 "sending from %s to %s has been failing since %s%s"
                     .formatted(proxy, delivery.archive(), time(since), reason(delivery.error())),
                 Remedy.lossless(RemedyKind.RESEND, new RemedyStep.Kick(record.volume()))))
@@ -144,7 +144,7 @@ final class LogPipelineDiagnoser {
   private Problem lagProblem(String proxy, Reply.DeliveryInfo delivery, Instant oldest) {
     return new Problem(
         Kind.LOG_LATE,
-        Subject.volumeAt(record.volume(), delivery.archive()),
+        Subject.volumeOnServer(record.volume(), delivery.archive()),
         "delivery to %s is lagging: %s is waiting on %s, and the oldest change is %s old"
             .formatted(delivery.archive(), Plan.formatBytes(delivery.bytes()), proxy, age(oldest)),
         new Remedy(
@@ -158,7 +158,7 @@ final class LogPipelineDiagnoser {
   private Problem rejectedProblem(String proxy, int diffs) {
     return new Problem(
         Kind.DIFFS_REJECTED,
-        Subject.volumeAt(record.volume(), proxy),
+        Subject.volumeOnServer(record.volume(), proxy),
         "%s is holding diffs that an archive permanently rejected (count: %d); see the server log on %s for the reason"
             .formatted(proxy, diffs, proxy),
         new Remedy(
@@ -264,7 +264,7 @@ final class LogPipelineDiagnoser {
 
   /** Unreachable servers must be started first. */
   private RemedyStep retry(List<String> receivers) {
-    return receivers.stream().anyMatch(evidence::isReachable)
+    return receivers.stream().anyMatch(evidence::isServerReachable)
         ? new RemedyStep.Kick(record.volume())
         : new RemedyStep.StartServers(List.of());
   }

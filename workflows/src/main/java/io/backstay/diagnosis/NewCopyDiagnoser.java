@@ -41,7 +41,7 @@ public final class NewCopyDiagnoser {
                   info.secondsLeft()
                       .map(left -> ", about %s left".formatted(DurationFormatter.format(left)))
                       .orElse("")));
-    waiting.forEach(volumes -> evidence.add(describe(volumes)));
+    waiting.forEach(volumes -> evidence.add(describeWaitingVolumes(volumes)));
     if (info.completed() > 0)
       evidence.add(
           "%s a new copy on another archive"
@@ -64,12 +64,12 @@ public final class NewCopyDiagnoser {
   }
 
   /** For example, "no new copy of vol0, vol1 yet: ...". */
-  public static String describe(ReplicaRepairInfo.WaitingVolumes waiting) {
+  public static String describeWaitingVolumes(ReplicaRepairInfo.WaitingVolumes waiting) {
     List<String> names = waiting.volumes();
     String which =
         waiting.count() > names.size()
             ? "%s and %d more".formatted(names.getFirst(), waiting.count() - 1)
-            : Names.summarize(names);
+            : Names.formatFirstFew(names);
     return "no new copy of %s yet: %s".formatted(which, waiting.message());
   }
 }

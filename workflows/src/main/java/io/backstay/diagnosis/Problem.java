@@ -226,7 +226,7 @@ public record Problem(
     }
 
     /** The finding for a copy in this condition. */
-    public static Kind of(VolumeCopy.Kind copy, CopyCondition condition) {
+    public static Kind forCopyCondition(VolumeCopy.Kind copy, CopyCondition condition) {
       return switch (copy) {
         case RECORD -> condition == CopyCondition.UNREACHABLE ? CATALOG_UNREACHABLE : CATALOG_LOST;
         case SOURCE -> ofStorage(condition);
@@ -278,7 +278,7 @@ public record Problem(
       return new Subject(Optional.of(name), Optional.empty(), Optional.empty(), Optional.empty());
     }
 
-    public static Subject volumeAt(String name, String server) {
+    public static Subject volumeOnServer(String name, String server) {
       return new Subject(
           Optional.of(name), Optional.of(server), Optional.empty(), Optional.empty());
     }
@@ -321,7 +321,7 @@ public record Problem(
    *
    * @param host the catalog's host
    */
-  public Problem forRemoteHost(String host) {
+  public Problem asShownOnOtherHosts(String host) {
     return new Problem(
         kind,
         subject,
@@ -357,14 +357,14 @@ public record Problem(
   }
 
   /** Whether a recovery of the volume solves this problem; false for problems with settings. */
-  public boolean isCopyProblem() {
+  public boolean isFixedByVolumeRecovery() {
     return subject.copy().isPresent()
         || kind == Kind.ARCHIVE_DAMAGED
         || kind == Kind.STORAGE_NOT_SERVING;
   }
 
   /** Whether the cause is an unreachable server, which is reported as a separate problem. */
-  public boolean isCausedByServer() {
+  public boolean isDueToUnreachableServer() {
     return switch (kind) {
       case STORAGE_UNREACHABLE,
           STANDBY_UNREACHABLE,

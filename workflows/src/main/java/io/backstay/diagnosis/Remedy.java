@@ -34,7 +34,7 @@ public record Remedy(RemedyKind kind, List<RemedyStep> steps, String loses, Stri
   }
 
   /** This remedy, with a warning that it destroys the given data. */
-  public Remedy withLoss(String data) {
+  public Remedy withDataLossWarning(String data) {
     return new Remedy(kind, steps, data, advice);
   }
 

@@ -79,7 +79,7 @@ final class RemedyBuilder {
                       new HashBackupWorkflow.Input(
                           volume(),
                           null,
-                          record().nullIfPrimary(evidence.comparisonArchive(finding))))),
+                          record().archiveOrNullIfPrimary(evidence.comparisonArchive(finding))))),
               "the points in time between the last restore point and this backup; all"
                   + " existing restore points are kept",
               "");
@@ -120,8 +120,8 @@ final class RemedyBuilder {
    */
   private Optional<Remedy> fetch() {
     if (record().allArchives().stream()
-        .anyMatch(
-            archive -> evidence.infoAt(archive).flatMap(Reply.VolumeInfo::newestPoint).isPresent()))
+        .anyMatch(archive ->
+            evidence.infoFromServer(archive).flatMap(Reply.VolumeInfo::newestPoint).isPresent()))
       return Optional.empty();
     // If the volume's own archives are lost with their hosts, any other archive will do.
     return Stream.of(
@@ -152,7 +152,7 @@ final class RemedyBuilder {
   private Remedy standby(RemedyKind kind, VolumeCopy finding) {
     var forget = new ChangeStandbyWorkflow.Input(volume(), finding.server(), null, true, true);
     var add = new ChangeStandbyWorkflow.Input(volume(), finding.server(), null, null, null);
-    if (!evidence.isReachable(finding.server()))
+    if (!evidence.isServerReachable(finding.server()))
       return Remedy.lossless(kind, new RemedyStep.StartWorkflow(forget));
     return new Remedy(
         kind,
@@ -165,11 +165,11 @@ final class RemedyBuilder {
   private List<RemedyStep> replicate(VolumeCopy finding, VolumeCopy from) {
     String archive = finding.server();
     boolean isLogged = record().kind() == VolumeKind.LOGGED;
-    if (evidence.isReachable(archive))
+    if (evidence.isServerReachable(archive))
       return List.of(
           new RemedyStep.StartWorkflow(
               new ReplicateWorkflow.Input(
-                  volume(), archive, record().nullIfPrimary(from.server()), null, null)));
+                  volume(), archive, record().archiveOrNullIfPrimary(from.server()), null, null)));
     if (archive.equals(record().primary()))
       return List.of(
           new RemedyStep.StartWorkflow(
@@ -186,17 +186,18 @@ final class RemedyBuilder {
    * archive must be reachable.
    */
   private List<RemedyStep> fill(String archive) {
-    if (!evidence.isReachable(archive)) return List.of();
+    if (!evidence.isServerReachable(archive)) return List.of();
     List<RemedyStep> steps = new ArrayList<>();
-    if (evidence.infoAt(archive).isEmpty()) steps.add(readdVolume());
+    if (evidence.infoFromServer(archive).isEmpty()) steps.add(readdVolume());
     steps.add(
         new RemedyStep.StartWorkflow(
-            new FullBackupWorkflow.Input(volume(), null, record().nullIfPrimary(archive))));
+            new FullBackupWorkflow.Input(
+                volume(), null, record().archiveOrNullIfPrimary(archive))));
     return steps;
   }
 
   private Remedy fullBackup(RemedyKind kind, String archive) {
-    boolean hadPoints = evidence.infoAt(archive).isEmpty();
+    boolean hadPoints = evidence.infoFromServer(archive).isEmpty();
     return new Remedy(
         kind,
         fill(archive),
@@ -217,7 +218,7 @@ final class RemedyBuilder {
       return "except for what the bucket %s has".formatted(String.join(" or ", buckets));
     List<String> unknown =
         record().allArchivesExcept(lost).stream()
-            .filter(archive -> !evidence.isReachable(archive))
+            .filter(archive -> !evidence.isServerReachable(archive))
             .toList();
     return unknown.isEmpty()
         ? "which no other %s has".formatted(role)
@@ -263,14 +264,14 @@ final class RemedyBuilder {
   private RemedyStep restoreInPlace(VolumeCopy from) {
     String archive =
         from.kind() == Kind.ARCHIVE
-            ? record().nullIfPrimary(from.server())
-            : record().nullIfPrimary(evidence.comparisonArchive(from));
+            ? record().archiveOrNullIfPrimary(from.server())
+            : record().archiveOrNullIfPrimary(evidence.comparisonArchive(from));
     return new RemedyStep.StartWorkflow(
         new RestoreSourceWorkflow.Input(volume(), null, null, null, null, archive, null));
   }
 
   private Remedy restore(RemedyKind kind, VolumeCopy from) {
-    boolean isThere = evidence.isReachable(record().storage());
+    boolean isThere = evidence.isServerReachable(record().storage());
     if (record().source().vmId().isPresent()) return restoreVm(isThere, from);
     RemedyStep restore =
         isThere
@@ -285,7 +286,7 @@ final class RemedyBuilder {
                     site.restoreDirectory() + "/" + volume() + ".img",
                     null,
                     null,
-                    record().nullIfPrimary(from.server()),
+                    record().archiveOrNullIfPrimary(from.server()),
                     null));
     if (evidence.describeStorageRollback().isPresent())
       return new Remedy(
@@ -294,7 +295,8 @@ final class RemedyBuilder {
           "writes made since the storage server was rolled back",
           "to keep the volume's current data, run this instead: " + keepData());
     boolean mayHaveLog =
-        record().kind() == VolumeKind.LOGGED && evidence.infoAt(record().storage()).isPresent();
+        record().kind() == VolumeKind.LOGGED
+            && evidence.infoFromServer(record().storage()).isPresent();
     return new Remedy(
         kind,
         List.of(restore),
@@ -314,7 +316,7 @@ final class RemedyBuilder {
                     .formatted(vm)
                 : "to start the VM on another host: backstay vm restore %s --host NEW_HOST --lost LOST_HOST --start"
                     .formatted(vm));
-    return remedy.withLoss(describeLoss(from, ""));
+    return remedy.withDataLossWarning(describeLoss(from, ""));
   }
 
   /**
@@ -324,15 +326,15 @@ final class RemedyBuilder {
    */
   private String describeLoss(VolumeCopy from, String caveat) {
     return evidence
-        .infoAt(from.server())
-        .flatMap(OverdueChecker::upToDateAt)
+        .infoFromServer(from.server())
+        .flatMap(OverdueChecker::newestRestorableTime)
         .map(at -> "writes after " + at.truncatedTo(ChronoUnit.SECONDS) + caveat)
         .orElse("data that is not in any archive");
   }
 
   private boolean isLogGone() {
     return evidence
-        .infoAt(record().storage())
+        .infoFromServer(record().storage())
         .flatMap(info -> info.findProblem(ReportedProblem.Kind.LOG_GONE))
         .isPresent();
   }

@@ -62,24 +62,26 @@ public record VolumeEvidence(
 
   /** Whether the volume is retired, and its storage server does not claim otherwise. */
   public boolean isRetired() {
-    return record.retired().isPresent() && infoAt(record.storage()).isEmpty();
+    return record.retired().isPresent() && infoFromServer(record.storage()).isEmpty();
   }
 
   /**
-   * The queries that {@link #withDeviceInfo} sends; none if the storage server's copy is healthy.
+   * The queries that {@link #withFetchedDeviceInfo} sends; none if the storage server's copy is
+   * healthy.
    */
   public List<Command> deviceQueries() {
     if (isRetired()) return List.of();
     String storage = record.storage();
     // The storage server's report on a VM disk is complete, and libvirt may be slow to answer.
-    if (record.source().vmId().isPresent() && infoAt(storage).isPresent()) return List.of();
-    if (!isReachable(storage)
-        || infoAt(storage).filter(info -> info.problems().isEmpty()).isPresent()) return List.of();
+    if (record.source().vmId().isPresent() && infoFromServer(storage).isPresent()) return List.of();
+    if (!isServerReachable(storage)
+        || infoFromServer(storage).filter(info -> info.problems().isEmpty()).isPresent())
+      return List.of();
     return List.of(examineDevice(), findOwnPlace());
   }
 
   /** Asks the storage server about the file or device at the data path, if necessary. */
-  public VolumeEvidence withDeviceInfo(StorageCaller query) {
+  public VolumeEvidence withFetchedDeviceInfo(StorageCaller query) {
     if (deviceQueries().isEmpty()) return this;
     return new VolumeEvidence(
         catalog,
@@ -100,18 +102,18 @@ public record VolumeEvidence(
     return new Command.FindDefaultPaths(record.volume());
   }
 
-  public boolean isReachable(String server) {
+  public boolean isServerReachable(String server) {
     return replies.containsKey(server);
   }
 
-  public Optional<Reply.VolumeInfo> infoAt(String server) {
+  public Optional<Reply.VolumeInfo> infoFromServer(String server) {
     return Optional.ofNullable(replies.get(server))
         .flatMap(volumes -> ActivityRpcClient.existingVolume(volumes, record.volume()));
   }
 
   /** Describes volume data that other servers have but the storage server lacks. */
   public Optional<String> describeStorageRollback() {
-    return infoAt(record.storage())
+    return infoFromServer(record.storage())
         .flatMap(info -> info.findProblem(ReportedProblem.Kind.ROLLED_BACK))
         .map(ReportedProblem::found);
   }
@@ -121,19 +123,21 @@ public record VolumeEvidence(
    * nothing was discarded or the storage server does not respond.
    */
   Optional<Long> discardedGid() {
-    return infoAt(record.storage())
+    return infoFromServer(record.storage())
         .flatMap(Reply.VolumeInfo::log)
         .flatMap(Reply.LogInfo::shipping)
         .flatMap(Reply.ShippingInfo::releasedGid);
   }
 
   Optional<Long> latestGid(String archive) {
-    return infoAt(archive).flatMap(Reply.VolumeInfo::chain).flatMap(Reply.ChainInfo::latestGid);
+    return infoFromServer(archive)
+        .flatMap(Reply.VolumeInfo::chain)
+        .flatMap(Reply.ChainInfo::latestGid);
   }
 
   /** Whether an archive has all the log data that the storage server has discarded. */
   public boolean isDiscardedLogArchived() {
-    if (infoAt(record.storage()).flatMap(Reply.VolumeInfo::log).isEmpty()) return false;
+    if (infoFromServer(record.storage()).flatMap(Reply.VolumeInfo::log).isEmpty()) return false;
     long discarded = discardedGid().orElse(Long.MIN_VALUE);
     return record.archives().stream()
         .anyMatch(archive -> latestGid(archive).filter(gid -> gid >= discarded).isPresent());
@@ -146,7 +150,8 @@ public record VolumeEvidence(
   public String comparisonArchive(VolumeCopy finding) {
     if (finding.kind() == VolumeCopy.Kind.ARCHIVE) return finding.server();
     return Stream.concat(Stream.of(record.primary()), record.archives().stream())
-        .filter(archive -> infoAt(archive).flatMap(Reply.VolumeInfo::newestPoint).isPresent())
+        .filter(
+            archive -> infoFromServer(archive).flatMap(Reply.VolumeInfo::newestPoint).isPresent())
         .findFirst()
         .orElse(record.primary());
   }

@@ -30,20 +30,21 @@ final class AddVolumePlanner {
   AddVolumePlan plan(Plan.Head head, AddVolumeWorkflow.Input input, String run)
       throws BackstayException {
     AddVolumePlan.Request request = input.toRequest();
-    CatalogView view = calls.catalogView();
+    CatalogView view = calls.fetchCatalog();
     Set<String> unreachable =
         AddVolumePlan.needsAutomaticPlacement(view, request)
             ? queries.unreachableArchives(view, input.volume())
             : Set.of();
     AddVolumePlan.ServerAssignment serverAssignment =
-        AddVolumePlan.servers(view, request, unreachable);
+        AddVolumePlan.assignServers(view, request, unreachable);
     AddVolumePlan.InspectedPaths inspectedPaths =
         inspectPaths(request, serverAssignment.storage().name());
     Optional<VolumeRecord> existing = Optional.ofNullable(view.volumes().get(input.volume()));
     Map<String, Optional<Reply.VolumeInfo>> replies =
         queries.volumeInfoIfReachable(
             input.volume(), serverAssignment.archives().stream().map(ServerRecord::name).toList());
-    if (existing.isEmpty()) AddVolumePlan.requireReachable(serverAssignment, replies.keySet());
+    if (existing.isEmpty())
+      AddVolumePlan.requireArchivesReachable(serverAssignment, replies.keySet());
     Set<String> serversWithVolume = new TreeSet<>();
     if (existing.isPresent()) {
       serversWithVolume.addAll(
@@ -80,7 +81,7 @@ final class AddVolumePlanner {
   /** Whether this run already added the volume to the server; a retry must get the same result. */
   private boolean wasAddedByRun(String run, String server, String volume) {
     String operation = run + "/" + AddVolumeWorkflow.Input.stepName(server);
-    return calls.callRaw(server, new Command.WatchOperation(operation, volume))
+    return calls.callAllowingErrorReply(server, new Command.WatchOperation(operation, volume))
             instanceof Reply.Operation known
         && known.report().state() == OperationReport.State.DONE;
   }

@@ -52,7 +52,8 @@ public final class BackupPlanActivitiesImpl implements BackupPlanActivities {
 
   @Override
   public CommonSnapshotPlan planCommonSnapshot(CommonSnapshotWorkflow.Input input) {
-    List<VolumeRecord> records = input.names().stream().map(context::requireActiveVolume).toList();
+    List<VolumeRecord> records =
+        input.volumeNames().stream().map(context::requireActiveVolume).toList();
     return planOrFail(() -> CommonSnapshotPlan.choose(context.head(), input.volume(), records));
   }
 
@@ -62,7 +63,8 @@ public final class BackupPlanActivitiesImpl implements BackupPlanActivities {
     return calls
         .call(record.storage(), new Command.ListVolumes(input.volume()), Reply.Volumes.class)
         .find(input.volume())
-        .filter(info -> CloseGapWorkflow.Input.of(record, info).equals(Optional.of(input)))
+        .filter(
+            info -> CloseGapWorkflow.Input.forCurrentGap(record, info).equals(Optional.of(input)))
         .map(info -> info.running().isEmpty() ? GapState.OPEN : GapState.BUSY)
         .orElse(GapState.CLOSED);
   }
@@ -73,8 +75,8 @@ public final class BackupPlanActivitiesImpl implements BackupPlanActivities {
     FullBackupPlan plan =
         planOrFail(() ->
             FullBackupPlan.choose(
-                context.head(), calls.catalogView(), record, Optional.ofNullable(archive), rate));
-    return plan.withGrowth(growth(record, plan.archive()));
+                context.head(), calls.fetchCatalog(), record, Optional.ofNullable(archive), rate));
+    return plan.withResizePlan(growth(record, plan.archive()));
   }
 
   private Optional<ResizePlan> growth(VolumeRecord record, String archive) {

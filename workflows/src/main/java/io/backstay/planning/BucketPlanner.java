@@ -44,11 +44,11 @@ final class BucketPlanner {
 
   /** Whether to treat the name as a bucket, because no server has it. False for null. */
   boolean isBucketName(String name) {
-    return name != null && BucketResolver.mayBeBucket(calls.catalogView(), name);
+    return name != null && BucketResolver.mayBeBucket(calls.fetchCatalog(), name);
   }
 
   private BucketResolver resolver(String volume) {
-    CatalogView view = calls.catalogView();
+    CatalogView view = calls.fetchCatalog();
     return new BucketResolver(
         view, new ServerQueries(calls).queryVolume(volume, BucketResolver.allArchiveNames(view)));
   }
@@ -72,11 +72,11 @@ final class BucketPlanner {
   ReplicatePlan planUpload(VolumeRecord record, ReplicateWorkflow.Input input)
       throws BackstayException {
     String source =
-        ArchiveSelector.select(calls.catalogView(), record, Optional.ofNullable(input.archive()))
+        ArchiveSelector.select(calls.fetchCatalog(), record, Optional.ofNullable(input.archive()))
             .name();
     resolver(record.volume()).firstArchiveUsing(input.to(), List.of(source));
     requireNoSeed(input);
-    return ReplicatePlan.forUpload(
+    return ReplicatePlan.forBucketUpload(
         head, record, source, input.to(), RateParser.parse(input.rateLimit()));
   }
 
@@ -91,7 +91,7 @@ final class BucketPlanner {
         new ServerQueries(calls)
             .volumeInfoIfReachable(record.volume(), List.of(record.storage())).values().stream()
                 .allMatch(Optional::isEmpty);
-    return ReplicatePlan.fetch(
+    return ReplicatePlan.forBucketDownload(
         head,
         record,
         archive,
@@ -116,7 +116,7 @@ final class BucketPlanner {
           which.toQuery(record),
           list -> page(archive, new BucketCommand.ListBucketPoints(bucket, list)));
     } catch (BackstayException e) {
-      throw BucketResolver.toBucketError(e, record.volume(), bucket);
+      throw BucketResolver.toBucketPointNotFound(e, record.volume(), bucket);
     } catch (InterruptedException e) {
       throw new IllegalStateException("an activity's calls handle their own interrupts", e);
     }
@@ -135,11 +135,11 @@ final class BucketPlanner {
 
   /** The volumes of a retention schedule for a bucket: those that have points in it. */
   List<String> volumesForRetention(ForEachVolumeWorkflow.Input input, Instant now) {
-    CatalogView view = calls.catalogView();
+    CatalogView view = calls.fetchCatalog();
     String bucket = String.valueOf(input.with().get("archive"));
     boolean isAutomatic = RetentionScheduleResolver.isAutomatic(input.run(), input.with());
     RetentionScheduleResolver schedules =
-        new RetentionScheduleResolver(isAutomatic ? calls.schedules() : List.of());
+        new RetentionScheduleResolver(isAutomatic ? calls.fetchSchedules() : List.of());
     Predicate<String> isWanted = Names.selectorPattern(input.volumes()).asMatchPredicate();
     return new BucketResolver(
             view, new ServerQueries(calls).listVolumes(BucketResolver.allArchiveNames(view)))

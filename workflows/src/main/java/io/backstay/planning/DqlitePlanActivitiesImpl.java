@@ -21,6 +21,6 @@ public final class DqlitePlanActivitiesImpl implements DqlitePlanActivities {
   public DqliteRecoveryPlan planRecoverDqlite(RecoverDqliteWorkflow.Input input) {
     return planOrFail(() ->
         DqliteRecoveryPlan.choose(
-            context.head(), calls.catalogView(), input.cluster(), input.nodeSpecs()));
+            context.head(), calls.fetchCatalog(), input.cluster(), input.nodeSpecs()));
   }
 }

@@ -36,7 +36,7 @@ final class DrainPlanner {
   }
 
   ForEachPlan planDrain(Plan.Head head, DrainWorkflow.Input input) throws BackstayException {
-    CatalogView view = calls.catalogView();
+    CatalogView view = calls.fetchCatalog();
     Set<String> reachable = new HashSet<>();
     Set<String> stale = new HashSet<>();
     Set<Role> serversWithVolume = Set.of(Role.STORAGE, Role.PROXY, Role.ARCHIVE);
@@ -49,7 +49,7 @@ final class DrainPlanner {
         .listVolumes(servers)
         .forEach((server, reply) -> {
           reachable.add(server);
-          if (view.server(server).orElseThrow().role() == Role.STORAGE)
+          if (view.findServer(server).orElseThrow().role() == Role.STORAGE)
             stale.addAll(stale(view, reply));
         });
     Optional<String> to = Optional.ofNullable(input.to());
@@ -88,7 +88,7 @@ final class DrainPlanner {
     servers.addAll(record.archiveAndStorage(record.primary()));
     servers.add(input.server());
     if (input.to() != null) servers.add(input.to());
-    return DrainPlan.choose(
+    return DrainPlan.chooseNextStep(
         head, record, input.toRequest(), queries.volumeInfoIfReachable(input.volume(), servers));
   }
 }

@@ -67,7 +67,7 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
     RunType type = RunType.byName(input.run()).orElseThrow();
     return planOrFail(() -> {
       List<ForEachPlan.ChildSpec> runs = new ArrayList<>();
-      CatalogView view = calls.catalogView();
+      CatalogView view = calls.fetchCatalog();
       Set<String> unsaved =
           input.run().equals(HashBackupWorkflow.TYPE) ? withoutPoint(view) : Set.of();
       VmVolumeReconciler vms = vmReconciler(view, input);
@@ -78,7 +78,7 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
                       .asMatchPredicate()
                       .and(_ -> BACKUPS.contains(input.run())))
               .stream()
-              .map(change -> asChild(VmChangeInputs.of(change)))
+              .map(change -> asChild(VmChangeInputs.toRunInput(change)))
               .toList();
       Set<String> volumes = new TreeSet<>();
       try {
@@ -91,10 +91,10 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
       List<String> detached = volumes.stream().filter(sourceless::contains).toList();
       detached.forEach(volumes::remove);
       List<String> selected = List.copyOf(volumes);
-      boolean isOneRun = input.isSingleRun() && !selected.isEmpty();
+      boolean isOneRun = input.isOneRunForAllVolumes() && !selected.isEmpty();
       for (String volume : isOneRun ? List.of(String.join(",", selected)) : selected) {
         VolumeRecord record =
-            view.volumes().get(input.isSingleRun() ? selected.getFirst() : volume);
+            view.volumes().get(input.isOneRunForAllVolumes() ? selected.getFirst() : volume);
         Map<String, Object> fields = input.childInput(volume);
         // A volume with no point to compare with, such as a new one, needs a full backup.
         String other = unsaved.contains(volume) ? FullBackupWorkflow.TYPE : null;
@@ -125,7 +125,7 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
   /** The volumes that a run skips, because it would need a source that they no longer have. */
   private static Set<String> sourceless(CatalogView view, VmVolumeReconciler vms, String run) {
     Set<String> volumes = new HashSet<>();
-    if (READING_VMS.contains(run)) volumes.addAll(vms.detachedVolumes());
+    if (READING_VMS.contains(run)) volumes.addAll(vms.volumesNeedingNoBackup());
     if (NEEDING_SOURCE.contains(run))
       for (VolumeRecord record : view.volumes().values())
         if (record.retired().isPresent()) volumes.add(record.volume());
@@ -139,7 +139,8 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
         input.volumes().contains(Names.VM)
             || view.volumes().values().stream()
                 .anyMatch(record ->
-                    VmDisk.parse(record.device()).isPresent() && isSelected.test(record.volume()));
+                    VmDisk.parsePseudoPath(record.device()).isPresent()
+                        && isSelected.test(record.volume()));
     if (!concernsVms || !READING_VMS.contains(input.run()))
       return new VmVolumeReconciler(view, Map.of());
     List<String> storages = view.servers(Role.STORAGE).stream().map(ServerRecord::name).toList();
@@ -190,7 +191,7 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
             .toList();
     if (records.isEmpty()) return List.of(); // For example, the archive was drained and removed.
     Reply.Volumes there = calls.call(archive, new Command.ListVolumes(), Reply.Volumes.class);
-    return new RetentionScheduleResolver(calls.schedules())
+    return new RetentionScheduleResolver(calls.fetchSchedules())
         .dueVolumes(archive, records, there, context.env().now());
   }
 

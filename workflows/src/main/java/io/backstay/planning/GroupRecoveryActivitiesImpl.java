@@ -60,7 +60,7 @@ public final class GroupRecoveryActivitiesImpl implements GroupRecoveryActivitie
 
   @Override
   public List<String> resumeTransfers(List<String> volumes) {
-    CatalogView view = calls.catalogView();
+    CatalogView view = calls.fetchCatalog();
     Set<String> resumed = new ConcurrentSkipListSet<>();
     List<Runnable> requests = new ArrayList<>();
     for (String volume : volumes) {
@@ -68,11 +68,11 @@ public final class GroupRecoveryActivitiesImpl implements GroupRecoveryActivitie
       // In parallel, so that an unreachable proxy costs one timeout, and not one for each volume.
       if (record != null)
         requests.add(() -> {
-          if (calls.kick(record)) resumed.add(volume);
+          if (calls.kickTransfers(record)) resumed.add(volume);
         });
     }
     try {
-      env.forkAll("resume transfers", requests).await(Duration.ofSeconds(10));
+      env.startVirtualThreads("resume transfers", requests).await(Duration.ofSeconds(10));
       return List.copyOf(resumed);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -107,7 +107,7 @@ public final class GroupRecoveryActivitiesImpl implements GroupRecoveryActivitie
         env.sleep(POLL_INTERVAL);
       }
     } catch (ActivityCanceledException e) {
-      throw TemporalOutageDetector.classify(e, "the buckets are still being checked");
+      throw TemporalOutageDetector.translateCancellation(e, "the buckets are still being checked");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw Activity.wrap(e);
@@ -117,7 +117,7 @@ public final class GroupRecoveryActivitiesImpl implements GroupRecoveryActivitie
   /** The buckets of the reachable archives. */
   private Map<String, List<BucketInfo>> buckets() {
     List<String> archives =
-        calls.catalogView().servers(Role.ARCHIVE).stream().map(ServerRecord::name).toList();
+        calls.fetchCatalog().servers(Role.ARCHIVE).stream().map(ServerRecord::name).toList();
     Map<String, List<BucketInfo>> buckets = new TreeMap<>();
     // Only the buckets are needed, so ask about a volume that is unlikely to exist.
     calls

@@ -39,18 +39,18 @@ public final class GroupRecoveryPlanner {
         affected(problems, GroupRecoveryPlanner::isStalledTransfer),
         problems.stream().flatMap(problem -> safePoolRepair(problem).stream()).toList(),
         problems.stream()
-            .filter(Problem::isCopyProblem)
-            .flatMap(problem -> remedyReplications(problem).stream())
+            .filter(Problem::isFixedByVolumeRecovery)
+            .flatMap(problem -> replicationsInRemedy(problem).stream())
             .map(ReplicateWorkflow.Input::archive)
             .filter(Objects::nonNull)
             .distinct()
             .sorted()
             .toList(),
-        affected(problems, Problem::isCopyProblem),
+        affected(problems, Problem::isFixedByVolumeRecovery),
         problems.stream()
             .filter(problem -> safePoolRepair(problem).isEmpty())
             .limit(REMAINING_MAX)
-            .map(GroupRecoveryPlanner::describe)
+            .map(GroupRecoveryPlanner::describeUnrepaired)
             .toList());
   }
 
@@ -67,7 +67,7 @@ public final class GroupRecoveryPlanner {
   }
 
   /** One line for a finding that was not repaired. */
-  public static String describe(Problem problem) {
+  public static String describeUnrepaired(Problem problem) {
     return problem.subjectName() + ": " + problem.summary();
   }
 
@@ -78,7 +78,7 @@ public final class GroupRecoveryPlanner {
   }
 
   /** The replications that the problem's remedy would start. */
-  public static List<ReplicateWorkflow.Input> remedyReplications(Problem problem) {
+  public static List<ReplicateWorkflow.Input> replicationsInRemedy(Problem problem) {
     List<ReplicateWorkflow.Input> copies = new ArrayList<>();
     for (RemedyStep step : problem.remedy().steps())
       if (step instanceof RemedyStep.StartWorkflow(ReplicateWorkflow.Input copy)) copies.add(copy);
@@ -88,7 +88,7 @@ public final class GroupRecoveryPlanner {
   /** Empty unless the problem is about a pool, and all steps of its remedy are safe. */
   public static Optional<DiskRepair> safePoolRepair(Problem problem) {
     if (!problem.kind().isPoolProblem()
-        || problem.isCopyProblem()
+        || problem.isFixedByVolumeRecovery()
         || problem.remedy().steps().isEmpty()) return Optional.empty();
     List<ChangeDiskWorkflow.Input> disks = new ArrayList<>();
     List<HealWorkflow.Input> heals = new ArrayList<>();

@@ -43,10 +43,10 @@ public final class NewCopyPlanner {
    * The storage servers, proxies and archives that answer, except archives that cannot read their
    * disks.
    */
-  public Map<String, Reply.ServerInfo> reachableServers(CatalogView view) {
+  public Map<String, Reply.ServerInfo> probeUsableServers(CatalogView view) {
     List<String> servers =
         view.servers().stream()
-            .filter(server -> server.role().storesVolumes())
+            .filter(server -> server.role().holdsVolumeData())
             .map(ServerRecord::name)
             .toList();
     Map<String, Reply.ServerInfo> up =
@@ -60,7 +60,7 @@ public final class NewCopyPlanner {
     return info.pool().filter(pool -> pool.state() == state).isPresent();
   }
 
-  /** Asks the archives that are {@link #reachableServers} for their volumes. */
+  /** Asks the archives that are {@link #probeUsableServers} for their volumes. */
   public GroupState collectState(
       CatalogView view, Map<String, Reply.ServerInfo> up, Command.ListVolumes which) {
     List<String> archives =
@@ -87,7 +87,8 @@ public final class NewCopyPlanner {
       CatalogView view, Set<String> up, Command.ListVolumes which) {
     List<VolumeRecord> records =
         view.volumes().values().stream()
-            .filter(record -> which.includes(record.volume()) && !record.substitutes().isEmpty())
+            .filter(
+                record -> which.includesVolume(record.volume()) && !record.substitutes().isEmpty())
             .toList();
     List<String> storages =
         records.stream().map(VolumeRecord::storage).filter(up::contains).distinct().toList();
@@ -104,8 +105,8 @@ public final class NewCopyPlanner {
   NewCopiesPlan planNewCopies(Plan.Head head, NewCopiesWorkflow.Input input) {
     if (!input.automatic())
       input.volumes().forEach(calls::lookUpVolume); // Refuses an unknown name.
-    CatalogView view = calls.catalogView();
-    GroupState groupState = collectState(view, reachableServers(view), new Command.ListVolumes());
+    CatalogView view = calls.fetchCatalog();
+    GroupState groupState = collectState(view, probeUsableServers(view), new Command.ListVolumes());
     Predicate<String> selected =
         input.volumes().isEmpty() ? _ -> true : Set.copyOf(input.volumes())::contains;
     List<ForEachPlan.ChildSpec> runs = new ArrayList<>();
@@ -145,11 +146,11 @@ public final class NewCopyPlanner {
 
   NewCopyPlan planNewCopy(Plan.Head head, NewCopyWorkflow.Input input) {
     VolumeRecord record = calls.lookUpVolume(input.volume());
-    CatalogView view = calls.catalogView();
+    CatalogView view = calls.fetchCatalog();
     GroupState groupState =
-        collectState(view, reachableServers(view), new Command.ListVolumes(input.volume()));
+        collectState(view, probeUsableServers(view), new Command.ListVolumes(input.volume()));
     var decision =
-        NewCopyPolicy.recheck(
+        NewCopyPolicy.recheckPlannedCopy(
             groupState,
             record,
             input.from(),
@@ -162,7 +163,7 @@ public final class NewCopyPlanner {
         groupState.up().contains(record.storage())
             ? calls.call(record.storage(), running, Reply.Operations.class).reports()
             : List.of();
-    return NewCopyPlan.of(head, groupState, record, input.to(), decision, atStorage);
+    return NewCopyPlan.chooseNextStep(head, groupState, record, input.to(), decision, atStorage);
   }
 
   /** The worker has checked the policy's delay before it started an automatic run. */

@@ -55,7 +55,7 @@ public final class PlacementPlanActivitiesImpl implements PlacementPlanActivitie
   public ChangePrimaryPlan planChangePrimary(ChangePrimaryWorkflow.Input input) {
     VolumeRecord record = calls.lookUpVolume(input.volume());
     planOrFail(() -> {
-      ChangePrimaryPlan.requireCopy(calls.catalogView(), record, input.to());
+      ChangePrimaryPlan.requireEligibleArchive(calls.fetchCatalog(), record, input.to());
       return record;
     });
     Map<String, Reply.VolumeInfo> info =

@@ -56,6 +56,6 @@ public record PlanContext(ActivityRpcClient calls, BooleanSupplier searchable, E
 
   String chooseArchive(VolumeRecord record, String named) {
     return planOrFail(() ->
-        ArchiveSelector.select(calls.catalogView(), record, Optional.ofNullable(named)).name());
+        ArchiveSelector.select(calls.fetchCatalog(), record, Optional.ofNullable(named)).name());
   }
 }

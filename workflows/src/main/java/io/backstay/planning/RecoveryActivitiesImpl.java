@@ -44,7 +44,7 @@ public final class RecoveryActivitiesImpl implements RecoveryActivities {
     VolumeRecord record = calls.lookUpVolume(input.volume());
     String archive = context.chooseArchive(record, input.archive());
     return planOrFail(
-        () -> HealPlan.choose(context.head(), calls.catalogView(), record, archive, input.from()));
+        () -> HealPlan.choose(context.head(), calls.fetchCatalog(), record, archive, input.from()));
   }
 
   @Override

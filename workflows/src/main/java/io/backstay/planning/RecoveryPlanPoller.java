@@ -50,7 +50,7 @@ public final class RecoveryPlanPoller {
       }
       return waited;
     } catch (ActivityCanceledException e) {
-      throw TemporalOutageDetector.classify(e, "the recovery is still waiting");
+      throw TemporalOutageDetector.translateCancellation(e, "the recovery is still waiting");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw Activity.wrap(e);

@@ -3,7 +3,7 @@ package io.backstay.planning;
 import io.backstay.activity.ActivityRpcClient;
 import io.backstay.diagnosis.CopyCondition;
 import io.backstay.diagnosis.RemedyContext;
-import io.backstay.diagnosis.VolumeDiagnosis;
+import io.backstay.diagnosis.VolumeDiagnoser;
 import io.backstay.diagnosis.VolumeEvidence;
 import io.backstay.model.OperationKind;
 import io.backstay.model.VolumeRecord;
@@ -25,7 +25,7 @@ final class RecoveryPlanner {
   }
 
   RecoveryPlan planNextStep(Plan.Head head, String volume, boolean hasWaited) {
-    CatalogView view = calls.catalogView();
+    CatalogView view = calls.fetchCatalog();
     VolumeRecord record = calls.lookUpVolume(volume);
     Set<String> servers = new TreeSet<>(record.allArchives());
     servers.addAll(record.storages());
@@ -36,14 +36,15 @@ final class RecoveryPlanner {
       replies.computeIfPresent(record.storage(), (_, reply) -> withoutBackups(reply));
     VolumeEvidence evidence =
         new VolumeEvidence(
-            view.membership().firstHostNode().orElseThrow().name(),
+            view.membership().catalogNodeOnFirstHost().orElseThrow().name(),
             CopyCondition.HEALTHY,
             record,
             replies,
             Map.of(),
             view.confirmed());
-    VolumeDiagnosis diagnosis =
-        new VolumeDiagnosis(evidence.withDeviceInfo(calls::callIfReachable), RemedyContext.UNKNOWN);
+    VolumeDiagnoser diagnosis =
+        new VolumeDiagnoser(
+            evidence.withFetchedDeviceInfo(calls::callIfReachable), RemedyContext.UNKNOWN);
     return new RecoveryStepSelector(head, diagnosis, hasWaited).plan();
   }
 

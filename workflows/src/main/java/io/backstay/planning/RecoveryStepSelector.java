@@ -9,7 +9,7 @@ import io.backstay.diagnosis.RemedyKind;
 import io.backstay.diagnosis.RemedySelector;
 import io.backstay.diagnosis.RemedyStep;
 import io.backstay.diagnosis.VolumeCopy;
-import io.backstay.diagnosis.VolumeDiagnosis;
+import io.backstay.diagnosis.VolumeDiagnoser;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
 import io.backstay.workflow.backup.FullBackupWorkflow;
@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param hasWaited whether the run has waited long enough for unreachable servers
  */
-record RecoveryStepSelector(Plan.Head head, VolumeDiagnosis diagnosis, boolean hasWaited) {
+record RecoveryStepSelector(Plan.Head head, VolumeDiagnoser diagnosis, boolean hasWaited) {
   /** While any of these problems remains, the volume does not count as protected. */
   private static final Set<Problem.Kind> NEVER_LEFT =
       Set.of(Problem.Kind.STORAGE_NOT_SERVING, Problem.Kind.ARCHIVE_DAMAGED);
@@ -38,8 +38,8 @@ record RecoveryStepSelector(Plan.Head head, VolumeDiagnosis diagnosis, boolean h
   RecoveryPlan plan() {
     List<String> left = new ArrayList<>();
     List<RecoveryPlan> waiting = new ArrayList<>();
-    for (VolumeCopy copy : diagnosis.conditions().unhealthyCopies(record().primary())) {
-      if (isDispensable(copy, diagnosis.conditions().conditionOf(copy))) {
+    for (VolumeCopy copy : diagnosis.copyConditions().unhealthyCopies(record().primary())) {
+      if (isDispensable(copy, diagnosis.copyConditions().conditionOf(copy))) {
         left.add(diagnosis.unhealthyReason(copy));
         continue;
       }
@@ -48,11 +48,11 @@ record RecoveryStepSelector(Plan.Head head, VolumeDiagnosis diagnosis, boolean h
       waiting.add(next);
     }
     if (!waiting.isEmpty()) return waiting.getFirst();
-    List<Problem> reported = diagnosis.reportedProblems();
+    List<Problem> reported = diagnosis.serverReportedProblems();
     for (Problem problem : reported) {
       Optional<RunInput<?>> run = firstRun(problem.remedy());
       if (run.isEmpty() || problem.remedy().needsApproval()) continue;
-      RecoveryAction action = RecoveryAction.of(run.get());
+      RecoveryAction action = RecoveryAction.forRunInput(run.get());
       ProcedureKind procedure =
           action == RecoveryAction.RESIZE ? ProcedureKind.SOURCE_GROWN : ProcedureKind.DAMAGED_DATA;
       return plan(procedure, action, cause(problem), run.get());
@@ -72,7 +72,7 @@ record RecoveryStepSelector(Plan.Head head, VolumeDiagnosis diagnosis, boolean h
         null,
         false,
         "",
-        healthyArchives(diagnosis.conditions()),
+        healthyArchives(diagnosis.copyConditions()),
         left);
   }
 
@@ -84,7 +84,8 @@ record RecoveryStepSelector(Plan.Head head, VolumeDiagnosis diagnosis, boolean h
   }
 
   private Cause cause(VolumeCopy copy, String server) {
-    Problem.Kind kind = Problem.Kind.of(copy.kind(), diagnosis.conditions().conditionOf(copy));
+    Problem.Kind kind =
+        Problem.Kind.forCopyCondition(copy.kind(), diagnosis.copyConditions().conditionOf(copy));
     return new Cause(kind.externalName(), server, diagnosis.unhealthyReason(copy));
   }
 
@@ -97,7 +98,7 @@ record RecoveryStepSelector(Plan.Head head, VolumeDiagnosis diagnosis, boolean h
   }
 
   private VolumeRecord record() {
-    return diagnosis.record();
+    return diagnosis.volumeRecord();
   }
 
   /**
@@ -115,7 +116,7 @@ record RecoveryStepSelector(Plan.Head head, VolumeDiagnosis diagnosis, boolean h
   }
 
   private RecoveryPlan next(VolumeCopy copy) {
-    CopyConditions conditions = diagnosis.conditions();
+    CopyConditions conditions = diagnosis.copyConditions();
     RemedyChoice choice = RemedySelector.choose(conditions, copy);
     boolean isUnreachable = choice.kind() == RemedyKind.RESTART || choice.kind() == RemedyKind.WAIT;
     if (!isUnreachable) return step(copy, choice);
@@ -137,7 +138,7 @@ record RecoveryStepSelector(Plan.Head head, VolumeDiagnosis diagnosis, boolean h
     var procedures =
         new ProcedureSelector(
             copy.kind(),
-            diagnosis.conditions().conditionOf(copy),
+            diagnosis.copyConditions().conditionOf(copy),
             choice.kind(),
             copy.server().equals(record().primary()),
             diagnosis.hasLostDiffs(copy.server()));
@@ -153,14 +154,15 @@ record RecoveryStepSelector(Plan.Head head, VolumeDiagnosis diagnosis, boolean h
           procedures.forAction(RecoveryAction.FULL_BACKUP),
           RecoveryAction.FULL_BACKUP,
           new Cause(Problem.Kind.ARCHIVE_DAMAGED.externalName(), from, damage.get()),
-          new FullBackupWorkflow.Input(record().volume(), null, record().nullIfPrimary(from)));
+          new FullBackupWorkflow.Input(
+              record().volume(), null, record().archiveOrNullIfPrimary(from)));
     Remedy remedy = diagnosis.remedy(copy, choice);
     Optional<RunInput<?>> run = firstRun(remedy);
     RecoveryAction action =
         switch (remedy.kind()) {
           case RESEND -> RecoveryAction.RESEND;
           case ACCEPT_LOSS -> RecoveryAction.ACCEPT_LOSS;
-          default -> run.map(RecoveryAction::of).orElse(RecoveryAction.FAIL);
+          default -> run.map(RecoveryAction::forRunInput).orElse(RecoveryAction.FAIL);
         };
     return new RecoveryPlan(
         head,

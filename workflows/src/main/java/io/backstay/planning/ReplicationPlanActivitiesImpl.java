@@ -45,7 +45,7 @@ public final class ReplicationPlanActivitiesImpl implements ReplicationPlanActiv
               .next("omit the point, or name the bucket with --archive"));
     if (context.bucketPlanner().isBucketName(input.to()))
       return planOrFail(() -> context.bucketPlanner().planUpload(record, input));
-    CatalogView view = calls.catalogView();
+    CatalogView view = calls.fetchCatalog();
     Optional<String> from = Optional.ofNullable(input.archive());
     String source = context.chooseArchive(record, input.archive());
     long rate = RateParser.parse(input.rateLimit());
@@ -63,6 +63,6 @@ public final class ReplicationPlanActivitiesImpl implements ReplicationPlanActiv
     VolumeRecord record = context.requireActiveVolume(input.volume());
     return planOrFail(() ->
         SynchronizePlan.choose(
-            context.head(), calls.catalogView(), record, input.archive(), input.stop()));
+            context.head(), calls.fetchCatalog(), record, input.archive(), input.stop()));
   }
 }

@@ -41,7 +41,7 @@ public final class RestorePlanActivitiesImpl implements RestorePlanActivities {
     return planOrFail(() ->
         RestorePlan.choose(
                 context.head(),
-                calls.catalogView(),
+                calls.fetchCatalog(),
                 record,
                 result.archive(),
                 result.point(),
@@ -64,12 +64,12 @@ public final class RestorePlanActivitiesImpl implements RestorePlanActivities {
     PointLookup.Result result =
         context.resolvePoint(
             record, input.archive(), input.pointSelector(), UnreachablePolicy.WAIT);
-    CatalogView view = calls.catalogView();
+    CatalogView view = calls.fetchCatalog();
     return new RestoreSourcePlan(
         context.head(),
         record,
         result.archive(),
-        view.server(result.archive()).orElseThrow().address(),
+        view.findServer(result.archive()).orElseThrow().address(),
         input.pointSelector().isNewest(),
         result.point().point().gid(),
         Optional.ofNullable(view.signed().get(input.volume())));

@@ -40,6 +40,6 @@ public final class StandbyPlanActivitiesImpl implements StandbyPlanActivities {
     VolumeRecord record =
         now.storage().equals(input.to()) ? now : now.withTargetStorage(input.to());
     return planOrFail(() ->
-        FullBackupPlan.choose(context.head(), calls.catalogView(), record, Optional.empty(), 0));
+        FullBackupPlan.choose(context.head(), calls.fetchCatalog(), record, Optional.empty(), 0));
   }
 }

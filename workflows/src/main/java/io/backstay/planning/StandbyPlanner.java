@@ -27,10 +27,10 @@ final class StandbyPlanner {
     VolumeRecord record = calls.lookUpVolume(input.volume());
     record.requireNotRetired();
     String storage = input.storage();
-    if (input.gone()) return StandbyPlan.remove(head, record, storage, false);
-    StandbyPlan.requireEligibleServer(calls.catalogView(), record, storage);
+    if (input.gone()) return StandbyPlan.forRemoval(head, record, storage, false);
+    StandbyPlan.requireEligibleServer(calls.fetchCatalog(), record, storage);
     Optional<Reply.VolumeInfo> there = info(storage, record.volume());
-    if (input.remove()) return StandbyPlan.remove(head, record, storage, there.isPresent());
+    if (input.remove()) return StandbyPlan.forRemoval(head, record, storage, there.isPresent());
     StandbyPlan.requireNoAttachedDevice(record, storage, info(record.storage(), record.volume()));
     Reply.DefaultPaths own =
         calls.call(
@@ -38,7 +38,7 @@ final class StandbyPlanner {
     Reply.DeviceFound device =
         inspectDevice(storage, Optional.ofNullable(input.device()).orElse(own.data()));
     if (input.device() != null) StandbyPlan.requireSpace(record, storage, device.info());
-    return StandbyPlan.add(
+    return StandbyPlan.forAddition(
         head, record, storage, there.isPresent(), device, inspectDevice(storage, own.log()).info());
   }
 
@@ -56,7 +56,7 @@ final class StandbyPlanner {
       Plan.Head head, SwitchTargetWorkflow.Input input, SwitchTargetPlan.Step step)
       throws BackstayException {
     VolumeRecord record = calls.lookUpVolume(input.volume());
-    SwitchTargetPlan.requireStandby(calls.catalogView(), record, input.to());
+    SwitchTargetPlan.requireStandby(calls.fetchCatalog(), record, input.to());
     Map<String, Reply.VolumeInfo> info = new TreeMap<>();
     if (step == SwitchTargetPlan.Step.MARK_SUCCESSOR) {
       for (String server : new String[] {input.to(), record.primary()})

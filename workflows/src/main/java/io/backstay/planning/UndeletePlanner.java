@@ -25,17 +25,18 @@ final class UndeletePlanner {
   }
 
   UndeletePlan plan(Plan.Head head, UndeleteWorkflow.Input input) throws BackstayException {
-    CatalogView view = calls.catalogView();
+    CatalogView view = calls.fetchCatalog();
     ServerQueries asked = new ServerQueries(calls);
     List<String> all = view.servers(Role.ARCHIVE).stream().map(ServerRecord::name).toList();
     Map<String, Reply.Volumes> replies = asked.listVolumes(all);
     List<String> unreachable =
         all.stream().filter(archive -> !replies.containsKey(archive)).toList();
     Optional<VolumeRecord> now = Optional.ofNullable(view.volumes().get(input.volume()));
-    Optional<TrashEntry> newest = TrashEntry.volume(TrashEntry.listFrom(replies), input.name());
+    Optional<TrashEntry> newest =
+        TrashEntry.volume(TrashEntry.listFromReplies(replies), input.volumeOrCopyName());
     VolumeRecord record;
     if (newest.isPresent()) {
-      record = calls.lookUpVolume(newest.get().copy()).withName(input.volume());
+      record = calls.lookUpVolume(newest.get().copy()).withQuarantineName(input.volume());
       if (now.filter(volumeRecord -> !volumeRecord.createdVersion().equals(record.createdVersion()))
           .isPresent()) throw nameTakenError(input, newest.get());
     } else {
@@ -74,7 +75,7 @@ final class UndeletePlanner {
 
   private static BackstayException notFound(UndeleteWorkflow.Input input) {
     return ErrorCode.UNKNOWN_VOLUME
-        .exception("no archive can undelete '%s'".formatted(input.name()))
+        .exception("no archive can undelete '%s'".formatted(input.volumeOrCopyName()))
         .attempted(input.summary())
         .found(
             "the volume was never deleted, was deleted more than 7 days ago, or was"
@@ -88,7 +89,7 @@ final class UndeletePlanner {
     return ErrorCode.UNREACHABLE
         .exception(
             "no answer from %s, which may have '%s'"
-                .formatted(String.join(", ", unreachable), input.name()))
+                .formatted(String.join(", ", unreachable), input.volumeOrCopyName()))
         .attempted(input.summary())
         .next("Backstay will retry until the server is back");
   }

@@ -27,14 +27,16 @@ public final class VerificationPlanActivitiesImpl implements VerificationPlanAct
     Optional<String> archive = Optional.ofNullable(input.archive());
     ScrubPlan plan =
         planOrFail(
-            () -> ScrubPlan.choose(context.head(), calls.catalogView(), input.volume(), archive));
+            () -> ScrubPlan.choose(context.head(), calls.fetchCatalog(), input.volume(), archive));
     Set<String> pools = new HashSet<>();
-    if (input.coversAll())
+    if (input.coversAllVolumes())
       calls
           .callAllReachable(plan.archives(), new Command.DescribeServer(), Reply.ServerInfo.class)
           .forEach((name, info) -> info.pool().ifPresent(_ -> pools.add(name)));
     var which =
-        input.coversAll() ? new Command.ListVolumes() : new Command.ListVolumes(input.volume());
+        input.coversAllVolumes()
+            ? new Command.ListVolumes()
+            : new Command.ListVolumes(input.volume());
     return plan.withSizes(
         calls.callAllReachable(plan.archives(), which, Reply.Volumes.class), pools);
   }

@@ -19,6 +19,6 @@ public final class VmPlanActivitiesImpl implements VmPlanActivities {
   @Override
   public VmRestorePlan planVm(String volume, String storage) {
     return planOrFail(
-        () -> VmRestorePlan.choose(context.head(), calls.catalogView(), volume, storage));
+        () -> VmRestorePlan.choose(context.head(), calls.fetchCatalog(), volume, storage));
   }
 }

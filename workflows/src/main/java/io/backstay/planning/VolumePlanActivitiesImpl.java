@@ -62,9 +62,10 @@ public final class VolumePlanActivitiesImpl implements VolumePlanActivities {
         new HashSet<>(queries.volumeInfo(input.volume(), List.copyOf(servers)).keySet());
     if (input.keepPoints() != null)
       return planOrFail(() ->
-          DeleteVolumePlan.retire(context.head(), record, serversWithVolume, context.env().now()));
-    calls.catalogView().servers(Role.PROXY).forEach(proxy -> serversWithVolume.add(proxy.name()));
-    List<String> left = queries.formerArchives(calls.catalogView(), record);
+          DeleteVolumePlan.forRetirement(
+              context.head(), record, serversWithVolume, context.env().now()));
+    calls.fetchCatalog().servers(Role.PROXY).forEach(proxy -> serversWithVolume.add(proxy.name()));
+    List<String> left = queries.formerArchives(calls.fetchCatalog(), record);
     return planOrFail(
         () -> DeleteVolumePlan.choose(context.head(), record, serversWithVolume, left));
   }
@@ -96,11 +97,11 @@ public final class VolumePlanActivitiesImpl implements VolumePlanActivities {
         Optional.ofNullable(queries.volumeInfo(record.volume(), List.of(storage)).get(storage));
     return planOrFail(() ->
         SetVolumePlan.choose(
-            context.head(), calls.catalogView(), record, input.toUpdate(), source));
+            context.head(), calls.fetchCatalog(), record, input.toUpdate(), source));
   }
 
   private SetVolumePlan setDevice(VolumeRecord record, HostPath hostPath) throws BackstayException {
-    CatalogView view = calls.catalogView();
+    CatalogView view = calls.fetchCatalog();
     String volume = record.volume();
     String storage = SetVolumePlan.storageOnHost(view, record, hostPath.host());
     Map<String, Reply.VolumeInfo> info =
@@ -123,7 +124,7 @@ public final class VolumePlanActivitiesImpl implements VolumePlanActivities {
         storage,
         found,
         info,
-        SetVolumePlan.newPrimary(view, record, storage, info));
+        SetVolumePlan.primaryAfterHostLoss(view, record, storage, info));
   }
 
   private Optional<DeviceInfo> userSuppliedDevice(VolumeRecord record) {

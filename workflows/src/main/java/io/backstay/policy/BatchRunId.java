@@ -16,12 +16,12 @@ public record BatchRunId(String id) {
   private static final Pattern OF_PART = Pattern.compile("(.+)" + PART + "(\\d{1,9})");
 
   /** The id prefix that a schedule passes to Temporal. */
-  public static String prefix(String schedule) {
+  public static String prefixForSchedule(String schedule) {
     return SCHEDULE + schedule;
   }
 
   /** Empty if no schedule started this run. */
-  public Optional<String> schedule() {
+  public Optional<String> scheduleName() {
     Matcher part = OF_PART.matcher(id);
     Matcher round = ROUND.matcher(part.matches() ? part.group(1) : id);
     return round.matches() ? Optional.of(round.group(1)) : Optional.empty();

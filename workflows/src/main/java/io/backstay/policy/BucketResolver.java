@@ -28,7 +28,7 @@ public record BucketResolver(CatalogView view, Map<String, Reply.Volumes> replie
    * Whether no server has this name, so that it is either a bucket or a mistake. False for null.
    */
   public static boolean mayBeBucket(CatalogView view, String name) {
-    return name != null && view.server(name).isEmpty();
+    return name != null && view.findServer(name).isEmpty();
   }
 
   /** The names of all archives, which are the servers to ask. */
@@ -50,7 +50,7 @@ public record BucketResolver(CatalogView view, Map<String, Reply.Volumes> replie
   }
 
   private Optional<BucketInfo> info(String archive, String bucket) {
-    return Optional.ofNullable(replies.get(archive)).flatMap(all -> all.bucket(bucket));
+    return Optional.ofNullable(replies.get(archive)).flatMap(all -> all.findBucket(bucket));
   }
 
   /** The series of all reachable archives in a bucket. */
@@ -120,7 +120,7 @@ public record BucketResolver(CatalogView view, Map<String, Reply.Volumes> replie
   /**
    * Adapts a failed search for a point to a bucket. The usual advice is about the archive's points.
    */
-  public static BackstayException toBucketError(
+  public static BackstayException toBucketPointNotFound(
       BackstayException failure, String volume, String bucket) {
     if (failure.error().code() != ErrorCode.POINT_NOT_FOUND) return failure;
     return new BackstayException(

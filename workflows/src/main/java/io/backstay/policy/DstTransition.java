@@ -20,7 +20,8 @@ import java.util.Optional;
  */
 public record DstTransition(LocalDate day, Optional<LocalTime> instead) {
   /** The clock changes within the period that affect this time of day, earliest first. */
-  public static List<DstTransition> of(LocalTime at, ZoneId zone, Instant from, Duration period) {
+  public static List<DstTransition> findAffectingTimeOfDay(
+      LocalTime at, ZoneId zone, Instant from, Duration period) {
     List<DstTransition> changes = new ArrayList<>();
     ZoneRules rules = zone.getRules();
     for (ZoneOffsetTransition next = rules.nextTransition(from);

@@ -98,7 +98,7 @@ public record ForEachPlan(
                 .found(
                     names.isEmpty()
                         ? "there are no volumes"
-                        : "there are " + Names.summarize(names.stream().sorted().toList()))));
+                        : "there are " + Names.formatFirstFew(names.stream().sorted().toList()))));
   }
 
   /**
@@ -130,6 +130,6 @@ public record ForEachPlan(
   public String description() {
     return "%s for %d volumes: %s"
         .formatted(
-            run, runs.size(), Names.summarize(runs.stream().map(ChildSpec::volume).toList()));
+            run, runs.size(), Names.formatFirstFew(runs.stream().map(ChildSpec::volume).toList()));
   }
 }

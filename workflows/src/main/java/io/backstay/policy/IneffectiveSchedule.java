@@ -105,7 +105,7 @@ public record IneffectiveSchedule(
 
   /** A description of the problem. */
   public String description() {
-    String which = Names.summarize(volumes);
+    String which = Names.formatFirstFew(volumes);
     return switch (reason) {
       case NO_VOLUME_MATCHES -> "no volume matches '%s'".formatted(which);
       case UNKNOWN_ARCHIVE -> "there is no archive named " + archive;

@@ -51,7 +51,7 @@ public record OverdueChecker(
 
   /** Returns the servers' facts about a volume; empty if a server did not respond. */
   public interface VolumeInfoLookup {
-    Optional<Reply.VolumeInfo> infoAt(String server);
+    Optional<Reply.VolumeInfo> infoFromServer(String server);
 
     /** What the archives report about the bucket with this name; empty if it is not a bucket. */
     default List<BucketInfo> bucketInfo(String name) {
@@ -64,14 +64,14 @@ public record OverdueChecker(
     static VolumeInfoLookup from(Map<String, Reply.Volumes> replies, String volume) {
       return new VolumeInfoLookup() {
         @Override
-        public Optional<Reply.VolumeInfo> infoAt(String server) {
+        public Optional<Reply.VolumeInfo> infoFromServer(String server) {
           return Optional.ofNullable(replies.get(server))
               .flatMap(all -> ActivityRpcClient.existingVolume(all, volume));
         }
 
         @Override
         public List<BucketInfo> bucketInfo(String name) {
-          return replies.values().stream().flatMap(all -> all.bucket(name).stream()).toList();
+          return replies.values().stream().flatMap(all -> all.findBucket(name).stream()).toList();
         }
       };
     }
@@ -116,14 +116,14 @@ public record OverdueChecker(
   }
 
   /** Time of the newest state that the archive can restore. */
-  public static Optional<Instant> upToDateAt(Reply.VolumeInfo info) {
+  public static Optional<Instant> newestRestorableTime(Reply.VolumeInfo info) {
     return info.chain()
         .flatMap(Reply.ChainInfo::upToDateAt)
         .or(() -> info.newestPoint().map(Point::unchangedUntil));
   }
 
   /** The schedules, including paused ones, that add points to the volume at this archive. */
-  public List<ScheduleRecord> schedulesFeeding(VolumeRecord record, String archive) {
+  public List<ScheduleRecord> schedulesAddingPoints(VolumeRecord record, String archive) {
     return schedules.stream()
         .filter(
             schedule -> !VERIFYING.contains(schedule.run()) && !UNTRACKED.contains(schedule.run()))
@@ -147,7 +147,7 @@ public record OverdueChecker(
       VolumeRecord record, VolumeInfoLookup infoLookup, Instant now) {
     boolean needsNoPoints =
         infoLookup
-            .infoAt(record.storage())
+            .infoFromServer(record.storage())
             .map(source -> source.findProblem(ReportedProblem.Kind.DETACHED).isPresent())
             .orElse(record.retired().isPresent());
     if (needsNoPoints) return List.of();
@@ -160,15 +160,15 @@ public record OverdueChecker(
         inBucket(schedule, record, infoLookup, now).ifPresent(late::add);
         continue;
       }
-      Optional<Reply.VolumeInfo> volumeInfo = infoLookup.infoAt(archive);
+      Optional<Reply.VolumeInfo> volumeInfo = infoLookup.infoFromServer(archive);
       boolean isReplica = schedule.run().equals("Replicate");
       if (volumeInfo.isEmpty() && !isReplica) continue;
-      if (isReplica && hasAll(volumeInfo, infoLookup.infoAt(record.primary()))) continue;
+      if (isReplica && hasAll(volumeInfo, infoLookup.infoFromServer(record.primary()))) continue;
       boolean verifies = VERIFYING.contains(schedule.run());
       Optional<Instant> newest =
           verifies
               ? Optional.ofNullable(verified.get(new CopyKey(archive, record.volume())))
-              : volumeInfo.flatMap(OverdueChecker::upToDateAt);
+              : volumeInfo.flatMap(OverdueChecker::newestRestorableTime);
       Instant due =
           deadline(
               schedule.when(), newest.filter(schedule.since()::isBefore).orElse(schedule.since()));
@@ -191,8 +191,10 @@ public record OverdueChecker(
     List<BucketInfo> reported = infoLookup.bucketInfo(bucket);
     // A read-only bucket and a volume without points have findings of their own.
     if (!reported.stream().allMatch(BucketInfo::writable)
-        || infoLookup.infoAt(record.primary()).flatMap(Reply.VolumeInfo::newestPoint).isEmpty())
-      return Optional.empty();
+        || infoLookup
+            .infoFromServer(record.primary())
+            .flatMap(Reply.VolumeInfo::newestPoint)
+            .isEmpty()) return Optional.empty();
     Optional<Instant> last =
         reported.stream()
             .flatMap(info -> info.findVolumeCopy(record.volume()).stream())

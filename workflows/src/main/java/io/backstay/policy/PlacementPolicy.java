@@ -57,7 +57,10 @@ public final class PlacementPolicy {
   public static PlacementPolicy of(CatalogView view) {
     ServerResolver servers = new ServerResolver(view);
     return new PlacementPolicy(
-        servers.all(Role.ARCHIVE), servers.all(Role.STORAGE), view.volumes(), Set.of());
+        servers.allWithRole(Role.ARCHIVE),
+        servers.allWithRole(Role.STORAGE),
+        view.volumes(),
+        Set.of());
   }
 
   public PlacementPolicy withUnreachable(Set<String> unresponsive) {
@@ -76,7 +79,7 @@ public final class PlacementPolicy {
    * @param apart {@code host}, or a label whose value must differ for each copy
    * @throws BackstayException {@code too-few-archives}, which names what is missing
    */
-  public List<ServerRecord> choose(
+  public List<ServerRecord> chooseArchives(
       String volume,
       ServerRecord storage,
       List<ServerRecord> named,
@@ -108,12 +111,12 @@ public final class PlacementPolicy {
   }
 
   /**
-   * The archive for one more copy of a volume, by the criteria of {@link #choose}.
+   * The archive for one more copy of a volume, by the criteria of {@link #chooseArchives}.
    *
    * @param staying the copies that are reachable
    * @param planned number of copies that each archive is about to get
    */
-  public Optional<String> chooseAdditional(
+  public Optional<String> chooseAdditionalArchive(
       VolumeRecord record,
       List<String> staying,
       List<String> candidates,

@@ -50,7 +50,7 @@ public interface Plan {
   String description();
 
   /** The refusal used when 'volume add' was interrupted before it reached the given server. */
-  static BackstayException notAddedError(String server, String attempted) {
+  static BackstayException incompleteVolumeAddError(String server, String attempted) {
     return ErrorCode.WRONG_STATE
         .exception("the volume was not fully added")
         .attempted(attempted)

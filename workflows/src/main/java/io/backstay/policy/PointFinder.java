@@ -143,7 +143,7 @@ public final class PointFinder {
       throws BackstayException {
     Optional<Point> before =
         points.stream()
-            .filter(p -> !p.latestTime().isAfter(byTime.time()))
+            .filter(p -> !p.latestPossibleTime().isAfter(byTime.time()))
             .reduce((_, last) -> last);
     if (before.isPresent()) {
       Optional<ChosenPoint.Gap> gap = gap(before.get(), byTime);
@@ -152,7 +152,7 @@ public final class PointFinder {
     List<Point> later =
         points.stream().filter(p -> before.isEmpty() || p.gid() > before.get().gid()).toList();
     List<Point> candidates =
-        later.stream().filter(p -> !p.earliestTime().isAfter(byTime.time())).toList();
+        later.stream().filter(p -> !p.earliestPossibleTime().isAfter(byTime.time())).toList();
     if (!candidates.isEmpty()) throw ambiguousError(volume, byTime.time(), before, candidates);
     throw errorFactory(
             "%s has no point at %s or in the preceding %s"
@@ -198,10 +198,11 @@ public final class PointFinder {
   /** Empty if the gap exceeds the allowed maximum and may contain writes. */
   private static Optional<ChosenPoint.Gap> gap(Point before, Query.ByTime byTime) {
     Duration length = Duration.between(before.time(), byTime.time());
-    if (before.isExactAt(byTime.time()))
+    if (before.matchesVolumeAt(byTime.time()))
       return Optional.of(
           new ChosenPoint.Gap(byTime.time(), length, ChosenPoint.GapEvidence.NOTHING_WRITTEN));
-    return Duration.between(before.earliestTime(), byTime.time()).compareTo(byTime.maxGap()) > 0
+    return Duration.between(before.earliestPossibleTime(), byTime.time()).compareTo(byTime.maxGap())
+            > 0
         ? Optional.empty()
         : Optional.of(
             new ChosenPoint.Gap(byTime.time(), length, ChosenPoint.GapEvidence.WITHIN_MAX_GAP));

@@ -54,26 +54,27 @@ public record RetentionScheduleResolver(List<ScheduleRecord> schedules) {
    *
    * @param all existing schedules, whose names are taken
    */
-  public static ScheduleRecord newAutomatic(String archive, List<ScheduleRecord> all, Instant now) {
+  public static ScheduleRecord newAutomaticSchedule(
+      String archive, List<ScheduleRecord> all, Instant now) {
     Set<String> taken = all.stream().map(ScheduleRecord::name).collect(Collectors.toSet());
-    String name = Names.shorten("retain-" + archive, Names.CHARACTERS_MAX);
+    String name = Names.shortenWithChecksum("retain-" + archive, Names.CHARACTERS_MAX);
     for (int i = 2; taken.contains(name); i++)
-      name = Names.shorten("retain-%s-%d".formatted(archive, i), Names.CHARACTERS_MAX);
+      name = Names.shortenWithChecksum("retain-%s-%d".formatted(archive, i), Names.CHARACTERS_MAX);
     LocalTime at = LocalTime.ofInstant(now, UTC).truncatedTo(ChronoUnit.MINUTES);
     Map<String, Object> with = Map.of(ARCHIVE, archive, AUTOMATIC, true);
     return new ScheduleRecord(name, 0, "*", RUN, with, new Recurrence.Daily(at, UTC), false, now);
   }
 
   /** The schedule, paused or not, that would apply a newly set policy. */
-  public Optional<ScheduleRecord> forNewPolicy(VolumeRecord record, String archive) {
+  public Optional<ScheduleRecord> findScheduleForNewPolicy(VolumeRecord record, String archive) {
     return operatorSchedule(record, archive).or(() -> automatic(archive));
   }
 
   /** The schedule, paused or not, that applies a copy's current policy. */
-  public Optional<ScheduleRecord> forCopy(
+  public Optional<ScheduleRecord> findScheduleForCopy(
       VolumeRecord record, String archive, Reply.RetentionInfo info) {
     return info.automaticFrom().isPresent()
-        ? forNewPolicy(record, archive)
+        ? findScheduleForNewPolicy(record, archive)
         : operatorSchedule(record, archive);
   }
 

@@ -111,7 +111,7 @@ public final class RunQueue {
   }
 
   /** Dequeues and returns the volumes with an open run, and all other disks of the same VMs. */
-  public List<String> dropBusy() {
+  public List<String> dropVolumesWithOpenRun() {
     List<String> dropped = new ArrayList<>();
     for (RunGroup group : active()) if (queue.remove(group)) dropped.addAll(group.volumes());
     return dropped;
@@ -147,7 +147,7 @@ public final class RunQueue {
     return next;
   }
 
-  public void ended(RunGroup group) {
+  public void onRunGroupEnded(RunGroup group) {
     started.remove(group);
     ended.add(group);
   }

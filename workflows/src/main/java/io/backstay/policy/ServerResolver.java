@@ -39,7 +39,7 @@ public record ServerResolver(CatalogView view) {
     return List.copyOf(servers);
   }
 
-  public List<ServerRecord> all(Role role) {
+  public List<ServerRecord> allWithRole(Role role) {
     return view.servers(role).stream().sorted(Comparator.comparing(ServerRecord::name)).toList();
   }
 
@@ -48,7 +48,7 @@ public record ServerResolver(CatalogView view) {
       Optional<String> name, Role role, Predicate<ServerRecord> fits, String where)
       throws BackstayException {
     if (name.isPresent()) return byName(name.get(), role);
-    List<ServerRecord> fitting = all(role).stream().filter(fits).toList();
+    List<ServerRecord> fitting = allWithRole(role).stream().filter(fits).toList();
     if (fitting.stream().map(ServerRecord::host).distinct().count() == 1) return fitting.getFirst();
     throw new BackstayException(
         fitting.isEmpty()

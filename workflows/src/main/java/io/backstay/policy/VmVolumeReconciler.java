@@ -46,7 +46,7 @@ public record VmVolumeReconciler(CatalogView view, Map<String, Reply.Vms> replie
           for (VmInfo vm : listed.vms())
             if (vm.coverage() == VmInfo.BackupInclusion.INCLUDED
                 && isSelected.test(VmVolumes.volumeName(vm.prefix(), VmDisk.DEFINITION)))
-              changesFor(view.server(storage).orElseThrow(), vm, known.get(vm.prefix()))
+              changesFor(view.findServer(storage).orElseThrow(), vm, known.get(vm.prefix()))
                   .forEach(change -> changes.putIfAbsent(change.volume(), change));
         });
     return List.copyOf(changes.values());
@@ -98,7 +98,7 @@ public record VmVolumeReconciler(CatalogView view, Map<String, Reply.Vms> replie
   }
 
   /** The volumes that need no backups: excluded, detached, or left behind when their VM moved. */
-  public Set<String> detachedVolumes() {
+  public Set<String> volumesNeedingNoBackup() {
     Set<String> detached = new TreeSet<>();
     replies.forEach((storage, listed) -> {
       for (String volume : listed.detached())

@@ -92,7 +92,7 @@ public final class BackstayWorker implements AutoCloseable {
   private volatile boolean closed;
   private volatile boolean hasSearchAttributes;
   private volatile List<StuckRun> stuckRuns = List.of();
-  private volatile Optional<String> error = Optional.of("not connected yet");
+  private volatile Optional<String> notPollingReason = Optional.of("not connected yet");
 
   private BackstayWorker(
       WorkerSettings settings,
@@ -140,7 +140,7 @@ public final class BackstayWorker implements AutoCloseable {
         worker, servers, open.liveness(), diagnoser, () -> hasSearchAttributes, registry, env);
   }
 
-  /** Returns immediately; {@link #error} says whether the connection works. */
+  /** Returns immediately; {@link #notPollingReason} says whether the connection works. */
   public static BackstayWorker start(
       WorkerSettings settings,
       ServerRpc servers,
@@ -148,7 +148,7 @@ public final class BackstayWorker implements AutoCloseable {
       MeterRegistry registry,
       Env env) {
     BackstayWorker worker = new BackstayWorker(settings, servers, diagnoser, registry, env);
-    env.fork("connect to Temporal", worker::work);
+    env.startVirtualThread("connect to Temporal", worker::work);
     return worker;
   }
 
@@ -219,7 +219,7 @@ public final class BackstayWorker implements AutoCloseable {
         SCHEDULES_INTERVAL,
         name,
         () -> {
-          if (error.isEmpty()) body.run();
+          if (notPollingReason.isEmpty()) body.run();
         });
   }
 
@@ -244,8 +244,8 @@ public final class BackstayWorker implements AutoCloseable {
       reportError(e.getMessage());
       throw e;
     }
-    if (error.isPresent()) factory.resumePolling();
-    error = Optional.empty();
+    if (notPollingReason.isPresent()) factory.resumePolling();
+    notPollingReason = Optional.empty();
   }
 
   private void connect() {
@@ -254,7 +254,7 @@ public final class BackstayWorker implements AutoCloseable {
         namespace.ensureExists();
         hasSearchAttributes = attributes.ensureRegistered();
         factory.start();
-        error = Optional.empty();
+        notPollingReason = Optional.empty();
         LOG.info(
             "worker started for namespace {} on Temporal {}, task queue {}",
             settings.namespace(),
@@ -271,8 +271,8 @@ public final class BackstayWorker implements AutoCloseable {
   }
 
   private void reportError(String what) {
-    if (!error.equals(Optional.of(what))) LOG.warn("{}; trying again", what);
-    error = Optional.of(what);
+    if (!notPollingReason.equals(Optional.of(what))) LOG.warn("{}; trying again", what);
+    notPollingReason = Optional.of(what);
   }
 
   /** True if the worker was closed meanwhile. */
@@ -286,8 +286,8 @@ public final class BackstayWorker implements AutoCloseable {
   }
 
   /** Why the worker is not polling; empty after its first poll. */
-  public Optional<String> error() {
-    return error;
+  public Optional<String> notPollingReason() {
+    return notPollingReason;
   }
 
   /** Probes directly, because a long poll takes minutes to detect a dead Temporal host. */
@@ -309,7 +309,7 @@ public final class BackstayWorker implements AutoCloseable {
   }
 
   /** The progress of new copies; empty if it is not known now. */
-  public Optional<ReplicaRepairInfo> newCopies() {
+  public Optional<ReplicaRepairInfo> replicaRepairProgress() {
     return copies.progress();
   }
 

@@ -18,14 +18,14 @@ import java.util.List;
 
 /** Accesses a group's schedules in the catalog, which is the authoritative source. */
 public final class CatalogScheduleStore {
-  private final ServerRpc servers;
+  private final ServerRpc serverRpc;
 
-  public CatalogScheduleStore(ServerRpc servers) {
-    this.servers = servers;
+  public CatalogScheduleStore(ServerRpc serverRpc) {
+    this.serverRpc = serverRpc;
   }
 
-  public ServerRpc servers() {
-    return servers;
+  public ServerRpc serverRpc() {
+    return serverRpc;
   }
 
   /** All schedules by name. */
@@ -52,7 +52,7 @@ public final class CatalogScheduleStore {
   }
 
   /** Replaces the schedule if its version matches the catalog's. Returns the updated record. */
-  public ScheduleRecord write(ScheduleRecord schedule)
+  public ScheduleRecord writeIfVersionMatches(ScheduleRecord schedule)
       throws BackstayException, IOException, InterruptedException {
     return schedule.withVersion(
         call(new Command.WriteSchedule(schedule), Reply.Written.class).version());
@@ -63,14 +63,14 @@ public final class CatalogScheduleStore {
   }
 
   /** The schedules and verification results needed to determine which volumes are late. */
-  public OverdueChecker overdueChecker()
+  public OverdueChecker loadOverdueChecker()
       throws BackstayException, IOException, InterruptedException {
     List<ScheduleRecord> schedules = all();
     List<OperationReport> reports = new ArrayList<>();
     if (OverdueChecker.needsVerificationResults(schedules))
-      for (ServerRecord archive : servers.catalog().servers(Role.ARCHIVE))
+      for (ServerRecord archive : serverRpc.fetchCatalog().servers(Role.ARCHIVE))
         try {
-          if (servers.call(archive.name(), new Command.ListOperations(Filter.LAST_PROOFS))
+          if (serverRpc.call(archive.name(), new Command.ListOperations(Filter.LAST_PROOFS))
               instanceof Reply.Operations operations) reports.addAll(operations.reports());
         } catch (UnreachableException e) {
           // The archive is unreachable, so its verifications are unknown.
@@ -80,6 +80,6 @@ public final class CatalogScheduleStore {
 
   private <T extends Reply> T call(Command command, Class<T> expected)
       throws BackstayException, IOException, InterruptedException {
-    return servers.query(ServerRpc.CATALOG, command, expected);
+    return serverRpc.query(ServerRpc.CATALOG, command, expected);
   }
 }

@@ -35,7 +35,7 @@ final class DamageRepairScheduler {
   }
 
   void startDue() throws BackstayException, IOException, InterruptedException {
-    CatalogView catalog = servers.catalog();
+    CatalogView catalog = servers.fetchCatalog();
     Map<String, Reply.Volumes> archives = new TreeMap<>();
     for (ServerRecord archive : catalog.servers(Role.ARCHIVE))
       archives.put(archive.name(), LateVolumeGauge.queryVolumes(servers, archive.name()));

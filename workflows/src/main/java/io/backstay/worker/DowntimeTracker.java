@@ -32,12 +32,12 @@ final class DowntimeTracker {
   /** Records which of the group's storage servers, proxies and archives have just answered. */
   void recordReachable(CatalogView view, Set<String> reachable) {
     up = Set.copyOf(reachable);
-    last.keySet().removeIf(name -> view.server(name).isEmpty());
+    last.keySet().removeIf(name -> view.findServer(name).isEmpty());
     for (ServerRecord server : view.servers())
       if (up.contains(server.name()))
         last.put(
             server.name(), new LastContact(server.role(), env.nanoTime(), Optional.of(env.now())));
-      else if (server.role().storesVolumes())
+      else if (server.role().holdsVolumeData())
         last.putIfAbsent(
             server.name(), new LastContact(server.role(), env.nanoTime(), Optional.empty()));
   }

@@ -33,7 +33,7 @@ public record DrainPreview(String volume, @Nullable String step, @Nullable Strin
       for (ForEachPlan.ChildSpec childSpec : planner.planDrain(input).runs())
         previews.add(of(planner, childSpec, input));
     } catch (ApplicationFailure e) {
-      throw new BackstayException(ApplicationFailures.error(e).orElseThrow(() -> e));
+      throw new BackstayException(ApplicationFailures.extractErrorInfo(e).orElseThrow(() -> e));
     }
     return previews;
   }
@@ -50,7 +50,7 @@ public record DrainPreview(String volume, @Nullable String step, @Nullable Strin
           childSpec.volume(), planner.planDrainVolume(created).description(), null);
     } catch (ApplicationFailure e) {
       String problem =
-          ApplicationFailures.error(e)
+          ApplicationFailures.extractErrorInfo(e)
               .map(error -> "%s. Next: %s".formatted(error.found(), error.next()))
               .orElse(e.getOriginalMessage());
       return new DrainPreview(childSpec.volume(), null, problem);

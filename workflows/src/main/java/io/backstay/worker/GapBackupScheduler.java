@@ -26,14 +26,14 @@ final class GapBackupScheduler {
   }
 
   void startDue() throws BackstayException, IOException, InterruptedException {
-    CatalogView catalog = servers.catalog();
+    CatalogView catalog = servers.fetchCatalog();
     for (ServerRecord storage : catalog.servers(Role.STORAGE))
       for (Reply.VolumeInfo info :
           LateVolumeGauge.queryVolumes(servers, storage.name()).volumes()) {
         VolumeRecord record = catalog.volumes().get(info.volume());
         if (record == null || !record.storage().equals(storage.name()) || !info.running().isEmpty())
           continue;
-        Optional<CloseGapWorkflow.Input> gap = CloseGapWorkflow.Input.of(record, info);
+        Optional<CloseGapWorkflow.Input> gap = CloseGapWorkflow.Input.forCurrentGap(record, info);
         if (gap.isPresent() && hasPoint(record) && runs.startOnce(gap.get()))
           LOG.info("{}: its log has a gap; started {}", record.volume(), gap.get().workflowId());
       }

@@ -45,8 +45,8 @@ final class LateVolumeGauge {
   }
 
   void update() throws BackstayException, IOException, InterruptedException {
-    OverdueChecker overdueChecker = new CatalogScheduleStore(servers).overdueChecker();
-    CatalogView catalog = servers.catalog();
+    OverdueChecker overdueChecker = new CatalogScheduleStore(servers).loadOverdueChecker();
+    CatalogView catalog = servers.fetchCatalog();
     Map<String, Reply.Volumes> reported =
         overdueChecker.schedules().isEmpty()
             ? Map.of()

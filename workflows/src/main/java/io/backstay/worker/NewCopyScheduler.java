@@ -106,8 +106,8 @@ final class NewCopyScheduler {
   }
 
   private ReplicaRepairInfo repair() throws BackstayException, IOException, InterruptedException {
-    CatalogView view = servers.catalog();
-    Map<String, Reply.ServerInfo> up = planner.reachableServers(view);
+    CatalogView view = servers.fetchCatalog();
+    Map<String, Reply.ServerInfo> up = planner.probeUsableServers(view);
     downtime.recordReachable(view, up.keySet());
     List<ActiveCopy> inFlight = inFlight();
     if (inFlight.isEmpty()
@@ -150,7 +150,7 @@ final class NewCopyScheduler {
     boolean isRunning =
         asked.isPresent() || automatic.filter(run -> run.ended().isEmpty()).isPresent();
     if (!isRunning && !queue.isEmpty()) {
-      LOG.info("making new copies of {}, because an archive is down", Names.summarize(queue));
+      LOG.info("making new copies of {}, because an archive is down", Names.formatFirstFew(queue));
       runs.start(new NewCopiesWorkflow.Input(queue.stream().limit(VOLUMES_MAX).toList(), true));
     }
 

@@ -77,7 +77,8 @@ final class OpenRunReconciler {
             .filter(ExecutionInfo::isOpen)
             .filter(OpenRunReconciler::isOwnRun);
     if (run.isPresent())
-      servers.send(ServerRpc.CATALOG, new Command.RecordRun(entry(run.get(), plan)));
+      servers.callExpectingSuccess(
+          ServerRpc.CATALOG, new Command.RecordRun(entry(run.get(), plan)));
   }
 
   private static boolean isOwnRun(ExecutionInfo run) {
@@ -97,7 +98,7 @@ final class OpenRunReconciler {
         Bytes.of(run.startEvent().getInput().toByteArray()),
         started(run),
         plan,
-        new BatchRunId(id).schedule(),
+        new BatchRunId(id).scheduleName(),
         run.description().getWorkflowExtendedInfo().getCancelRequested());
   }
 
@@ -176,7 +177,8 @@ final class OpenRunReconciler {
       throws BackstayException, IOException, InterruptedException {
     boolean isRequested = open.description().getWorkflowExtendedInfo().getCancelRequested();
     if (isRequested && !run.cancelled())
-      servers.send(ServerRpc.CATALOG, new Command.RecordRun(run.withState(run.plan(), true)));
+      servers.callExpectingSuccess(
+          ServerRpc.CATALOG, new Command.RecordRun(run.withPlanAndCancellation(run.plan(), true)));
     if (run.cancelled() && !isRequested)
       temporal
           .blockingStub()
@@ -193,7 +195,7 @@ final class OpenRunReconciler {
   private void finish(OpenRun run, ExecutionInfo ended)
       throws BackstayException, IOException, InterruptedException {
     if (ended.startEvent().getMemo().containsFields(OpenRun.MEMO_ORIGINAL_RUN))
-      releaseAll(run, servers.catalog());
+      releaseAll(run, servers.fetchCatalog());
     forget(run);
   }
 
@@ -204,15 +206,15 @@ final class OpenRunReconciler {
   }
 
   private void forget(OpenRun run) throws BackstayException, IOException, InterruptedException {
-    servers.send(ServerRpc.CATALOG, new Command.RemoveRun(run.originalRunId()));
+    servers.callExpectingSuccess(ServerRpc.CATALOG, new Command.RemoveRun(run.originalRunId()));
   }
 
   /** Cleans up after a cancelled run. Unreachable servers are skipped. */
   private void abandon(OpenRun run) throws BackstayException, IOException, InterruptedException {
-    CatalogView view = servers.catalog();
+    CatalogView view = servers.fetchCatalog();
     List<String> names =
         view.servers().stream()
-            .filter(server -> server.role().storesVolumes())
+            .filter(server -> server.role().holdsVolumeData())
             .map(ServerRecord::name)
             .toList();
     var running =
@@ -229,7 +231,7 @@ final class OpenRunReconciler {
             report.server(), new Command.CancelOperation(report.operation(), report.volume()));
         servers.call(report.server(), new Command.ReleaseHold(report.operation(), report.volume()));
       }
-    servers.send(ServerRpc.CATALOG, new Command.EndRun(run.originalRunId()));
+    servers.callExpectingSuccess(ServerRpc.CATALOG, new Command.EndRun(run.originalRunId()));
     releaseAll(run, view);
     forget(run);
     LOG.info("{} was cancelled, so it is not started again", run.workflowId());
@@ -274,7 +276,7 @@ final class OpenRunReconciler {
    * @throws StatusRuntimeException if Temporal cannot be reached
    */
   void releaseOrphans() throws BackstayException, IOException, InterruptedException {
-    CatalogView view = servers.catalog();
+    CatalogView view = servers.fetchCatalog();
     if (view.isCopy() || view.reservations().isEmpty()) return;
     Set<String> listed = list().stream().map(OpenRun::originalRunId).collect(Collectors.toSet());
     for (Reservation held : view.reservations())
@@ -285,7 +287,8 @@ final class OpenRunReconciler {
 
   private void release(Reservation held)
       throws BackstayException, IOException, InterruptedException {
-    servers.send(ServerRpc.CATALOG, new Command.ReleaseReservation(held.volume(), held.epoch()));
+    servers.callExpectingSuccess(
+        ServerRpc.CATALOG, new Command.ReleaseReservation(held.volume(), held.epoch()));
     LOG.info("released {}, because {} is gone", held.volume(), held.workflowId());
   }
 

@@ -48,9 +48,10 @@ final class PrimaryFailover {
 
   /** What this task needs from Temporal. */
   interface WorkflowAccess {
-    Optional<RunInput<?>> input(String workflowId) throws IOException;
+    Optional<RunInput<?>> findRunInput(String workflowId) throws IOException;
 
-    void start(ChangePrimaryWorkflow.Input input) throws BackstayException, IOException;
+    void startPrimaryChange(ChangePrimaryWorkflow.Input input)
+        throws BackstayException, IOException;
   }
 
   private final ServerRpc servers;
@@ -73,21 +74,22 @@ final class PrimaryFailover {
   static WorkflowAccess workflowAccess(TemporalRunClient runs) {
     return new WorkflowAccess() {
       @Override
-      public Optional<RunInput<?>> input(String workflowId) throws IOException {
+      public Optional<RunInput<?>> findRunInput(String workflowId) throws IOException {
         return runs.findOpen(workflowId).flatMap(TemporalRunClient.ActiveRun::input);
       }
 
       @Override
-      public void start(ChangePrimaryWorkflow.Input input) throws BackstayException, IOException {
+      public void startPrimaryChange(ChangePrimaryWorkflow.Input input)
+          throws BackstayException, IOException {
         runs.start(input);
       }
     };
   }
 
   void check() throws IOException, InterruptedException {
-    CatalogView view = servers.catalog();
+    CatalogView view = servers.fetchCatalog();
     if (view.isCopy() || view.servers(Role.ARCHIVE).size() < 2) return;
-    Set<String> up = planner.reachableServers(view).keySet();
+    Set<String> up = planner.probeUsableServers(view).keySet();
     downtime.recordReachable(view, up);
     startedNanos.values().removeIf(nanos -> env.nanoTime() - nanos > RETRY_AFTER.toNanos());
     Map<String, Duration> silent = downtime.downtimes();
@@ -107,7 +109,7 @@ final class PrimaryFailover {
   private void failOver(VolumeRecord record, Reservation reservation, Set<String> up)
       throws IOException, InterruptedException {
     Optional<ChangePrimaryWorkflow.Failover> waiting =
-        switch (workflows.input(reservation.workflowId()).orElse(null)) {
+        switch (workflows.findRunInput(reservation.workflowId()).orElse(null)) {
           case FullBackupWorkflow.Input backup when backup.archive() == null ->
               Optional.of(new ChangePrimaryWorkflow.Failover(true, backup.rateLimit()));
           case HashBackupWorkflow.Input backup when backup.archive() == null ->
@@ -117,7 +119,8 @@ final class PrimaryFailover {
     if (waiting.isEmpty()) return;
     Map<String, Long> newest = new LinkedHashMap<>();
     for (String archive : record.allArchivesExcept(record.primary()))
-      if (up.contains(archive) && record.streamsTo(archive) == record.streamsTo(record.primary()))
+      if (up.contains(archive)
+          && record.streamsLogToArchive(archive) == record.streamsLogToArchive(record.primary()))
         newestGid(record, archive).ifPresent(gid -> newest.put(archive, gid));
     newest.entrySet().stream()
         .max(Map.Entry.comparingByValue())
@@ -156,7 +159,7 @@ final class PrimaryFailover {
   private void start(ChangePrimaryWorkflow.Input input) {
     startedNanos.put(input.volume(), env.nanoTime());
     try {
-      workflows.start(input);
+      workflows.startPrimaryChange(input);
       LOG.info("started to {}", input.summary());
     } catch (BackstayException | IOException e) {
       LOG.warn("could not {}: {}", input.summary(), e.getMessage());

@@ -39,7 +39,7 @@ public final class RecoveryApprovalClient {
       RunListEntry row, Optional<RecoverWorkflow.ApprovalRequest> pendingRequest) {}
 
   /** All running recoveries. */
-  public List<OpenRecovery> listOpen() throws UnreachableException {
+  public List<OpenRecovery> listOpenRecoveries() throws UnreachableException {
     List<OpenRecovery> open = new ArrayList<>();
     for (RunListEntry row :
         runs.list(Optional.empty(), TemporalRunClient.ListFilter.OPEN, LISTED_MAX))
@@ -55,7 +55,7 @@ public final class RecoveryApprovalClient {
   }
 
   /** The volume's open recovery, if any. */
-  public Optional<TemporalRunClient.ActiveRun> findRun(String volume)
+  public Optional<TemporalRunClient.ActiveRun> findOpenRecovery(String volume)
       throws BackstayException, UnreachableException {
     return runs.findOpen(find(volume).workflowId());
   }
@@ -109,7 +109,7 @@ public final class RecoveryApprovalClient {
   private static BackstayException error(WorkflowUpdateException failure) {
     return new BackstayException(
         failure.getCause() instanceof ApplicationFailure application
-            ? ApplicationFailures.error(application)
+            ? ApplicationFailures.extractErrorInfo(application)
                 .orElse(ErrorInfo.of(ErrorCode.OTHER, application.getOriginalMessage()))
             : ErrorInfo.of(ErrorCode.OTHER, String.valueOf(failure.getMessage())));
   }

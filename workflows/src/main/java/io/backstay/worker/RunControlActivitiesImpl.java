@@ -46,11 +46,11 @@ final class RunControlActivitiesImpl implements RunControlActivities {
   @Override
   public TakeoverResult takeOverRound(long startedMillis) {
     String own = Activity.getExecutionContext().getInfo().getWorkflowId();
-    Optional<String> schedule = new BatchRunId(own).schedule();
+    Optional<String> schedule = new BatchRunId(own).scheduleName();
     List<String> earlier = new ArrayList<>();
     for (WorkflowExecutionInfo run : listOpen()) {
       BatchRunId other = new BatchRunId(run.getExecution().getWorkflowId());
-      if (other.id().equals(own) || !other.schedule().equals(schedule)) continue;
+      if (other.id().equals(own) || !other.scheduleName().equals(schedule)) continue;
       Instant started = RunLister.toInstant(run.getStartTime());
       if (!other.isContinuation() && started.toEpochMilli() > startedMillis)
         return new TakeoverResult(true, List.of());
@@ -116,7 +116,7 @@ final class RunControlActivitiesImpl implements RunControlActivities {
     } catch (BackstayException e) {
       return "its outcome is unknown: " + e.getMessage();
     } catch (ActivityCanceledException e) {
-      throw TemporalOutageDetector.classify(e, workflowId + " is still running");
+      throw TemporalOutageDetector.translateCancellation(e, workflowId + " is still running");
     } catch (UnreachableException e) {
       throw Activity.wrap(e);
     }

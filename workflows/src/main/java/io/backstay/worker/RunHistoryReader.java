@@ -130,7 +130,7 @@ final class RunHistoryReader {
     Throwable cause = thrown;
     for (int i = 0; cause != null && i < CAUSES_MAX; i++, cause = cause.getCause()) {
       if (cause instanceof ApplicationFailure application) {
-        Optional<ErrorInfo> error = ApplicationFailures.error(application);
+        Optional<ErrorInfo> error = ApplicationFailures.extractErrorInfo(application);
         if (error.isPresent()) {
           found =
               new RunOutcome.Failed(

@@ -96,7 +96,7 @@ final class RunTrackingInterceptor extends WorkerInterceptorBase {
 
   private void recordSoon(RunKey run) {
     WakeSignal done = env.newSignal();
-    env.fork(
+    env.startVirtualThread(
         "record " + run.workflowId(),
         () -> {
           try {

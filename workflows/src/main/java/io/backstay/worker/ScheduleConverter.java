@@ -59,14 +59,15 @@ final class ScheduleConverter {
             ScheduleAction.newBuilder()
                 .setStartWorkflow(
                     NewWorkflowExecutionInfo.newBuilder()
-                        .setWorkflowId(BatchRunId.prefix(record.name()))
+                        .setWorkflowId(BatchRunId.prefixForSchedule(record.name()))
                         .setWorkflowType(WorkflowType.newBuilder().setName(input.workflowType()))
                         .setTaskQueue(TaskQueue.newBuilder().setName(TemporalRunClient.TASK_QUEUE))
                         .setInput(Payloads.newBuilder().addPayloads(payload(input)))
                         .setMemo(Memo.newBuilder().putFields(VERSION, payload(record.version())))
                         .setUserMetadata(
                             UserMetadata.newBuilder()
-                                .setSummary(payload(SummaryTruncator.of(input.summary())))
+                                .setSummary(
+                                    payload(SummaryTruncator.toSummaryLine(input.summary())))
                                 .setDetails(payload("Started by the schedule " + record.name())))))
         .setPolicies(
             SchedulePolicies.newBuilder()

@@ -84,7 +84,7 @@ public final class ScheduleReconciler {
     boolean isPaused = there.getState().getPaused();
     if (isNewest && isPaused != record.paused()) {
       LOG.info("schedule {} was {} in Temporal", record.name(), isPaused ? "paused" : "resumed");
-      temporal.update(catalog.write(record.paused(isPaused, env.now())));
+      temporal.update(catalog.writeIfVersionMatches(record.withPaused(isPaused, env.now())));
     } else if (!ScheduleConverter.isEquivalent(there, record) || isPaused != record.paused()) {
       if (isNewest || ScheduleConverter.recordVersion(there) == 0)
         LOG.warn("schedule {} was changed in Temporal; reverting the change", record.name());

@@ -60,7 +60,8 @@ final class ScheduleTimeConverter {
         spec.addStructuredCalendar(minutes(at.getHour(), at.getMinute(), at.getMinute(), 0))
             .setTimezoneName(zone.getId());
         for (DstTransition change :
-            DstTransition.of(at, zone, since.minus(A_YEAR), A_YEAR.multipliedBy(YEARS)))
+            DstTransition.findAffectingTimeOfDay(
+                at, zone, since.minus(A_YEAR), A_YEAR.multipliedBy(YEARS)))
           change.instead().ifPresent(time -> spec.addStructuredCalendar(once(change.day(), time)));
       }
     }

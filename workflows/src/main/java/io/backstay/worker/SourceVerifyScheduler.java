@@ -72,7 +72,7 @@ final class SourceVerifyScheduler {
   }
 
   private Map<Batch, Map<String, Attempt>> findDue() throws IOException, InterruptedException {
-    CatalogView catalog = servers.catalog();
+    CatalogView catalog = servers.fetchCatalog();
     Map<String, Reply.Volumes> archives = new HashMap<>();
     Map<Batch, Map<String, Attempt>> due = new HashMap<>();
     for (ServerRecord storage : catalog.servers(Role.STORAGE))

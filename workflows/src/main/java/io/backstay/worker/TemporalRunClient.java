@@ -45,9 +45,9 @@ import java.util.function.Supplier;
  *
  * <p>Inputs are the {@code Input} records of the workflows; an {@link IllegalArgumentException}
  * from their constructors is a usage error. For the progress in bytes, send {@code
- * Command.WatchOperation} to the server and operation that {@link #status} returns. Thread-safe.
- * Every method throws {@link UnreachableException} if Temporal does not respond within a few
- * seconds. Unless the method says otherwise, nothing has changed in that case. Existing runs
+ * Command.WatchOperation} to the server and operation that {@link #queryCurrentStep} returns.
+ * Thread-safe. Every method throws {@link UnreachableException} if Temporal does not respond within
+ * a few seconds. Unless the method says otherwise, nothing has changed in that case. Existing runs
  * continue.
  */
 public final class TemporalRunClient implements AutoCloseable {
@@ -104,7 +104,7 @@ public final class TemporalRunClient implements AutoCloseable {
    * @param namespace the group's namespace
    * @param group id of the group; "" for a group that does not exist yet
    */
-  public static TemporalRunClient connect(
+  public static TemporalRunClient create(
       TemporalClientConfig access, String namespace, String group, Env env) {
     ClientEventLoop eventLoop = new ClientEventLoop();
     WorkflowServiceStubs temporal =
@@ -128,7 +128,7 @@ public final class TemporalRunClient implements AutoCloseable {
 
   /** Preloads the connection classes. Call it in the background to speed up a command. */
   public static void preloadClasses() {
-    connect(TemporalClientConfig.unauthenticated("127.0.0.1:1"), "preload", "", Env.system())
+    create(TemporalClientConfig.unauthenticated("127.0.0.1:1"), "preload", "", Env.system())
         .close();
   }
 
@@ -143,12 +143,12 @@ public final class TemporalRunClient implements AutoCloseable {
   }
 
   /** Throws unless Temporal is currently serving the group's namespace. */
-  public void requireServing() throws UnreachableException {
-    requireServing(HEALTH_TIMEOUT);
+  public void requireTemporalUp() throws UnreachableException {
+    requireTemporalUp(HEALTH_TIMEOUT);
   }
 
-  /** Like {@link #requireServing()}, with another timeout. */
-  public void requireServing(Duration within) throws UnreachableException {
+  /** Like {@link #requireTemporalUp()}, with another timeout. */
+  public void requireTemporalUp(Duration within) throws UnreachableException {
     try {
       temporal
           .blockingStub()
@@ -207,7 +207,7 @@ public final class TemporalRunClient implements AutoCloseable {
    * removed, and the open runs are terminated. Call this only after the generation has changed. The
    * workers of the new one start those runs again.
    */
-  public void leaveNamespace(ServerRpc servers)
+  public void decommissionNamespace(ServerRpc servers)
       throws BackstayException, IOException, InterruptedException {
     try {
       groupNamespace.markMigrating(FOREVER);
@@ -341,7 +341,7 @@ public final class TemporalRunClient implements AutoCloseable {
         .setTaskQueue(TASK_QUEUE)
         .setWorkflowId(workflowId)
         .setWorkflowIdConflictPolicy(WorkflowIdConflictPolicy.WORKFLOW_ID_CONFLICT_POLICY_FAIL)
-        .setStaticSummary(SummaryTruncator.of(input.summary()))
+        .setStaticSummary(SummaryTruncator.toSummaryLine(input.summary()))
         .setStaticDetails(RunInputReader.staticDetails(input, workflowId, starter));
   }
 
@@ -487,7 +487,7 @@ public final class TemporalRunClient implements AutoCloseable {
   }
 
   /** The current step of a run; empty if no worker responds within a few seconds. */
-  public Optional<RunStatus> status(RunKey run) throws UnreachableException {
+  public Optional<RunStatus> queryCurrentStep(RunKey run) throws UnreachableException {
     try {
       return Optional.ofNullable(stub(run).query("status", RunStatus.class));
     } catch (WorkflowException e) {
@@ -546,7 +546,7 @@ public final class TemporalRunClient implements AutoCloseable {
           row,
           latest.originalRunId(),
           RunInputReader.withoutGrant(latest),
-          latest.isOpen() && row.flags().isEmpty() ? status(run) : Optional.empty(),
+          latest.isOpen() && row.flags().isEmpty() ? queryCurrentStep(run) : Optional.empty(),
           new PendingActivityReader(temporal, namespace).read(latest),
           latest.isOpen() ? Optional.empty() : histories.awaitOutcome(run, RPC_TIMEOUT));
     } catch (StatusRuntimeException e) {
@@ -565,7 +565,7 @@ public final class TemporalRunClient implements AutoCloseable {
   }
 
   /** The open child runs of a run, in the order in which they started. */
-  public List<RunKey> children(RunKey run) throws UnreachableException {
+  public List<RunKey> listOpenChildren(RunKey run) throws UnreachableException {
     return latest(run.workflowId(), run.runId()).stream()
         .flatMap(found -> found.description().getPendingChildrenList().stream())
         .sorted(Comparator.comparingLong(child -> child.getInitiatedId()))

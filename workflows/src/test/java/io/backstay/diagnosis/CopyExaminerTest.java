@@ -209,8 +209,8 @@ class CopyExaminerTest {
         NOW);
   }
 
-  private VolumeDiagnosis diagnosis() {
-    return new VolumeDiagnosis(
+  private VolumeDiagnoser diagnosis() {
+    return new VolumeDiagnoser(
         evidence(),
         new RemedyContext(
             "/restores", server -> List.of(new RemedyStep.StartServers(List.of(server)))));
@@ -218,8 +218,8 @@ class CopyExaminerTest {
 
   /** Each problem with the suggested command. */
   private Map<String, String> found() {
-    VolumeDiagnosis diagnosis = diagnosis();
-    CopyConditions conditions = diagnosis.conditions();
+    VolumeDiagnoser diagnosis = diagnosis();
+    CopyConditions conditions = diagnosis.copyConditions();
     Map<String, String> found = new TreeMap<>();
     conditions
         .copies()
@@ -242,7 +242,7 @@ class CopyExaminerTest {
     Optional<ReportedProblem.Kind> opening = Optional.of(ReportedProblem.Kind.OPENING);
     say("s0", Optional.empty(), opening, Optional.empty(), Optional.empty());
     assertThat(found()).containsOnlyKeys("LOG s0 UNREACHABLE");
-    assertThat(diagnosis().reportedProblems())
+    assertThat(diagnosis().serverReportedProblems())
         .extracting(Problem::kind)
         .containsExactly(Problem.Kind.STORAGE_NOT_SERVING);
   }
@@ -282,7 +282,7 @@ class CopyExaminerTest {
   }
 
   private String lostWithTheProxy() {
-    return diagnosis().fallbackIfLost(Set.of("p0"), "p0").orElseThrow().remedy().loses();
+    return diagnosis().remedyIfServersLost(Set.of("p0"), "p0").orElseThrow().remedy().loses();
   }
 
   /** Rule P2: it is unknown which data the server has, so none is given up. */
@@ -431,7 +431,7 @@ class CopyExaminerTest {
     replies.remove("a1");
     catalog = CopyCondition.UNREACHABLE;
     Problem.ServerLossRemedy gone =
-        diagnosis().fallbackIfLost(Set.of("c0", "a0", "a1"), "a0").orElseThrow();
+        diagnosis().remedyIfServersLost(Set.of("c0", "a0", "a1"), "a0").orElseThrow();
     assertThat(gone.remedy().kind()).isNotEqualTo(RemedyKind.RECOVER_CATALOG);
     assertThat(gone.remedy().loses()).contains("all earlier points");
   }
@@ -439,7 +439,8 @@ class CopyExaminerTest {
   @Test
   void theOtherArchiveTakesOverIfThePrimaryNeverReturns() {
     replies.remove("a0");
-    Problem.ServerLossRemedy gone = diagnosis().fallbackIfLost(Set.of("a0"), "a0").orElseThrow();
+    Problem.ServerLossRemedy gone =
+        diagnosis().remedyIfServersLost(Set.of("a0"), "a0").orElseThrow();
     assertThat(gone.remedy().command()).isEqualTo("backstay replica promote vol0 a1");
     assertThat(gone.remedy().loses()).isEmpty();
   }

@@ -35,7 +35,7 @@ class ScheduledRetentionTest {
   private static final Optional<RetentionPolicy> POLICY =
       Optional.of(new RetentionPolicy(0, Duration.ofDays(2), 0, 14, 0, 0, 0, ZoneId.of("UTC")));
   private static final ScheduleRecord AUTOMATIC =
-      RetentionScheduleResolver.newAutomatic("a0", List.of(), NOW);
+      RetentionScheduleResolver.newAutomaticSchedule("a0", List.of(), NOW);
   private static final RetentionInfo UNSCHEDULED =
       new RetentionInfo(POLICY, Optional.empty(), Optional.empty());
   private static final RetentionInfo DUE = dueFrom(NOW.minusSeconds(1));
@@ -122,18 +122,19 @@ class ScheduledRetentionTest {
   @Test
   void theAutomaticScheduleAvoidsNamesThatAreTakenAndServesOneArchive() {
     ScheduleRecord next =
-        RetentionScheduleResolver.newAutomatic("a0", List.of(paused("retain-a0", "db")), NOW);
+        RetentionScheduleResolver.newAutomaticSchedule(
+            "a0", List.of(paused("retain-a0", "db")), NOW);
     assertThat(next.name()).isEqualTo("retain-a0-2");
     RetentionScheduleResolver schedules = new RetentionScheduleResolver(List.of(next));
-    assertThat(schedules.forNewPolicy(record("vol0"), "a0")).contains(next);
-    assertThat(schedules.forNewPolicy(record("vol0"), "a1")).isEmpty();
+    assertThat(schedules.findScheduleForNewPolicy(record("vol0"), "a0")).contains(next);
+    assertThat(schedules.findScheduleForNewPolicy(record("vol0"), "a1")).isEmpty();
   }
 
   private static List<Problem> findings(RetentionInfo retention, OverdueChecker overdueChecker) {
     var replies = Map.of("a0", new Reply.Volumes(List.of(info("vol0", retention))));
     VolumeEvidence evidence =
         new VolumeEvidence("c0", CopyCondition.HEALTHY, record("vol0"), replies, Map.of(), NOW);
-    return new VolumeDiagnosis(evidence, RemedyContext.UNKNOWN)
+    return new VolumeDiagnoser(evidence, RemedyContext.UNKNOWN)
         .problems(overdueChecker, PlacementPolicy.NONE).stream()
             .filter(problem -> problem.kind() == Problem.Kind.RETENTION_UNSCHEDULED)
             .toList();
@@ -150,7 +151,7 @@ class ScheduledRetentionTest {
         .isEqualTo(
             "backstay retention set vol0 --archive a0 --keep-within 2d --keep-daily 14 --time-zone UTC");
     assertThat(problem.remedy().manualTask()).isPresent();
-    assertThat(problem.isCopyProblem()).as("'recover run' leaves it alone").isFalse();
+    assertThat(problem.isFixedByVolumeRecovery()).as("'recover run' leaves it alone").isFalse();
   }
 
   @Test
@@ -199,7 +200,7 @@ class ScheduledRetentionTest {
                   : List.of()));
     VolumeEvidence evidence =
         new VolumeEvidence("c0", CopyCondition.HEALTHY, record, replies, Map.of(), NOW);
-    return new VolumeDiagnosis(evidence, RemedyContext.UNKNOWN)
+    return new VolumeDiagnoser(evidence, RemedyContext.UNKNOWN)
         .problems(overdueChecker, PlacementPolicy.NONE).stream().map(Problem::id).toList();
   }
 

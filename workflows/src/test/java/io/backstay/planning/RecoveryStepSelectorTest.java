@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.diagnosis.CopyCondition;
 import io.backstay.diagnosis.RemedyContext;
-import io.backstay.diagnosis.VolumeDiagnosis;
+import io.backstay.diagnosis.VolumeDiagnoser;
 import io.backstay.diagnosis.VolumeEvidence;
 import io.backstay.fake.RecordFixtures;
 import io.backstay.model.Point;
@@ -58,7 +58,7 @@ class RecoveryStepSelectorTest {
             Map.of(),
             NOW);
     return new RecoveryStepSelector(
-            new Plan.Head(true), new VolumeDiagnosis(evidence, RemedyContext.UNKNOWN), false)
+            new Plan.Head(true), new VolumeDiagnoser(evidence, RemedyContext.UNKNOWN), false)
         .plan();
   }
 

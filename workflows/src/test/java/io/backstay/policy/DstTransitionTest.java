@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 
 class DstTransitionTest {
   private static java.util.List<DstTransition> within2027(String time, String zone) {
-    return DstTransition.of(
+    return DstTransition.findAffectingTimeOfDay(
         LocalTime.parse(time),
         ZoneId.of(zone),
         Instant.parse("2027-01-01T00:00:00Z"),

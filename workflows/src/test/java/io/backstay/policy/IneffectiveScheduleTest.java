@@ -37,7 +37,7 @@ class IneffectiveScheduleTest {
             new ScheduleRecord.Recurrence.Every(Duration.ofHours(1)),
             false,
             Instant.EPOCH),
-        servers.catalog());
+        servers.fetchCatalog());
   }
 
   @Test

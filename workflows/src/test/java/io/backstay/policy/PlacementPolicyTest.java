@@ -77,7 +77,9 @@ class PlacementPolicyTest {
       PlacementPolicy group, int copies, String spread, String... named) throws BackstayException {
     List<ServerRecord> servers =
         Stream.of(named).map(name -> archives(name + " n0 - r1").getFirst()).toList();
-    return group.choose("vol0", STORAGE, servers, copies, Optional.ofNullable(spread)).stream()
+    return group
+        .chooseArchives("vol0", STORAGE, servers, copies, Optional.ofNullable(spread))
+        .stream()
         .map(ServerRecord::name)
         .toList();
   }

@@ -50,7 +50,7 @@ class RunQueueTest {
 
     assertThat(first).flatMap(RunQueue.RunGroup::volumes).containsExactly("a", "b", "x", "y");
     assertThat(start(runQueue)).isEmpty();
-    runQueue.ended(first.getLast());
+    runQueue.onRunGroupEnded(first.getLast());
     assertThat(start(runQueue)).containsExactly("z");
   }
 
@@ -72,7 +72,7 @@ class RunQueueTest {
     RunQueue runQueue = queued(2);
     runQueue.updateOpenRuns(Map.of("id/a", WORKING, "id/of-another-schedule", WORKING));
 
-    assertThat(runQueue.dropBusy()).containsExactly("a");
+    assertThat(runQueue.dropVolumesWithOpenRun()).containsExactly("a");
     assertThat(start(runQueue)).containsExactly("b");
   }
 
@@ -80,7 +80,7 @@ class RunQueueTest {
   void anOutdatedListOfOpenRunsBlocksNothing() {
     addAt("s0", "a", "b");
     RunQueue runQueue = queued(1);
-    runQueue.ended(runQueue.dequeueReady().getFirst());
+    runQueue.onRunGroupEnded(runQueue.dequeueReady().getFirst());
     runQueue.updateOpenRuns(Map.of("id/a", WORKING));
 
     assertThat(start(runQueue)).containsExactly("b");
@@ -97,7 +97,7 @@ class RunQueueTest {
 
     RunQueue later = queued(2);
     later.updateOpenRuns(Map.of("id/d", WORKING));
-    assertThat(later.dropBusy()).containsExactly("a", "d", "e");
+    assertThat(later.dropVolumesWithOpenRun()).containsExactly("a", "d", "e");
   }
 
   @Test

@@ -135,7 +135,7 @@ class VmVolumeReconcilerTest {
   void aDiskThatStayedOnALostHostDoesNotHoldUpTheVm() {
     volumes.put("web-definition", record("definition").withStorage("s1"));
 
-    assertThat(new VmVolumeReconciler(view(), Map.of()).detachedVolumes())
+    assertThat(new VmVolumeReconciler(view(), Map.of()).volumesNeedingNoBackup())
         .containsExactly("web-vda");
   }
 
@@ -156,10 +156,15 @@ class VmVolumeReconcilerTest {
             Optional.empty());
     VolumeRecord record = record("vda");
 
-    assertThat(SetVolumePlan.newPrimary(view(), record, "s1", Map.of("a1", info))).contains("a1");
-    assertThat(SetVolumePlan.newPrimary(view(), record, "s1", Map.of("a1", info, "s0", info)))
+    assertThat(SetVolumePlan.primaryAfterHostLoss(view(), record, "s1", Map.of("a1", info)))
+        .contains("a1");
+    assertThat(
+            SetVolumePlan.primaryAfterHostLoss(
+                view(), record, "s1", Map.of("a1", info, "s0", info)))
         .isEmpty();
-    assertThat(SetVolumePlan.newPrimary(view(), record, "s1", Map.of("a1", info, "a0", info)))
+    assertThat(
+            SetVolumePlan.primaryAfterHostLoss(
+                view(), record, "s1", Map.of("a1", info, "a0", info)))
         .isEmpty();
   }
 }

@@ -20,7 +20,8 @@ class AutomaticRetentionIT {
   }
 
   private static String done() throws Exception {
-    ScheduleRecord daily = RetentionScheduleResolver.newAutomatic("a0", List.of(), Instant.EPOCH);
+    ScheduleRecord daily =
+        RetentionScheduleResolver.newAutomaticSchedule("a0", List.of(), Instant.EPOCH);
     var input = new ForEachVolumeWorkflow.Input(daily.volumes(), daily.run(), daily.with());
     RunOutcome outcome = GROUP.await(GROUP.runs.start(input));
     assertThat(outcome).isInstanceOf(RunOutcome.Completed.class);

@@ -32,7 +32,7 @@ class BackstayWorkerIT {
       TemporalClientConfig.unauthenticated("127.0.0.1:" + port);
   private final TestServer.PortBoundTestServer temporal = TestServer.createPortBoundServer(port);
   private final TemporalRunClient runs =
-      TemporalRunClient.connect(access, "demo", "g0", Env.system());
+      TemporalRunClient.create(access, "demo", "g0", Env.system());
 
   private static int freePort() {
     try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
@@ -74,7 +74,7 @@ class BackstayWorkerIT {
       assertThat(runs.await(started, Duration.ofSeconds(60)))
           .containsInstanceOf(RunOutcome.Completed.class);
       assertThat(worker.hasSearchAttributes()).isFalse();
-      assertThat(worker.error()).isEmpty();
+      assertThat(worker.notPollingReason()).isEmpty();
     }
     assertThat(runs.list(Optional.of("vol0"), TemporalRunClient.ListFilter.ALL, 5))
         .extracting(RunListEntry::state)
@@ -89,13 +89,13 @@ class BackstayWorkerIT {
     try (BackstayWorker worker = start()) {
       started = runs.start(INPUT);
       while (servers.operations("s0").isEmpty()) Thread.onSpinWait();
-      assertThat(worker.error()).isEmpty();
+      assertThat(worker.notPollingReason()).isEmpty();
     }
     servers.resumeOperations();
     try (BackstayWorker next = start()) {
       assertThat(runs.await(started, Duration.ofSeconds(60)))
           .containsInstanceOf(RunOutcome.Completed.class);
-      assertThat(next.error()).isEmpty();
+      assertThat(next.notPollingReason()).isEmpty();
     }
     assertThat(servers.operations("s0")).hasSize(1);
     assertThat(servers.journal()).doesNotContain("s0 CancelOperation");

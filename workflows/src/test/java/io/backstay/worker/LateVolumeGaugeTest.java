@@ -88,7 +88,7 @@ class LateVolumeGaugeTest {
     }
 
     @Override
-    public CatalogView catalog() {
+    public CatalogView fetchCatalog() {
       return RecordFixtures.catalogView(
           new CatalogVersion(new GroupHistory("0000000a", List.of()), 1),
           "g",
@@ -160,7 +160,8 @@ class LateVolumeGaugeTest {
   }
 
   private List<String> notified() throws Exception {
-    OverdueChecker overdueChecker = new CatalogScheduleStore(new FakeServerRpc()).overdueChecker();
+    OverdueChecker overdueChecker =
+        new CatalogScheduleStore(new FakeServerRpc()).loadOverdueChecker();
     ServerRpc answers = new FakeServerRpc();
     return overdueChecker
         .findOverdue(

@@ -72,7 +72,7 @@ class NewCopyRunsIT {
   private void optIn(String volumes, Duration delay) throws Exception {
     var often = new ScheduleRecord.Recurrence.Every(HOUR);
     new CatalogScheduleStore(group.servers)
-        .write(
+        .writeIfVersionMatches(
             new ScheduleRecord("p", 0, volumes, "HashBackup", Map.of(), often, false, clock.now())
                 .withRepairAfter(Optional.of(delay)));
   }

@@ -31,7 +31,7 @@ final class RealTemporalGroup implements AutoCloseable {
 
   RealTemporalGroup(TemporalClientConfig access, String namespace, String id) {
     settings = WorkerSettings.of(access, namespace, id);
-    runs = TemporalRunClient.connect(access, namespace, id, Env.system());
+    runs = TemporalRunClient.create(access, namespace, id, Env.system());
     servers.protect("vol0", 2);
   }
 
@@ -44,7 +44,7 @@ final class RealTemporalGroup implements AutoCloseable {
   static RealTemporalGroup start(TemporalClientConfig access, String namespace) {
     RealTemporalGroup group = new RealTemporalGroup(access, namespace, namespace);
     group.startWorker();
-    group.until(() -> group.worker().error().isEmpty());
+    group.until(() -> group.worker().notPollingReason().isEmpty());
     return group;
   }
 

@@ -109,7 +109,7 @@ class RealTemporalIT {
   @Test
   void nothingStartsOnATemporalServerThatTheGroupHasLeft() throws Exception {
     try (RealTemporalGroup group = RealTemporalGroup.start(temporal, "leaving")) {
-      group.runs.leaveNamespace(group.servers);
+      group.runs.decommissionNamespace(group.servers);
       assertThatThrownBy(() -> group.runs.start(INPUT))
           .isInstanceOf(BackstayException.class)
           .hasMessageContaining("has moved to another Temporal server");
@@ -253,7 +253,8 @@ class RealTemporalIT {
     try (RealTemporalGroup owner = RealTemporalGroup.start(temporal, "owned");
         RealTemporalGroup other = new RealTemporalGroup(temporal, "owned", "g2")) {
       other.startWorker();
-      other.until(() -> other.worker().error().orElse("").contains("belongs to another"));
+      other.until(
+          () -> other.worker().notPollingReason().orElse("").contains("belongs to another"));
       assertThatThrownBy(() -> other.runs.start(INPUT))
           .isInstanceOfSatisfying(
               BackstayException.class,
@@ -329,8 +330,12 @@ class RealTemporalIT {
       group.servers.pauseOperations();
       var all = new NewCopiesWorkflow.Input(null, null);
       RunKey first = group.runs.start(all).run();
-      group.until(
-          () -> group.worker().newCopies().filter(info -> !info.inFlight().isEmpty()).isPresent());
+      group.until(() ->
+          group
+              .worker()
+              .replicaRepairProgress()
+              .filter(info -> !info.inFlight().isEmpty())
+              .isPresent());
 
       group.servers.stop("a2");
       group.time.advance(NewCopyScheduler.STALLED_AFTER);
@@ -354,9 +359,9 @@ class RealTemporalIT {
       mine.kill();
       try (RealTemporalGroup group = new RealTemporalGroup(mine, "early")) {
         group.startWorker();
-        group.until(() -> group.worker().error().orElse("").contains("UNAVAILABLE"));
+        group.until(() -> group.worker().notPollingReason().orElse("").contains("UNAVAILABLE"));
         mine.start();
-        group.until(() -> group.worker().error().isEmpty());
+        group.until(() -> group.worker().notPollingReason().isEmpty());
         assertThat(group.await(group.runs.start(INPUT).run()))
             .isInstanceOf(RunOutcome.Completed.class);
       }
@@ -368,7 +373,7 @@ class RealTemporalIT {
   @Tag("kill")
   void aSlowTemporalServerIsWaitedFor() throws Exception {
     try (TemporalRunClient late =
-            TemporalRunClient.connect(temporal.access(), "shared", "shared", Env.system());
+            TemporalRunClient.create(temporal.access(), "shared", "shared", Env.system());
         ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
       temporal.signal("STOP");
       Future<StartResult> started;

@@ -57,7 +57,7 @@ class RecoverDqliteRunsIT {
     assertThat(approvalRequest.finding()).contains("2 of 3 nodes", "127.0.0.1:19002", "index 1024");
     assertThat(approvalRequest.loses()).startsWith("nothing: the old directories are kept");
     assertThat(nodes.ends()).isEqualTo(AS_BEFORE);
-    assertThat(recoveries.listOpen()).hasSize(1);
+    assertThat(recoveries.listOpenRecoveries()).hasSize(1);
     approve();
     RecoverDqliteWorkflow.Result result =
         group.expectResult(run, RecoverDqliteWorkflow.Result.class);

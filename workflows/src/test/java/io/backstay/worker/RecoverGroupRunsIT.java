@@ -56,7 +56,7 @@ class RecoverGroupRunsIT {
             Problem.Kind.LOG_OVERFLOW,
             subject,
             "the log was discarded",
-            Remedy.lossless(RemedyKind.HASH_BACKUP).withLoss("some points")));
+            Remedy.lossless(RemedyKind.HASH_BACKUP).withDataLossWarning("some points")));
   }
 
   private static Problem down(String server) {
@@ -141,7 +141,7 @@ class RecoverGroupRunsIT {
     var late =
         new Problem(
             Problem.Kind.LOG_LATE,
-            Problem.Subject.volumeAt("log0", "s0"),
+            Problem.Subject.volumeOnServer("log0", "s0"),
             "refused",
             Remedy.lossless(RemedyKind.RESEND, new RemedyStep.Kick("log0")));
     group.diagnoser = () -> group.servers.journal().contains("s0 Kick") ? List.of() : List.of(late);
@@ -154,7 +154,7 @@ class RecoverGroupRunsIT {
     problems.add(
         new Problem(
             Problem.Kind.LOG_LATE,
-            Problem.Subject.volumeAt("log9", "s0"),
+            Problem.Subject.volumeOnServer("log9", "s0"),
             "refused",
             Remedy.lossless(RemedyKind.RESEND, new RemedyStep.Kick("log9"))));
 
@@ -189,7 +189,7 @@ class RecoverGroupRunsIT {
       problems.add(
           new Problem(
               Problem.Kind.LOG_LATE,
-              Problem.Subject.volumeAt("log" + i, "s0"),
+              Problem.Subject.volumeOnServer("log" + i, "s0"),
               "x".repeat(300),
               Remedy.lossless(RemedyKind.RESEND, new RemedyStep.Kick("log" + i))));
 

@@ -69,8 +69,8 @@ class ScheduleReconcilerIT {
     try (TemporalProcess temporal = TemporalProcess.start(binary, directory)) {
       try (RealTemporalGroup group = RealTemporalGroup.start(temporal, GROUP)) {
         CatalogScheduleStore catalog = new CatalogScheduleStore(group.servers);
-        catalog.write(record("offsite", new Recurrence.Every(Duration.ofHours(1))));
-        catalog.write(
+        catalog.writeIfVersionMatches(record("offsite", new Recurrence.Every(Duration.ofHours(1))));
+        catalog.writeIfVersionMatches(
             record(
                 "nightly", new Recurrence.Daily(LocalTime.of(2, 30), ZoneId.of("Europe/Berlin"))));
         ScheduleReconciler schedules = group.runs.scheduleReconciler(group.servers);
@@ -91,11 +91,11 @@ class ScheduleReconcilerIT {
         temporal.start();
         group.worker().close();
         group.startWorker();
-        group.until(() -> group.worker().error().isEmpty());
+        group.until(() -> group.worker().notPollingReason().isEmpty());
         group.until(() -> found(group).size() == 2);
         assertThat(found(group).get("offsite").paused()).isTrue();
 
-        catalog.write(catalog.get("offsite").paused(false, Instant.EPOCH));
+        catalog.writeIfVersionMatches(catalog.get("offsite").withPaused(false, Instant.EPOCH));
         catalog.remove("nightly");
         schedules.reconcile();
         assertThat(found(group)).containsOnlyKeys("offsite");
@@ -129,10 +129,11 @@ class ScheduleReconcilerIT {
       ZoneId berlin = ZoneId.of("Europe/Berlin");
       DailyWindow night = new DailyWindow(LocalTime.of(22, 0), LocalTime.of(6, 30), berlin);
       CatalogScheduleStore catalog = new CatalogScheduleStore(group.servers);
-      catalog.write(record("offsite", new Recurrence.Every(Duration.ofHours(1))));
-      catalog.write(
+      catalog.writeIfVersionMatches(record("offsite", new Recurrence.Every(Duration.ofHours(1))));
+      catalog.writeIfVersionMatches(
           record("window", new Recurrence.Every(Duration.ofHours(1), Optional.of(night))));
-      catalog.write(record("nightly", new Recurrence.Daily(LocalTime.of(2, 30), berlin)));
+      catalog.writeIfVersionMatches(
+          record("nightly", new Recurrence.Daily(LocalTime.of(2, 30), berlin)));
       ScheduleReconciler schedules = group.runs.scheduleReconciler(group.servers);
       schedules.reconcile();
       Map<String, DescribeScheduleResponse> made = described(group);
@@ -205,7 +206,7 @@ class ScheduleReconcilerIT {
     try (TemporalProcess temporal = TemporalProcess.start(binary, directory);
         RealTemporalGroup group = RealTemporalGroup.start(temporal, GROUP)) {
       new CatalogScheduleStore(group.servers)
-          .write(
+          .writeIfVersionMatches(
               record(
                   "nightly",
                   new Recurrence.Daily(LocalTime.of(2, 30), ZoneId.of("Europe/Berlin"))));

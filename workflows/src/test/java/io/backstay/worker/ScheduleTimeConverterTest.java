@@ -52,13 +52,13 @@ class ScheduleTimeConverterTest {
 
   @Test
   void aPausedScheduleMissesNothing() {
-    ScheduleRecord paused = HOURLY.paused(true, at("10:00:00"));
+    ScheduleRecord paused = HOURLY.withPaused(true, at("10:00:00"));
     assertThat(missedFrom(paused, Optional.empty(), at("12:40:00"))).isEmpty();
   }
 
   @Test
   void roundsBeforeAScheduleWasAddedOrResumedAreNotMissed() {
-    ScheduleRecord resumed = HOURLY.paused(false, at("12:10:00"));
+    ScheduleRecord resumed = HOURLY.withPaused(false, at("12:10:00"));
     Optional<Instant> began = Optional.of(at("03:00:05"));
     assertThat(missedFrom(resumed, began, at("12:10:01"))).isEmpty();
     assertThat(missedFrom(resumed, began, at("12:40:00"))).contains(at("12:10:00"));

@@ -63,7 +63,8 @@ class ScheduledRunsIT {
 
   private void schedule(String name, Recurrence recurrence, Instant since) throws Exception {
     new CatalogScheduleStore(group.servers)
-        .write(new ScheduleRecord(name, 0, "none*", "Retain", Map.of(), recurrence, false, since));
+        .writeIfVersionMatches(
+            new ScheduleRecord(name, 0, "none*", "Retain", Map.of(), recurrence, false, since));
     group.runs.scheduleReconciler(group.servers).reconcile();
   }
 
@@ -165,10 +166,10 @@ class ScheduledRunsIT {
             .build());
     group.servers.stop("s1");
     group.startWorker();
-    group.until(() -> group.worker().error().isEmpty());
+    group.until(() -> group.worker().notPollingReason().isEmpty());
     Recurrence often = new Recurrence.Every(Duration.ofSeconds(2));
     new CatalogScheduleStore(group.servers)
-        .write(
+        .writeIfVersionMatches(
             new ScheduleRecord(
                 "often", 0, "*", "FullBackup", Map.of(), often, false, Instant.EPOCH));
     group.runs.scheduleReconciler(group.servers).reconcile();
@@ -183,7 +184,7 @@ class ScheduledRunsIT {
   @Tag("kill")
   void oneMissedRunIsCaughtUpAfterAnOutage() throws Exception {
     group.startWorker();
-    group.until(() -> group.worker().error().isEmpty());
+    group.until(() -> group.worker().notPollingReason().isEmpty());
     schedule("often", new Recurrence.Every(Duration.ofSeconds(3)));
     group.until(this::isBetweenRuns);
     Instant due = notified("often").getNextActionTimes().getFirst();

@@ -74,7 +74,7 @@ class SetVolumeRunsTest {
     assertThat(atTheStorage())
         .isEqualTo(
             before.withLogSettings(
-                before.log().orElseThrow().withOptions(LogFullPolicy.OVERFLOW, 60),
+                before.log().orElseThrow().withPolicyAndCutInterval(LogFullPolicy.OVERFLOW, 60),
                 new ShippingSettings(
                     List.of("p0"),
                     LogReleasePolicy.ARCHIVE,

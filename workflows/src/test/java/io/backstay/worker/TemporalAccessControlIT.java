@@ -46,8 +46,8 @@ class TemporalAccessControlIT {
   }
 
   private static void ask(TemporalClientConfig access) throws UnreachableException {
-    try (TemporalRunClient runs = TemporalRunClient.connect(access, "default", "", Env.system())) {
-      runs.requireServing();
+    try (TemporalRunClient runs = TemporalRunClient.create(access, "default", "", Env.system())) {
+      runs.requireTemporalUp();
     }
   }
 
@@ -57,8 +57,8 @@ class TemporalAccessControlIT {
     temporal.admit("w0", Role.WORKER);
     assertThatCode(() -> ask(temporal.access("operator"))).doesNotThrowAnyException();
     try (TemporalRunClient runs =
-        TemporalRunClient.connect(temporal.access("w0"), "default", "", Env.system())) {
-      runs.requireServing();
+        TemporalRunClient.create(temporal.access("w0"), "default", "", Env.system())) {
+      runs.requireTemporalUp();
       temporal.setMembers("0".repeat(64));
       while (answers(runs)) Env.system().sleep(Duration.ofMillis(100));
     }
@@ -68,7 +68,7 @@ class TemporalAccessControlIT {
 
   private static boolean answers(TemporalRunClient runs) {
     try {
-      runs.requireServing();
+      runs.requireTemporalUp();
       return true;
     } catch (UnreachableException e) {
       return false;

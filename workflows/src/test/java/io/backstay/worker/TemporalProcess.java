@@ -86,9 +86,9 @@ final class TemporalProcess implements AutoCloseable {
             .redirectErrorStream(true)
             .start();
     try (TemporalRunClient runs =
-        TemporalRunClient.connect(
+        TemporalRunClient.create(
             TemporalClientConfig.unauthenticated("127.0.0.1:" + port), "old", "", Env.system())) {
-      awaitAnswer(() -> runs.requireServing());
+      awaitAnswer(() -> runs.requireTemporalUp());
     } finally {
       server.destroyForcibly().waitFor();
     }
@@ -184,11 +184,10 @@ final class TemporalProcess implements AutoCloseable {
   }
 
   private void awaitAnswer() throws Exception {
-    try (TemporalRunClient runs =
-        TemporalRunClient.connect(access(), "default", "", Env.system())) {
+    try (TemporalRunClient runs = TemporalRunClient.create(access(), "default", "", Env.system())) {
       awaitAnswer(() -> {
         if (!process.isAlive()) throw new AssertionError("it ended: " + Files.readString(log()));
-        runs.requireServing();
+        runs.requireTemporalUp();
       });
     }
   }

@@ -177,7 +177,7 @@ class TemporalRunClientIT {
       port = socket.getLocalPort();
     }
     try (TemporalRunClient unreachable =
-        TemporalRunClient.connect(
+        TemporalRunClient.create(
             TemporalClientConfig.unauthenticated("127.0.0.1:" + port), "g", "g", Env.system())) {
       assertThatThrownBy(() -> unreachable.describe("full-backup/vol0"))
           .isInstanceOf(UnreachableException.class)

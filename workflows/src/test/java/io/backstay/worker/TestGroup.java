@@ -296,7 +296,7 @@ final class TestGroup implements AutoCloseable {
 
   RunStatus status(StartResult started) {
     try {
-      return runs.status(started.run()).orElseThrow();
+      return runs.queryCurrentStep(started.run()).orElseThrow();
     } catch (UnreachableException e) {
       throw new AssertionError(e);
     }

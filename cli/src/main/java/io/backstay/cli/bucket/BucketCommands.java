@@ -40,7 +40,7 @@ public final class BucketCommands {
 
   private BucketCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new BucketCommands())
         .addSubcommand(new Add().withShell(shell))
         .addSubcommand(new Status().withShell(shell))
@@ -63,7 +63,8 @@ public final class BucketCommands {
      */
     int awaitKitUpload(Map<String, String> missed, String next)
         throws BackstayException, IOException, InterruptedException {
-      PartialResult<List<BucketStatus>> checked = shell.client().buckets().check(name, false);
+      PartialResult<List<BucketStatus>> checked =
+          shell.client().buckets().runDailyCheck(name, false);
       BucketStatus bucket = checked.value().getFirst();
       print(
           bucket,
@@ -176,7 +177,8 @@ public final class BucketCommands {
 
     @Override
     public Integer call() throws Exception {
-      PartialResult<List<BucketStatus>> checked = shell.client().buckets().check(name, acknowledge);
+      PartialResult<List<BucketStatus>> checked =
+          shell.client().buckets().runDailyCheck(name, acknowledge);
       List<Problem> problems = shell.client().buckets().problems(name);
       BucketStatus bucket = checked.value().getFirst();
       print(
@@ -202,7 +204,7 @@ public final class BucketCommands {
     @Override
     public Integer call() throws Exception {
       return awaitKitUpload(
-          shell.localGroup().bucketAdmin().resume(name),
+          shell.localGroup().bucketAdmin().resumeWrites(name),
           "schedules upload again by themselves; to upload now: backstay replicate VOLUME --to "
               + name);
     }

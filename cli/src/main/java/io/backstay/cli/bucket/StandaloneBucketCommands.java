@@ -130,7 +130,7 @@ final class StandaloneBucketCommands {
     @Override
     public Integer call() throws Exception {
       try (StandaloneBucket bucket = open()) {
-        PointIndex.Listing listing = bucket.points(volume);
+        PointIndex.Listing listing = bucket.listPoints(volume);
         List<PointRow> rows = rows(listing);
         shell.output().printList(rows, () -> table(rows));
         warn(listing);
@@ -208,13 +208,15 @@ final class StandaloneBucketCommands {
       long startedAt = shell.env().nanoTime();
       try (StandaloneBucket bucket = open();
           FileProgressPrinter progress = new FileProgressPrinter(shell)) {
-        PointIndex.Listing listing = bucket.points(Optional.of(volume));
+        PointIndex.Listing listing = bucket.listPoints(Optional.of(volume));
         warn(listing);
         PointUploads uploads = choose(listing, which);
         if (which.isNewest())
-          bucket.unrecordedUploadAfter(uploads.first(), listing).ifPresent(this::warnOfLaterUpload);
+          bucket
+              .findUnrecordedUploadAfter(uploads.first(), listing)
+              .ifPresent(this::warnOfLaterUpload);
         PointRow row = PointRow.of(uploads.first());
-        uploads.downloadAny(upload -> {
+        uploads.downloadFirstUndamaged(upload -> {
           shell.printProgress(
               upload.object().equals(uploads.first().object())
                   ? "restoring gid %d of %s (%s), a download of %s"
@@ -227,7 +229,8 @@ final class StandaloneBucketCommands {
                       .formatted(
                           UnitFormat.time(upload.received()),
                           UnitFormat.bytes(upload.downloadBytes())));
-          bucket.restore(upload, file, progressTransfer(progress, upload.downloadBytes()), rate);
+          bucket.restorePointToFile(
+              upload, file, progressTransfer(progress, upload.downloadBytes()), rate);
         });
         print(
             new RestoreResult(
@@ -277,7 +280,7 @@ final class StandaloneBucketCommands {
         StoredPoint newest = points.getLast();
         if (listing.unusable().stream()
             .allMatch(unusable -> unusable.received().isBefore(newest.received())))
-          return PointUploads.of(
+          return PointUploads.collectForSamePoint(
               points.stream()
                   .filter(point -> point.record().matches(newest.point()))
                   .findFirst()
@@ -312,7 +315,7 @@ final class StandaloneBucketCommands {
               .sorted(Comparator.comparing(StoredPoint::received))
               .toList();
       if (found.stream().map(point -> point.point().time()).distinct().count() == 1)
-        return PointUploads.of(found.getFirst(), found);
+        return PointUploads.collectForSamePoint(found.getFirst(), found);
       throw ErrorCode.BAD_INPUT
           .exception("several different points have gid " + gid)
           .next("choose one with --series or --before; " + next);
@@ -364,11 +367,11 @@ final class StandaloneBucketCommands {
         throw new IllegalArgumentException(
             "--series %s: a series has 16 hexadecimal digits".formatted(series));
       try (StandaloneBucket bucket = open()) {
-        List<PointRow> all = rows(bucket.points(Optional.of(volume)));
+        List<PointRow> all = rows(bucket.listPoints(Optional.of(volume)));
         long count = all.stream().filter(row -> row.series.equals(series)).count();
         if (!yes.isSet())
           new ConfirmationPrompt(shell)
-              .confirm(
+              .confirmDestruction(
                   volume,
                   "%d of the %d points of %s in the bucket".formatted(count, all.size(), volume));
         if (!bucket.deleteSeries(volume, series))

@@ -51,7 +51,7 @@ public final class CatalogCommands {
 
   private CatalogCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new CatalogCommands())
         .addSubcommand(new Status().withShell(shell))
         .addSubcommand(new Add().withShell(shell))
@@ -154,7 +154,7 @@ public final class CatalogCommands {
             .exception("%s exists".formatted(file))
             .attempted("export the catalog")
             .next("choose a new file name");
-      Reply.CatalogRecords records = shell.client().catalog().records();
+      Reply.CatalogRecords records = shell.client().catalog().fetchSignedRecords();
       Files.write(
           file,
           new CatalogCopy(shell.env().now(), records).encode(),
@@ -281,7 +281,7 @@ public final class CatalogCommands {
       shell.output().printMessage(CatalogFormatter.formatPlan(plan));
       if (!yes.isSet()) {
         new ConfirmationPrompt(shell)
-            .confirm("catalog", "any changes to the catalog that this state lacks");
+            .confirmDestruction("catalog", "any changes to the catalog that this state lacks");
         // A leader may have been elected, or may have committed changes, while the question was
         // open.
         plan = recovery.plan(options);

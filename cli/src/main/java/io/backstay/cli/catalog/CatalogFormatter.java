@@ -16,7 +16,7 @@ public final class CatalogFormatter {
   /** The summary in 'status'. */
   public static String summaryLine(CatalogStatus status) {
     long answering =
-        status.nodes().stream().filter(node -> status.isReachable(node.name())).count();
+        status.nodes().stream().filter(node -> status.isNodeReachable(node.name())).count();
     return "catalog: %s, %d of %d nodes answer; active host %s"
         .formatted(
             status.leader().map(leader -> "leader " + leader).orElse("NO LEADER"),
@@ -48,7 +48,7 @@ public final class CatalogFormatter {
     if (status.isChanging())
       problems.append("%n! a change of the members is in progress".formatted());
     String advice =
-        status.isReplicated()
+        status.hasMultipleVoters()
             ? ""
             : "%n%nThe catalog has one voter. To survive the loss of its host: backstay catalog add HOST HOST"
                 .formatted();

@@ -102,7 +102,7 @@ public final class CommandInvocation {
             && group.localCatalogNode().isPresent()
             && new CatalogLossHandler(shell.layout(), group).usesRaft()
             && local.controller().isRunning(group))
-          local.client(group).servers().auditOnCatalogNodes(entry);
+          local.client(group).servers().recordAuditOnCatalogHosts(entry);
       }
     } catch (IOException | BackstayException e) {
       shell.output().printMessage("backstay: this command was not logged: " + e.getMessage());

@@ -25,11 +25,11 @@ public final class ConfirmationPrompt {
    * @param what the data to be destroyed, such as "all points of vol0"
    * @throws BackstayException if a different name is typed, or there is no terminal
    */
-  public void confirm(String volume, String what) throws BackstayException, IOException {
+  public void confirmDestruction(String volume, String what) throws BackstayException, IOException {
     ErrorInfo error =
         ErrorInfo.of(ErrorCode.GRANT_REQUIRED, "not confirmed: this would destroy " + what)
             .attempted("destroy " + what);
-    confirm(volume, "This will destroy %s.".formatted(what), error);
+    confirmDestruction(volume, "This will destroy %s.".formatted(what), error);
   }
 
   /**
@@ -37,7 +37,7 @@ public final class ConfirmationPrompt {
    *
    * @param error thrown if there is no terminal
    */
-  public void confirm(String volume, String warning, ErrorInfo error)
+  public void confirmDestruction(String volume, String warning, ErrorInfo error)
       throws BackstayException, IOException {
     if (!shell.isInteractive()) {
       throw new BackstayException(

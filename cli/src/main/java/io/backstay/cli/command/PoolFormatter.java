@@ -25,7 +25,9 @@ public final class PoolFormatter {
           case ADD -> "was added to the pool";
           case FAIL -> "was given up";
           case DRAIN ->
-              r.isPartial() ? "still holds shards" : "has left the pool and can be unmounted";
+              r.isDrainIncomplete()
+                  ? "still holds shards"
+                  : "has left the pool and can be unmounted";
         };
     lines.add("%s: %s %s".formatted(r.archive(), r.path(), outcome));
     lines.add(
@@ -38,7 +40,7 @@ public final class PoolFormatter {
       lines.add(fileCountText(pool.lostFiles()) + " cannot be read completely");
     if (r.change() == PoolWork.DiskAction.FAIL && pool.waitingFiles() + pool.lostFiles() > 0)
       lines.add("next: " + replaceDiskHint(r.archive(), r.path()));
-    else if (!pool.healthy() || r.isPartial())
+    else if (!pool.healthy() || r.isDrainIncomplete())
       lines.add("next: backstay disk status " + r.archive());
     return String.join("\n", lines);
   }

@@ -382,7 +382,7 @@ public final class ResultFormatter {
       lines.add(
           "%s %s protected again%s"
               .formatted(
-                  Names.summarize(r.recovered()),
+                  Names.formatFirstFew(r.recovered()),
                   r.recovered().size() == 1 ? "is" : "are",
                   Boolean.TRUE.equals(r.proven())
                       ? "; gid %d matches the source".formatted(r.gid())

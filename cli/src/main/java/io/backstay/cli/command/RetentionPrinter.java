@@ -19,7 +19,7 @@ public final class RetentionPrinter {
   public static void print(Shell shell, Collection<String> volumes) throws InterruptedException {
     if (shell.output().format().isMachineReadable()) return;
     try {
-      lines(shell.client().retention().describe(volumes)).forEach(shell.output()::printMessage);
+      lines(shell.client().retention().listPolicies(volumes)).forEach(shell.output()::printMessage);
     } catch (IOException | BackstayException e) {
       shell
           .output()

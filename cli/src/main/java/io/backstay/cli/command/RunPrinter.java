@@ -75,7 +75,8 @@ public final class RunPrinter implements RunAwaiter {
       case DrainWorkflow.Result result when !result.failed().isEmpty() -> CommandError.EXIT_PARTIAL;
       case ChangeDiskWorkflow.Result result when result.pool().lostFiles() > 0 ->
           ErrorCode.CORRUPT.exitCode();
-      case ChangeDiskWorkflow.Result result when result.isPartial() -> CommandError.EXIT_PARTIAL;
+      case ChangeDiskWorkflow.Result result when result.isDrainIncomplete() ->
+          CommandError.EXIT_PARTIAL;
       case CheckObjectsWorkflow.Result result when result.found().damaged() > 0 ->
           ErrorCode.CORRUPT.exitCode();
       default -> 0;

@@ -41,11 +41,11 @@ public final class Shell {
     this.env = env;
   }
 
-  public void format(OutputFormat chosen) {
+  public void setFormat(OutputFormat chosen) {
     format = chosen;
   }
 
-  public void directory(Path chosen) {
+  public void setDirectory(Path chosen) {
     directory = Optional.of(chosen);
   }
 
@@ -140,7 +140,7 @@ public final class Shell {
   }
 
   /** Whether another program reads stdout. */
-  public boolean isPiped() {
+  public boolean isStdoutPiped() {
     return descriptorTarget(1).startsWith("pipe:");
   }
 

@@ -29,7 +29,7 @@ public abstract class ShellCommand implements Callable<Integer> {
   protected final <T> int print(
       PartialResult<List<T>> list, Function<List<T>, String> text, String attempted) {
     shell.output().printList(list.value(), () -> text.apply(list.value()));
-    return PartialResultWarning.report(shell.output(), list, attempted);
+    return PartialResultWarning.reportFailedServers(shell.output(), list, attempted);
   }
 
   /** Starts a run, follows it and prints its result. Returns the exit code. */

@@ -15,7 +15,7 @@ public final class UnmountCheck {
    *
    * @throws BackstayException {@code in-use}
    */
-  public static void requireResponsive(Shell shell, String volume)
+  public static void requireVolumeResponsive(Shell shell, String volume)
       throws BackstayException, InterruptedException {
     String found;
     try {

@@ -35,9 +35,9 @@ public final class ConsoleCommand extends ShellCommand {
     PartialResult<AccessTokenClient.SignInLink> result =
         client
             .accessTokens()
-            .issueLink(
+            .issueLoginLink(
                 options.tokenRequest(shell, AccessToken.Kind.LINK),
-                client.probe().host().servers().stream().map(ServerRecord::name).toList());
+                client.probe().hostProfile().servers().stream().map(ServerRecord::name).toList());
     AccessTokenClient.SignInLink link = result.value();
     if (shell.isStderrTerminal() && shell.output().format() == OutputFormat.TEXT)
       shell.err().writeBytes(QrCode.render(link.url()).getBytes(StandardCharsets.UTF_8));
@@ -46,7 +46,7 @@ public final class ConsoleCommand extends ShellCommand {
     shell.printProgress(
         "open the link within 5 minutes; it works once. " + TokenOptions.describe(link.claims()));
     URI address = URI.create(link.url());
-    if (ConsoleEndpoint.isLoopback(ServerRecord.hostOf(address.getAuthority()))
+    if (ConsoleEndpoint.isLoopback(ServerRecord.hostOfAddress(address.getAuthority()))
         && address.getPort() > 0)
       shell.printProgress(
           "to open it on another computer, first run there: ssh -N -L %1$s:%1$s HOST"

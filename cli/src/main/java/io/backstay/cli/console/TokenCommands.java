@@ -21,7 +21,7 @@ import picocli.CommandLine.Parameters;
 public final class TokenCommands {
   private TokenCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new TokenCommands())
         .addSubcommand(new Add().withShell(shell))
         .addSubcommand(new ListAll().withShell(shell))
@@ -103,7 +103,7 @@ public final class TokenCommands {
       if (all) return "revoked all tokens";
       if (revoked.tokens().isEmpty()) return "revoked %s, which was not in use".formatted(idOrName);
       return "revoked "
-          + Names.summarize(revoked.tokens().stream().map(AccessToken::displayName).toList());
+          + Names.formatFirstFew(revoked.tokens().stream().map(AccessToken::displayName).toList());
     }
   }
 }

@@ -71,7 +71,7 @@ public final class DiffEncoder {
     try (writer) {
       content.writeTo(writer);
       writer.finish();
-      return writer.fileBytes();
+      return writer.bytesWritten();
     }
   }
 }

@@ -23,7 +23,7 @@ final class ProgressReportingMerge {
     while (merge.next()) {
       merge.writeCurrentTo(out);
       extents++;
-      if (extents % PROGRESS_INTERVAL == 0) progress.onProgress(step, out.fileBytes(), 0);
+      if (extents % PROGRESS_INTERVAL == 0) progress.onProgress(step, out.bytesWritten(), 0);
     }
   }
 

@@ -77,9 +77,9 @@ final class WdiffApplier {
     long passed = 0;
     try (MergingDiffReader diffs = WdiffMerger.open(group)) {
       while (diffs.next()) {
-        if (diffs.kind() == Kind.NORMAL) diffs.rawData();
-        bytes += (long) diffs.sectors() * LogLayout.SECTOR_BYTES;
-        end = (diffs.offsetSectors() + diffs.sectors()) * LogLayout.SECTOR_BYTES;
+        if (diffs.kind() == Kind.NORMAL) diffs.decompressedData();
+        bytes += (long) diffs.extentLengthSectors() * LogLayout.SECTOR_BYTES;
+        end = (diffs.offsetSectors() + diffs.extentLengthSectors()) * LogLayout.SECTOR_BYTES;
         if (++passed % PROGRESS_INTERVAL == 0)
           progress.onProgress("comparing the wdiffs", bytes, 0);
       }
@@ -98,8 +98,8 @@ final class WdiffApplier {
       throws IOException, BackstayException {
     try (MergingDiffReader diffs = WdiffMerger.open(group)) {
       while (diffs.next()) {
-        apply.writeCurrent(diffs);
-        long bytes = (long) diffs.sectors() * LogLayout.SECTOR_BYTES;
+        apply.writeCurrentExtent(diffs);
+        long bytes = (long) diffs.extentLengthSectors() * LogLayout.SECTOR_BYTES;
         if (diffs.kind() == Kind.NORMAL) bytesWritten += bytes;
         else bytesZeroed += bytes;
         if (++extents % PROGRESS_INTERVAL == 0)

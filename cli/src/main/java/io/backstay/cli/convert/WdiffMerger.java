@@ -60,7 +60,7 @@ public final class WdiffMerger {
 
   private static SessionUuid uuidOf(Path file) throws IOException, BackstayException {
     try (DiffSource source = WdiffOpener.open(file)) {
-      return source.uuid();
+      return source.sessionUuid();
     }
   }
 

@@ -40,8 +40,9 @@ final class ContinuousBackupDemo {
     DemoPrinter demoPrinter = demo.demoPrinter();
     ImageMirror mirror = protect();
 
-    Map<String, byte[]> written = DemoFileStore.generate();
-    demoPrinter.printStep("writing %d files to %s".formatted(written.size(), files.location()));
+    Map<String, byte[]> written = DemoFileStore.generateFileContents();
+    demoPrinter.printStep(
+        "writing %d files to %s".formatted(written.size(), files.locationDescription()));
     files.write(disk, written);
     mirror.sync();
     Instant synced = demo.env().now();
@@ -52,7 +53,7 @@ final class ContinuousBackupDemo {
     Instant before = demo.env().now().truncatedTo(ChronoUnit.MILLIS);
     demo.env().sleep(Duration.ofSeconds(1));
     demoPrinter.printStep("oops: deleting all of them");
-    files.delete(disk, written.keySet());
+    files.deleteAllFiles(disk, written.keySet());
     mirror.sync();
     awaitArchived(demo.env().now());
     requireFiles(Map.of(), disk);
@@ -88,7 +89,7 @@ final class ContinuousBackupDemo {
 
   private void awaitArchived(Instant moment) throws InterruptedException, BackstayException {
     demo.group()
-        .await(
+        .pollUntil(
             "the writes to reach the archive",
             () -> status().path("upToDateAt"),
             time -> time.isTextual() && !Instant.parse(time.asText()).isBefore(moment));

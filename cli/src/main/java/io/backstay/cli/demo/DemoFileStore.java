@@ -9,7 +9,7 @@ import java.util.TreeMap;
 
 /** Stores the demo's files in a disk image without mounting it, which would need root. */
 sealed interface DemoFileStore permits ExtFileStore, ZipFileStore {
-  /** The space that {@link #generate()}'s files need, with a margin for metadata. */
+  /** The space that {@link #generateFileContents()}'s files need, with a margin for metadata. */
   int SPACE_BYTES = 64 << 20;
 
   int TEXT_FILES = 100;
@@ -17,7 +17,7 @@ sealed interface DemoFileStore permits ExtFileStore, ZipFileStore {
   int LARGE_FILE_BYTES = 12 << 20;
 
   /** The contents by file name. The large files make a backup long enough to interrupt. */
-  static Map<String, byte[]> generate() {
+  static Map<String, byte[]> generateFileContents() {
     SplittableRandom random = new SplittableRandom(1);
     Map<String, byte[]> files = new TreeMap<>();
     for (int i = 1; i <= TEXT_FILES; i++)
@@ -33,12 +33,12 @@ sealed interface DemoFileStore permits ExtFileStore, ZipFileStore {
   }
 
   /** Where the files are stored, for messages. */
-  String location();
+  String locationDescription();
 
   void write(DiskImage image, Map<String, byte[]> files) throws IOException, InterruptedException;
 
   /** Deletes the files. {@code names} must list every file that {@link #write} stored. */
-  void delete(DiskImage image, Set<String> names) throws IOException, InterruptedException;
+  void deleteAllFiles(DiskImage image, Set<String> names) throws IOException, InterruptedException;
 
   /** The contents by file name. */
   Map<String, byte[]> read(DiskImage image) throws IOException, InterruptedException;

@@ -57,7 +57,7 @@ final class ExtFileStore implements DemoFileStore {
   }
 
   @Override
-  public String location() {
+  public String locationDescription() {
     return "the directory /" + directory;
   }
 
@@ -74,7 +74,8 @@ final class ExtFileStore implements DemoFileStore {
   }
 
   @Override
-  public void delete(DiskImage image, Set<String> names) throws IOException, InterruptedException {
+  public void deleteAllFiles(DiskImage image, Set<String> names)
+      throws IOException, InterruptedException {
     edit(image, names.stream().map(name -> "rm /%s/%s".formatted(directory, name)).toList());
   }
 

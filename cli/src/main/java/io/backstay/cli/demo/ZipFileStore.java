@@ -21,7 +21,7 @@ final class ZipFileStore implements DemoFileStore {
   ZipFileStore() {}
 
   @Override
-  public String location() {
+  public String locationDescription() {
     return "a ZIP file at the end of the disk";
   }
 
@@ -37,7 +37,7 @@ final class ZipFileStore implements DemoFileStore {
   }
 
   @Override
-  public void delete(DiskImage image, Set<String> names) throws IOException {
+  public void deleteAllFiles(DiskImage image, Set<String> names) throws IOException {
     write(image, Map.of());
   }
 

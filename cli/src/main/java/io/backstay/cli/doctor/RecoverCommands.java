@@ -20,7 +20,7 @@ import picocli.CommandLine.Parameters;
 public final class RecoverCommands {
   private RecoverCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new RecoverCommands())
         .addSubcommand(new Plan().withShell(shell))
         .addSubcommand(new RunRecoveryCommand().withShell(shell));

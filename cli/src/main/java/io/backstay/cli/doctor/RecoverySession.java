@@ -143,7 +143,7 @@ final class RecoverySession implements AutoCloseable {
     for (BucketStatus bucket : all) {
       if (bucket.checked().isPresent()) continue;
       shell.printProgress("looking for points in " + bucket.name());
-      for (String reason : buckets.check(bucket.name(), false).value().getFirst().errors())
+      for (String reason : buckets.runDailyCheck(bucket.name(), false).value().getFirst().errors())
         shell.printProgress(
             "any newer points in %s cannot be used: %s".formatted(bucket.name(), reason));
     }
@@ -154,7 +154,7 @@ final class RecoverySession implements AutoCloseable {
   private void confirmLosses() throws BackstayException, IOException, InterruptedException {
     Set<String> waiting = new TreeSet<>();
     for (Problem problem : diagnosis.problems()) {
-      if (!problem.isCopyProblem()) continue;
+      if (!problem.isFixedByVolumeRecovery()) continue;
       String name = problem.subjectName();
       String loses = problem.remedy().loses();
       printDownloadEstimates(problem);
@@ -170,7 +170,7 @@ final class RecoverySession implements AutoCloseable {
         shell
             .output()
             .printMessage(UnitFormat.localizeTimes(String.join("; ", problem.evidence())));
-        new ConfirmationPrompt(shell).confirm(name, loses);
+        new ConfirmationPrompt(shell).confirmDestruction(name, loses);
         approvals.put(name, approvalRequest -> approvalRequest.loses().equals(loses));
       }
     }
@@ -183,7 +183,7 @@ final class RecoverySession implements AutoCloseable {
 
   /** One volume's missing point must not stop the recovery of the others. */
   private void printDownloadEstimates(Problem problem) throws IOException, InterruptedException {
-    for (ReplicateWorkflow.Input copy : GroupRecoveryPlanner.remedyReplications(problem)) {
+    for (ReplicateWorkflow.Input copy : GroupRecoveryPlanner.replicationsInRemedy(problem)) {
       try {
         new DownloadNotice(shell)
             .printEstimate(copy.volume(), copy.archive(), copy.pointSelector());
@@ -202,14 +202,14 @@ final class RecoverySession implements AutoCloseable {
   }
 
   Result resultWithoutRun() {
-    return Result.of(commands).withRemaining(untreatedFindings());
+    return Result.ofServerRepairsOnly(commands).withRemainingProblems(untreatedFindings());
   }
 
   /** The findings that the run does not treat. */
   List<String> untreatedFindings() {
     return otherFindings().stream()
         .filter(problem -> !GroupRecoveryPlanner.isStalledTransfer(problem))
-        .map(GroupRecoveryPlanner::describe)
+        .map(GroupRecoveryPlanner::describeUnrepaired)
         .toList();
   }
 
@@ -217,7 +217,7 @@ final class RecoverySession implements AutoCloseable {
   private List<Problem> otherFindings() {
     return diagnosis.problems().stream()
         .filter(problem ->
-            !problem.isCopyProblem()
+            !problem.isFixedByVolumeRecovery()
                 && !isEndedRun(problem)
                 && GroupRecoveryPlanner.safePoolRepair(problem).isEmpty())
         .toList();
@@ -236,7 +236,8 @@ final class RecoverySession implements AutoCloseable {
     // A run that this command attached to may have ended before it saw the repaired servers.
     List<Problem> left = new ArrayList<>(otherFindings());
     diagnosis.problems().stream()
-        .filter(problem -> problem.isCopyProblem() && !recovered.contains(problem.subjectName()))
+        .filter(problem ->
+            problem.isFixedByVolumeRecovery() && !recovered.contains(problem.subjectName()))
         .forEach(left::add);
     Instant deadline = shell.env().now().plus(recovered.isEmpty() ? Duration.ZERO : SETTLE_MAX);
     while (!left.isEmpty()) {
@@ -249,7 +250,8 @@ final class RecoverySession implements AutoCloseable {
       if (left.isEmpty() || !shell.env().now().isBefore(deadline)) break;
       shell.env().sleep(POLL_INTERVAL);
     }
-    return result.withRemaining(left.stream().map(GroupRecoveryPlanner::describe).toList());
+    return result.withRemainingProblems(
+        left.stream().map(GroupRecoveryPlanner::describeUnrepaired).toList());
   }
 
   @Override

@@ -40,7 +40,7 @@ import picocli.CommandLine.Parameters;
 public final class RepairCommands {
   private RepairCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new RepairCommands())
         .addSubcommand(new Status().withShell(shell))
         .addSubcommand(new Start().withShell(shell));
@@ -54,9 +54,9 @@ public final class RepairCommands {
   static final class Status extends ShellCommand {
     @Override
     public Integer call() throws Exception {
-      PartialResult<RepairStatus> status = shell.client().status().repairs();
+      PartialResult<RepairStatus> status = shell.client().status().fetchRepairStatus();
       print(status.value(), RepairFormatter::format);
-      return PartialResultWarning.report(shell.output(), status, "show the repairs");
+      return PartialResultWarning.reportFailedServers(shell.output(), status, "show the repairs");
     }
   }
 
@@ -151,7 +151,9 @@ public final class RepairCommands {
       List<Problem> problems = shell.client().status().diagnose(Optional.empty()).problems();
       List<HealWorkflow.Input> heals = new ArrayList<>();
       for (String volume : volumes)
-        heals.addAll(HealSelector.select(shell.client().volumes().catalogRecord(volume), problems));
+        heals.addAll(
+            HealSelector.selectCopiesToHeal(
+                shell.client().volumes().catalogRecord(volume), problems));
       return heals;
     }
 

@@ -52,7 +52,8 @@ final class RepairFormatter {
             info.queued() + inFlight.size() == 0
                 ? "-"
                 : remaining(info.bytesLeft(), info.secondsLeft())));
-    info.waiting().forEach(volumes -> lines.add("! " + NewCopyDiagnoser.describe(volumes)));
+    info.waiting()
+        .forEach(volumes -> lines.add("! " + NewCopyDiagnoser.describeWaitingVolumes(volumes)));
     return String.join("\n", lines);
   }
 

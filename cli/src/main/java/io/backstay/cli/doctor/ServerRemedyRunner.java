@@ -125,19 +125,25 @@ final class ServerRemedyRunner {
             .findFirst()
             .map(Object::toString);
       }
-      case RemedyStep.Adopt adopt -> shell.client().volumes().adopt(adopt.volume());
+      case RemedyStep.Adopt adopt -> shell.client().volumes().adoptIntoCatalog(adopt.volume());
       case RemedyStep.StopVolume stop -> {
         ServedVolumeClient serving =
             shell.client().volumes().servedVolumeClient(stop.volume(), null);
         if (!lossConfirmed)
           new ConfirmationPrompt(shell)
-              .confirmClientDisconnect(serving.stopImpact(), "stop " + stop.volume());
-        return serving.stop().error();
+              .confirmClientDisconnect(serving.previewStopImpact(), "stop " + stop.volume());
+        return serving.stopServing().error();
       }
       case RemedyStep.StartVolume start -> {
-        return shell.client().volumes().servedVolumeClient(start.volume(), null).start().error();
+        return shell
+            .client()
+            .volumes()
+            .servedVolumeClient(start.volume(), null)
+            .startServing()
+            .error();
       }
-      case RemedyStep.Rejoin rejoin -> shell.client().servers().rejoin(rejoin.server());
+      case RemedyStep.Rejoin rejoin ->
+          shell.client().servers().rejoinDivergedServer(rejoin.server());
       case RemedyStep.EndSimulation _ -> shell.localGroup().endSimulatedFailures();
       case RemedyStep.TerminateRun run -> shell.client().runs().terminate(run.workflowId());
       case RemedyStep.SignalProcess signal -> {

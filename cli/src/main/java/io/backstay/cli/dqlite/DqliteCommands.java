@@ -35,7 +35,7 @@ import picocli.CommandLine.Parameters;
 public final class DqliteCommands {
   private DqliteCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new DqliteCommands())
         .addSubcommand(new Inspect().withShell(shell))
         .addSubcommand(new Recover().withShell(shell));

@@ -50,7 +50,8 @@ public final class InPlaceRecovery {
     }
     try {
       if (!agreed)
-        new ConfirmationPrompt(shell).confirm(approvalRequest.volume(), approvalRequest.loses());
+        new ConfirmationPrompt(shell)
+            .confirmDestruction(approvalRequest.volume(), approvalRequest.loses());
     } catch (BackstayException e) {
       recoveries.reject(approvalRequest);
       throw e;

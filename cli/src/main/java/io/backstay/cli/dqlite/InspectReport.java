@@ -37,8 +37,8 @@ record InspectReport(@Nullable ClusterState newest, List<NodeCopyInfo> copies) {
       @Nullable Divergence split) {
     static ClusterState of(RecoverableState recoverableState) {
       return new ClusterState(
-          recoverableState.position().term(),
-          recoverableState.position().index(),
+          recoverableState.endPosition().term(),
+          recoverableState.endPosition().index(),
           recoverableState.newestCopies().stream()
               .map(copy -> copy.directory().toString())
               .toList(),

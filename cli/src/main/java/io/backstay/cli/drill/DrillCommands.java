@@ -60,7 +60,7 @@ import picocli.CommandLine.Spec;
 public final class DrillCommands {
   private DrillCommands() {}
 
-  public static CommandLine of(Shell shell, CommandRunner commands) {
+  public static CommandLine createCommandLine(Shell shell, CommandRunner commands) {
     CommandLine line =
         new CommandLine(new DrillCommands())
             .addSubcommand(new Run(commands).withShell(shell))
@@ -262,7 +262,8 @@ public final class DrillCommands {
                           restores.isEmpty() ? "" : table(restores))
                       .filter(part -> !part.isEmpty())
                       .collect(Collectors.joining("\n\n")));
-      return PartialResultWarning.report(shell.output(), answers, "list the restore drills");
+      return PartialResultWarning.reportFailedServers(
+          shell.output(), answers, "list the restore drills");
     }
 
     private List<Drill.Result> read() throws IOException {

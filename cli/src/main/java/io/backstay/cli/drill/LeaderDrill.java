@@ -57,7 +57,7 @@ final class LeaderDrill {
     String leader = hosts.awaitHealthyLeader();
     onProgress.accept("%s: killing the leader, %s".formatted(KIND, leader));
     long killed = group.env().nanoTime();
-    hosts.kill(leader);
+    hosts.killServerAndKeepDown(leader);
     String successor = hosts.awaitNewLeader(leader);
     double electionSeconds = secondsSince(killed);
     onProgress.accept(

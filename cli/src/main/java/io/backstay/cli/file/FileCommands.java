@@ -41,7 +41,7 @@ import picocli.CommandLine.Parameters;
 public final class FileCommands {
   private FileCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new FileCommands())
         .addSubcommand(new ListFiles().withShell(shell))
         .addSubcommand(new Get().withShell(shell));

@@ -17,10 +17,10 @@ import picocli.CommandLine.Command;
 public final class GroupCommands {
   private GroupCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new GroupCommands())
         .addSubcommand(new LogCommand().withShell(shell))
-        .addSubcommand(OperatorCommands.of(shell))
-        .addSubcommand(TokenCommands.of(shell));
+        .addSubcommand(OperatorCommands.createCommandLine(shell))
+        .addSubcommand(TokenCommands.createCommandLine(shell));
   }
 }

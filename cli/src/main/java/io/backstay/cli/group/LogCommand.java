@@ -51,7 +51,8 @@ public final class LogCommand extends ShellCommand {
     all.sort(Comparator.comparing(AuditEntry::at));
     List<AuditEntry> newest = all.subList(Math.max(0, all.size() - last), all.size());
     shell.output().printList(newest, () -> text(newest));
-    return PartialResultWarning.report(shell.output(), others, "show the commands of all hosts");
+    return PartialResultWarning.reportFailedServers(
+        shell.output(), others, "show the commands of all hosts");
   }
 
   static String text(List<AuditEntry> commands) {

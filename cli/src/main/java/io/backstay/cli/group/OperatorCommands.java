@@ -44,7 +44,7 @@ import picocli.CommandLine.Parameters;
 public final class OperatorCommands {
   private OperatorCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new OperatorCommands())
         .addSubcommand(new Add().withShell(shell))
         .addSubcommand(new ListAll().withShell(shell))
@@ -73,17 +73,18 @@ public final class OperatorCommands {
         .attempted(attempted)
         .next(
             "run it there, for example: ssh %s backstay group operator list"
-                .formatted(group.firstHostNode().addressHost()));
+                .formatted(group.firstHostCatalogNode().addressHost()));
   }
 
   /** Sends the updated list to all servers. Unreachable servers get it within an hour. */
   private static int change(Shell shell, GroupFile group, OperatorList next, Runnable print)
       throws IOException, InterruptedException, BackstayException {
-    SignedContent signed = new OperatorStore(shell.layout()).write(next);
+    SignedContent signed = new OperatorStore(shell.layout()).signAndWrite(next);
     Map<String, String> missing =
-        shell.localGroup().client(group).servers().announceOperators(signed);
+        shell.localGroup().client(group).servers().broadcastOperatorList(signed);
     print.run();
-    return PartialResultWarning.report(shell.output(), missing, "notify all servers immediately");
+    return PartialResultWarning.reportFailedServers(
+        shell.output(), missing, "notify all servers immediately");
   }
 
   @Command(
@@ -108,7 +109,7 @@ public final class OperatorCommands {
 
     @Override
     public Integer call() throws Exception {
-      Names.requireValidNew("operator", name);
+      Names.requireValidUnquarantined("operator", name);
       String attempted = "add operator " + name;
       GroupFile group = requireFirstHost(shell, attempted);
       if (name.equals(OperatorCredentials.NAME) || name.equals(ProcessSpec.TEMPORAL))
@@ -124,7 +125,7 @@ public final class OperatorCommands {
       OperatorList next =
           new OperatorStore(shell.layout())
               .list(group.group())
-              .withOperator(name, OperatorStore.keys(files));
+              .withOperator(name, OperatorStore.readKeyHashes(files));
       AddResult addResult = new AddResult(name, to.toAbsolutePath().normalize().toString());
       return change(
           shell,
@@ -157,12 +158,12 @@ public final class OperatorCommands {
         Files.createDirectories(directory);
       CertificateAuthority authority =
           CertificateAuthority.open(here.caDirectory(), group.group(), shell.env());
-      OperatorCredentials files = OperatorCredentials.of(theirs);
+      OperatorCredentials files = OperatorCredentials.ofFirstHostOperator(theirs);
       CertificateFiles tls = authority.issue(name, Role.OPERATOR, theirs.operatorDirectory());
       Files.move(tls.certificate(), files.certificate());
       Files.move(tls.key(), files.key());
       CertificateFiles signing =
-          authority.issueSigning(name, Role.OPERATOR, theirs.operatorDirectory());
+          authority.issueSigningKeyAndCert(name, Role.OPERATOR, theirs.operatorDirectory());
       Files.move(signing.certificate(), files.signing().certificate());
       Files.move(signing.key(), files.signing().key());
       Files.copy(here.caDirectory().resolve("ca.crt"), files.ca());
@@ -176,7 +177,7 @@ public final class OperatorCommands {
               group.temporal().forRemoteHost(),
               group.test(),
               HostNetworkConfig.forJoiningHost(
-                  name, HostNetworkConfig.WILDCARD_ADDRESS, group.firstHostNode()))
+                  name, HostNetworkConfig.WILDCARD_ADDRESS, group.firstHostCatalogNode()))
           .write(theirs);
       // The copy names all nodes of the catalog, in case the first host is down.
       for (CatalogCopyFinder.StoredCopy newest :

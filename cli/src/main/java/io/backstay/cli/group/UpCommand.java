@@ -165,7 +165,7 @@ public final class UpCommand extends ShellCommand {
   private static String administration(GroupFile group, StatusReport report) {
     StatusReport.Temporal temporal = report.temporal();
     if (!group.isFirstHost())
-      return "the group is administered from host " + group.firstHostNode().addressHost();
+      return "the group is administered from host " + group.firstHostCatalogNode().addressHost();
     return temporal.uiUrl().isEmpty()
         ? "Temporal: %s (namespace %s)".formatted(temporal.address(), temporal.namespace())
         : "Temporal web UI: %s (namespace %s)".formatted(temporal.uiUrl(), temporal.namespace());

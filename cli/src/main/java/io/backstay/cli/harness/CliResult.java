@@ -61,7 +61,7 @@ public class CliResult {
     JsonNode error = error();
     return new BackstayException(
         ErrorInfo.of(
-                ErrorCode.of(error.path("code").asText()),
+                ErrorCode.fromExternalName(error.path("code").asText()),
                 error.path("message").asText("exit code " + exitCode))
             .attempted("backstay " + line)
             .found(error.path("found").asText())

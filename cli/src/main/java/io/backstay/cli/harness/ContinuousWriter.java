@@ -51,7 +51,7 @@ public final class ContinuousWriter<W> implements AutoCloseable {
   /** Starts writing, or resumes after {@link #pause}. */
   public void start() {
     running = true;
-    thread = Optional.of(env.fork(name, this::writeLoop));
+    thread = Optional.of(env.startVirtualThread(name, this::writeLoop));
   }
 
   private void writeLoop() {
@@ -106,7 +106,7 @@ public final class ContinuousWriter<W> implements AutoCloseable {
   }
 
   /** Sets the pause between two writes. */
-  public void writeInterval(Duration between) {
+  public void setWriteInterval(Duration between) {
     writeInterval = between;
   }
 

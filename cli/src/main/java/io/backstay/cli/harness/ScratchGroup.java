@@ -181,7 +181,7 @@ public class ScratchGroup {
    */
   public void awaitFindings(String expected, Predicate<List<String>> isExpected)
       throws InterruptedException, BackstayException {
-    await("'backstay doctor' to report " + expected, this::findings, isExpected);
+    pollUntil("'backstay doctor' to report " + expected, this::findings, isExpected);
   }
 
   /** Reads some state of the group. */
@@ -194,7 +194,8 @@ public class ScratchGroup {
    *
    * @throws BackstayException after two minutes, with the last value
    */
-  public <T> void await(String description, StateSupplier<T> stateSupplier, Predicate<T> isExpected)
+  public <T> void pollUntil(
+      String description, StateSupplier<T> stateSupplier, Predicate<T> isExpected)
       throws InterruptedException, BackstayException {
     long until = env.nanoTime() + AWAIT_TIMEOUT.toNanos();
     for (T found = stateSupplier.get(); !isExpected.test(found); found = stateSupplier.get()) {

@@ -73,7 +73,7 @@ public final class ThreeHostGroup {
   }
 
   /** Sends SIGKILL to a server on any host, and keeps it down until {@link #restartKilled}. */
-  public void kill(String server) throws IOException, InterruptedException {
+  public void killServerAndKeepDown(String server) throws IOException, InterruptedException {
     ScratchGroup host = hostOf(server);
     host.kill(server);
     // The supervisor starts the server again, but it then waits for the end of this failure.
@@ -86,7 +86,7 @@ public final class ThreeHostGroup {
   }
 
   /** The process of a running server on any host. */
-  public ProcessIdentity process(String server) {
+  public ProcessIdentity serverProcess(String server) {
     return hostOf(server).findProcess(server).orElseThrow();
   }
 

@@ -36,11 +36,11 @@ public class WorkloadVolume implements AutoCloseable {
     List<String> line = new ArrayList<>(List.of("volume", "add", name, "--kind", "logged"));
     line.addAll(List.of(options));
     group.runChecked(line.toArray(String[]::new));
-    addStorage(status().path("storage").asText());
+    startWritingToStorage(fetchStatus().path("storage").asText());
   }
 
   /** Makes the client write to this storage server as well. */
-  public void addStorage(String storage)
+  public void startWritingToStorage(String storage)
       throws IOException, InterruptedException, BackstayException {
     writer.addStorage(storage, new CurrentUriResolver(storage));
   }
@@ -73,7 +73,7 @@ public class WorkloadVolume implements AutoCloseable {
 
   /** The volume's NBD URI on this storage server. */
   public String nbdUri(String storage) throws BackstayException {
-    JsonNode shown = status();
+    JsonNode shown = fetchStatus();
     List<JsonNode> places = new ArrayList<>(List.of(shown));
     shown.path("standbys").forEach(places::add);
     for (JsonNode place : places)
@@ -86,7 +86,7 @@ public class WorkloadVolume implements AutoCloseable {
   }
 
   /** The volume as reported by {@code volume show}. */
-  public JsonNode status() throws BackstayException {
+  public JsonNode fetchStatus() throws BackstayException {
     return group.runChecked("volume", "show", name).path("volume");
   }
 
@@ -94,7 +94,7 @@ public class WorkloadVolume implements AutoCloseable {
   public void restoreAndCompareArchives(Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     long gid = pauseAndSnapshot();
-    for (JsonNode archive : status().path("archives")) {
+    for (JsonNode archive : fetchStatus().path("archives")) {
       awaitPoint(archive.asText(), gid);
       restoreAndCompare(archive.asText(), gid);
       onProgress.accept(archive.asText() + " contains every byte that was written");
@@ -108,7 +108,7 @@ public class WorkloadVolume implements AutoCloseable {
   }
 
   public void awaitPoint(String archive, long gid) throws InterruptedException, BackstayException {
-    group.await(
+    group.pollUntil(
         "gid %d of %s to reach %s".formatted(gid, name, archive),
         () -> group.runJson("point", "list", name, "--archive", archive),
         points -> points.json().valueStream().anyMatch(point -> point.path("gid").asLong() == gid));

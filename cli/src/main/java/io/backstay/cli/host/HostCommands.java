@@ -18,7 +18,7 @@ import picocli.CommandLine.Command;
 public final class HostCommands {
   private HostCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new HostCommands())
         .addSubcommand(new ListHostsCommand().withShell(shell))
         .addSubcommand(new InviteHostCommand().withShell(shell))

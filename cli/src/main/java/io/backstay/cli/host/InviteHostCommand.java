@@ -104,7 +104,7 @@ public final class InviteHostCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    Names.requireValidNew("host", host);
+    Names.requireValidUnquarantined("host", host);
     HostNetworkConfig.requireValidName(address.orElse(host));
     GroupFile group = shell.requireRunningGroup();
     requireReady(group);
@@ -132,10 +132,10 @@ public final class InviteHostCommand extends ShellCommand {
           error
               .found(
                   "only %s, the first host, can invite hosts"
-                      .formatted(group.firstHostNode().addressHost()))
+                      .formatted(group.firstHostCatalogNode().addressHost()))
               .next(
                   "ssh %s backstay host invite %s"
-                      .formatted(group.firstHostNode().addressHost(), host)));
+                      .formatted(group.firstHostCatalogNode().addressHost(), host)));
     if (group.hosts().isEmpty())
       throw new BackstayException(
           error

@@ -166,7 +166,7 @@ public final class JoinCommand extends ShellCommand {
               "%s from %s".formatted(server, hostBootstrap.catalog().addressHost()), reason));
       connection
           .serverRpc(joined)
-          .catalog(); // cache the catalog, so that 'status' works if the first host becomes
+          .fetchCatalog(); // cache the catalog, so that 'status' works if the first host becomes
       // unreachable
       Result response = new Result(joined.group(), joined.host(), hostBootstrap.own(), unreached);
       shell
@@ -202,7 +202,7 @@ public final class JoinCommand extends ShellCommand {
       throws IOException, BackstayException, CertificateException {
     Path authority = layout.caDirectory().resolve("ca.crt");
     String attempted = "join as " + invitation.host();
-    if (!JoinChannel.fingerprint(
+    if (!JoinChannel.certificateFingerprint(
             Pem.parseCertificate(Files.readAllBytes(authority), authority.toString()))
         .equals(invitation.authority()))
       throw ErrorCode.WRONG_GROUP
@@ -242,14 +242,16 @@ public final class JoinCommand extends ShellCommand {
         keys =
             Optional.of(
                 new JoinRequest.NodeCertificateRequests(
-                    base64(CertificateRequest.ofSigning(name, layout.certificatesDirectory())),
                     base64(
-                        CertificateRequest.of(
+                        CertificateRequest.createForSigningKey(
+                            name, layout.certificatesDirectory())),
+                    base64(
+                        CertificateRequest.create(
                             ProcessSpec.TEMPORAL, layout.certificatesDirectory()))));
       servers.put(
           name,
           new JoinRequest.JoiningServer(
-              base64(CertificateRequest.of(name, layout.certificatesDirectory())),
+              base64(CertificateRequest.create(name, layout.certificatesDirectory())),
               port.orElseGet(free::removeFirst),
               existing
                   .map(server -> GroupFile.parsePort(server.metricsAddress()))
@@ -264,7 +266,7 @@ public final class JoinCommand extends ShellCommand {
    * then still finds it, by trying that port on every host.
    */
   private static Optional<Integer> catalogPort(GroupFile group) {
-    return Optional.of(GroupFile.parsePort(group.firstHostNode().address()))
+    return Optional.of(GroupFile.parsePort(group.firstHostCatalogNode().address()))
         .filter(group.hosts().orElseThrow()::isPortFree);
   }
 

@@ -23,7 +23,7 @@ record JoinedHost(String name, List<ServerRecord> servers) {
           .attempted(attempted)
           .next(
               "to list the hosts from there: ssh %s backstay host list"
-                  .formatted(group.firstHostNode().addressHost()));
+                  .formatted(group.firstHostCatalogNode().addressHost()));
     List<ServerRecord> servers =
         shell.client().servers().list().stream()
             .filter(server -> server.host().equals(name))

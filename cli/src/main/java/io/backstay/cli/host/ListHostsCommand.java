@@ -17,7 +17,7 @@ final class ListHostsCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    List<StatusClient.HostSummary> hosts = shell.client().status().hosts();
+    List<StatusClient.HostSummary> hosts = shell.client().status().summarizeHosts();
     shell.output().printList(hosts, () -> text(hosts));
     return 0;
   }

@@ -68,7 +68,7 @@ final class SetHostCommand extends ShellCommand {
           .exception("the servers do not listen on all addresses")
           .attempted(attempted)
           .next("backstay down; then: backstay up --address %s".formatted(address));
-    HostNetworkConfig.requireUsable(address, HostNetworkConfig.WILDCARD_ADDRESS);
+    HostNetworkConfig.requireUsableAddress(address, HostNetworkConfig.WILDCARD_ADDRESS);
     LocalGroup local = shell.localGroup();
     print(
         local

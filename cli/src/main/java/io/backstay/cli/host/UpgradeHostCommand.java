@@ -83,7 +83,7 @@ final class UpgradeHostCommand extends ShellCommand {
           done -> "the group uses all features of %s".formatted(done.software()));
       return 0;
     }
-    requireNext(group, all, report.catalog().filter(CatalogStatus::isReplicated));
+    requireNext(group, all, report.catalog().filter(CatalogStatus::hasMultipleVoters));
     List<ServerRecord> outdated =
         group.servers().stream()
             .filter(server ->
@@ -153,7 +153,7 @@ final class UpgradeHostCommand extends ShellCommand {
     ErrorInfo error =
         ErrorInfo.of(ErrorCode.WRONG_STATE, "another host needs attention first")
             .attempted("upgrade " + group.host());
-    String catalog = group.firstHostNode().name();
+    String catalog = group.firstHostCatalogNode().name();
     if (nodes.isPresent()) requireUpgradeOrder(group, all, nodes.get(), error);
     else if (!group.isFirstHost()
         && all.stream().anyMatch(server -> server.name().equals(catalog) && isOutdated(server)))
@@ -161,10 +161,10 @@ final class UpgradeHostCommand extends ShellCommand {
           error
               .found(
                   "the catalog's host, %s, is running a different version"
-                      .formatted(group.firstHostNode().addressHost()))
+                      .formatted(group.firstHostCatalogNode().addressHost()))
               .next(
                   "on %s, install the new package, then run: backstay host upgrade. To roll back to an earlier version, start with this host: backstay server restart"
-                      .formatted(group.firstHostNode().addressHost())));
+                      .formatted(group.firstHostCatalogNode().addressHost())));
     List<StatusReport.Server> unreachable =
         all.stream()
             .filter(server ->
@@ -217,7 +217,7 @@ final class UpgradeHostCommand extends ShellCommand {
                   "on %s, install the new package, then run: backstay host upgrade"
                       .formatted(before.getFirst())));
     if (group.localCatalogNode().isPresent()
-        && !nodes.isSettled(
+        && !nodes.isMembershipSettled(
             others.stream().map(CatalogStatus.Node::name).collect(Collectors.toSet())))
       throw new BackstayException(
           error

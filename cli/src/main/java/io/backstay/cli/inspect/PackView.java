@@ -23,7 +23,7 @@ record PackView(
     return new PackView(
         offsetBytes,
         pack.lsid(),
-        pack.dataBlocks(),
+        pack.dataBlockCount(),
         pack.records().size(),
         pack.paddingCount(),
         pack.records().stream().map(record -> LogRecordView.of(pack, record)).toList());

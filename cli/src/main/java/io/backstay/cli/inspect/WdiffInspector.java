@@ -78,7 +78,7 @@ final class WdiffInspector {
   /** An error in a payload does not abort the inspection. */
   private void unpack(DiffSource source, CodecSet codecs) throws IOException {
     try {
-      source.rawData(codecs);
+      source.decompressedData(codecs);
     } catch (MalformedDiffException e) {
       faultCollector.add(source.position(), null, e.getMessage());
     }
@@ -88,8 +88,8 @@ final class WdiffInspector {
     return new Report(
         file,
         "sorted",
-        sorted.uuid(),
-        sorted.packCount(),
+        sorted.sessionUuid(),
+        sorted.packsReadCount(),
         null,
         null,
         totals,
@@ -102,7 +102,7 @@ final class WdiffInspector {
     return new Report(
         file,
         "indexed",
-        indexed.uuid(),
+        indexed.sessionUuid(),
         null,
         index.indexOffset(),
         index.ios(),

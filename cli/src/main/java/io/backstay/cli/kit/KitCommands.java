@@ -59,7 +59,7 @@ import picocli.CommandLine.Parameters;
 public final class KitCommands {
   private KitCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new KitCommands())
         .addSubcommand(new Write().withShell(shell))
         .addSubcommand(new ChangePassphrase().withShell(shell))
@@ -79,7 +79,9 @@ public final class KitCommands {
       throw ErrorCode.WRONG_STATE
           .exception("the group's keys are stored only on the first host")
           .attempted(attempted)
-          .next("ssh %s backstay kit %s".formatted(here.firstHostNode().addressHost(), subcommand));
+          .next(
+              "ssh %s backstay kit %s"
+                  .formatted(here.firstHostCatalogNode().addressHost(), subcommand));
     }
 
     /** Returns the archives of this host that received the kit. */
@@ -124,10 +126,10 @@ public final class KitCommands {
             .next("choose a new file name; the older kit remains usable");
       Path group = shell.layout().directory();
       KitKey key = passphrase.unlockOrCreateKitKey(shell, "write " + file);
-      RecoveryKit kit = RecoveryKit.of(group, shell.env().now());
+      RecoveryKit kit = RecoveryKit.fromGroupDirectory(group, shell.env().now());
       byte[] content = kit.encrypt(key, shell.env().random());
       try (PathHandle directory = PathHandle.openDirectory(file.toAbsolutePath().getParent());
-          FileChannel out = directory.createFile(file.getFileName().toString())) {
+          FileChannel out = directory.createChildFile(file.getFileName().toString())) {
         Channels.newOutputStream(out).write(content);
         out.force(true);
         directory.sync();
@@ -168,7 +170,8 @@ public final class KitCommands {
       Optional<BucketAdmin> setup =
           buckets.isEmpty() ? Optional.empty() : Optional.of(shell.localGroup().bucketAdmin());
       KitKey key = KitKey.of(passphrase.readNewTwice(shell, attempted), shell.env().random());
-      RecoveryKit kit = RecoveryKit.of(shell.layout().directory(), shell.env().now());
+      RecoveryKit kit =
+          RecoveryKit.fromGroupDirectory(shell.layout().directory(), shell.env().now());
       List<String> archives = storeAtLocalArchives(key, kit.encrypt(key, shell.env().random()));
       Map<String, String> missed = setup.isPresent() ? setup.get().distributeSettings() : Map.of();
       missed.forEach((archive, reason) ->
@@ -248,7 +251,7 @@ public final class KitCommands {
 
     private int moveAuthority(OpenedKit opened)
         throws IOException, InterruptedException, BackstayException {
-      String former = GroupFile.read(shell.layout()).firstHostNode().host();
+      String former = GroupFile.read(shell.layout()).firstHostCatalogNode().host();
       FirstHostPromotion.Result result =
           new FirstHostPromotion(
                   shell.layout(), shell.localGroup().controller(), opened.kit(), shell.env())
@@ -333,7 +336,7 @@ public final class KitCommands {
       Optional<BackstayException> refused = Optional.empty();
       for (Path path : files) {
         try {
-          byte[] content = AtomicFiles.read(path.equals(file) ? path.toRealPath() : path);
+          byte[] content = AtomicFiles.readUntrusted(path.equals(file) ? path.toRealPath() : path);
           KitKey key = RecoveryKit.deriveKey(content, typed);
           OpenedKit candidate =
               new OpenedKit(

@@ -32,7 +32,7 @@ import picocli.CommandLine.Option;
 public final class NotifyCommands {
   private NotifyCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new NotifyCommands())
         .addSubcommand(new Set().withShell(shell))
         .addSubcommand(new Show().withShell(shell))
@@ -121,7 +121,7 @@ public final class NotifyCommands {
     public Integer call() throws Exception {
       GroupFile group = shell.localGroup().readGroupFile();
       NotifySettings settings = NotifySettings.read(shell.layout());
-      settings.send(Notification.ofTest(group.group(), shell.env().now()));
+      settings.sendNotification(Notification.ofTest(group.group(), shell.env().now()));
       return printSettings(shell, settings);
     }
   }
@@ -152,7 +152,8 @@ public final class NotifyCommands {
               NotifySettings.read(shell.layout()),
               shell.env(),
               () -> shell.localGroup().diagnose(Optional.empty()).toReport(Optional.empty()))
-          .run(isResponsible(group) ? Notifier.Scope.ALL : Notifier.Scope.ONLY_NOTIFIED);
+          .notifyOfChangedFindings(
+              isResponsible(group) ? Notifier.Scope.ALL : Notifier.Scope.ONLY_NOTIFIED);
       return 0;
     }
 

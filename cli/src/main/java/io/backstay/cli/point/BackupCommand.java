@@ -43,7 +43,7 @@ public class BackupCommand extends ShellCommand {
 
   private BackupCommand() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new BackupCommand().withShell(shell))
         .addSubcommand(new Full().withShell(shell))
         .addSubcommand(new Hash().withShell(shell));
@@ -56,7 +56,7 @@ public class BackupCommand extends ShellCommand {
           "specify a volume: %s NAME".formatted(spec.qualifiedName()));
     requireKindFirst();
     String names = String.join(",", volumes);
-    if (!Names.canMatchMany(names)) return run(input(names), options.waitMode());
+    if (!Names.isMultiVolumeSelector(names)) return run(input(names), options.waitMode());
     Map<String, Object> with = new TreeMap<>();
     if (options.rateLimit.rate() != null) with.put("rateLimit", options.rateLimit.rate());
     if (options.archive.name() != null) with.put("archive", options.archive.name());

@@ -40,7 +40,7 @@ import picocli.CommandLine.Parameters;
 public final class ExportCommands {
   private ExportCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new ExportCommands())
         .addSubcommand(new Open().withShell(shell))
         .addSubcommand(new ListAll().withShell(shell))
@@ -203,7 +203,7 @@ public final class ExportCommands {
         consent.confirmClientDisconnect(
             NbdOutageImpact.of(disk, exportSummary.clients()), "close " + disk);
       if (!yes.isSet() && exportSummary.writable())
-        consent.confirm(volume, "the changes in " + disk);
+        consent.confirmDestruction(volume, "the changes in " + disk);
       exports.close(exportSummary.archive(), volume, exportSummary.name());
       CloseResult closed = new CloseResult(volume, exportSummary.name(), exportSummary.archive());
       shell

@@ -29,14 +29,14 @@ import picocli.CommandLine.Option;
 public final class PointCommands {
   private PointCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new PointCommands())
         .addSubcommand(new ListAll().withShell(shell))
         .addSubcommand(new Delete().withShell(shell))
         .addSubcommand(new Undelete().withShell(shell));
   }
 
-  public static String table(List<Point> points) {
+  public static String formatPointTable(List<Point> points) {
     if (points.isEmpty()) return "no restorable points";
     boolean dirty = points.stream().anyMatch(point -> !point.clean());
     Set<Point.ConsistencyProof> usual =
@@ -109,7 +109,8 @@ public final class PointCommands {
       PointBrowser from = shell.client().points().browseArchiveOrBucket(volume, archive.name());
       List<String> quarantined = from.quarantinedCopyNames();
       ListPoints.Filter which = snapshots ? ListPoints.Filter.EXPLICIT : ListPoints.Filter.ANY;
-      Output.PagePrinter<Point> pages = shell.output().new PagePrinter<>(PointCommands::table);
+      Output.PagePrinter<Point> pages =
+          shell.output().new PagePrinter<>(PointCommands::formatPointTable);
       if (last == null) from.forEachPage(which, pages::printPage);
       else pages.printPage(from.listNewest(last, which));
       pages.finish(quarantineNote(from.archive(), quarantined));
@@ -149,7 +150,7 @@ public final class PointCommands {
       shell.client().runs().requireCanStartRuns();
       if (!yes.isSet())
         new ConfirmationPrompt(shell)
-            .confirm(volume, "the point with gid %d of %s".formatted(gid, volume));
+            .confirmDestruction(volume, "the point with gid %d of %s".formatted(gid, volume));
       return run(input);
     }
   }

@@ -46,7 +46,7 @@ final class RemovalOptions {
     shell.output().printMessage(new RemovalFormatter(removal).format());
     if (!yes.isSet())
       new ConfirmationPrompt(shell)
-          .confirm(
+          .confirmDestruction(
               removal.volume(),
               "%d points of %s on %s, %s"
                   .formatted(

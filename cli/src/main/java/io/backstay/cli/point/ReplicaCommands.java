@@ -21,7 +21,7 @@ import picocli.CommandLine.Parameters;
 public final class ReplicaCommands {
   private ReplicaCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new ReplicaCommands()).addSubcommand(new Promote().withShell(shell));
   }
 

@@ -118,7 +118,7 @@ public final class RestoreCommand extends VolumeCommand {
     input(which, destination.to); // Validates the options.
     if (shell.requireRunningGroup().isOperatorHost() && destination.to.startsWith("/"))
       return restoreToThisHost(which);
-    String to = shell.requireRunningGroup().qualifyPath(destination.to);
+    String to = shell.requireRunningGroup().qualifyPathWithHost(destination.to);
     if (!dryRun.isSet() && !detach.isSet() && (direct || isDirectRestore()))
       return restoreDirectly(which, to);
     if (dryRun.isSet() || (overwrite && !yes.isSet())) {
@@ -141,7 +141,8 @@ public final class RestoreCommand extends VolumeCommand {
     } catch (UnreachableException e) {
       // While the first host is alive, it is the better place for a restore.
       boolean isRemote =
-          e.getCause() instanceof NoOperatorKeyException && !shell.localGroup().isFirstHostLost();
+          e.getCause() instanceof NoOperatorKeyException
+              && !shell.localGroup().isFirstHostUnreachable();
       if (isRemote) throw e;
       return true;
     }
@@ -192,7 +193,7 @@ public final class RestoreCommand extends VolumeCommand {
     }
     PreconditionErrors.requireNone(effect.obstacles());
     shell.output().printMessage(RestoreEffectFormatter.format(effect));
-    new ConfirmationPrompt(shell).confirm(volume, "the data in " + to);
+    new ConfirmationPrompt(shell).confirmDestruction(volume, "the data in " + to);
   }
 
   private int restoreToThisHost(PointSelector which)
@@ -253,7 +254,7 @@ public final class RestoreCommand extends VolumeCommand {
       }
       PreconditionErrors.requireNone(effect.obstacles());
       shell.output().printMessage(RestoreEffectFormatter.format(effect));
-      new ConfirmationPrompt(shell).confirm(volume, "the current data of " + volume);
+      new ConfirmationPrompt(shell).confirmDestruction(volume, "the current data of " + volume);
       // The operator has agreed to continue without the primary archive, so the run need not wait
       // for it.
       if (effect.unreachable().isPresent()) input = inPlaceInput(which, effect.archive());
@@ -266,7 +267,7 @@ public final class RestoreCommand extends VolumeCommand {
   /** The storage server mounts the restored volume by itself, even if this command has exited. */
   private int runUnmounted(RestoreSourceWorkflow.Input input, LocalAttachment attachment)
       throws BackstayException, IOException, InterruptedException {
-    UnmountCheck.requireResponsive(shell, volume);
+    UnmountCheck.requireVolumeResponsive(shell, volume);
     attachment.unmountAndRequireUnused();
     int exit;
     try {

@@ -22,7 +22,7 @@ import picocli.CommandLine.Option;
 public final class RetentionCommands {
   private RetentionCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new RetentionCommands())
         .addSubcommand(new SetRetentionCommand().withShell(shell))
         .addSubcommand(new Apply().withShell(shell));
@@ -53,7 +53,7 @@ public final class RetentionCommands {
       RetentionClient retention = shell.client().retention();
       if (!dryRun.isSet())
         return new RunPrinter(shell)
-            .print(retention.apply(volume, archive.name()), RunPrinter.WaitMode.FOLLOW);
+            .print(retention.startPruning(volume, archive.name()), RunPrinter.WaitMode.FOLLOW);
       print(
           retention.preview(volume, archive.name(), listFrom),
           preview ->

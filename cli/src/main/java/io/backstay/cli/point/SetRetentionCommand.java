@@ -121,7 +121,7 @@ public final class SetRetentionCommand extends VolumeCommand {
           preview -> new RemovalFormatter(preview).table());
     else
       print(
-          retention.set(volume, archive.name(), policy, listFrom, new RunPrinter(shell)),
+          retention.setPolicy(volume, archive.name(), policy, listFrom, new RunPrinter(shell)),
           setResult -> text(setResult.outcome(), volume, setResult.run().result().archive()));
     return 0;
   }
@@ -144,7 +144,7 @@ public final class SetRetentionCommand extends VolumeCommand {
             weekly,
             monthly,
             yearly,
-            DailyTimeParser.zone(zone),
+            DailyTimeParser.parseZone(zone),
             lock == null ? Duration.ZERO : DurationParser.parse(lock)));
   }
 

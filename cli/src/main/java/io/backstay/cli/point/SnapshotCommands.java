@@ -24,7 +24,7 @@ import picocli.CommandLine.Parameters;
 public final class SnapshotCommands {
   private SnapshotCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new SnapshotCommands())
         .addSubcommand(new Take().withShell(shell))
         .addSubcommand(new Enable().withShell(shell))
@@ -104,7 +104,8 @@ public final class SnapshotCommands {
               MergeProtectionCommand::text);
       String attempted =
           "%s snapshot %d of %s".formatted(isExplicit() ? "enable" : "disable", gid, volume);
-      return PartialResultWarning.report(shell.output(), keepResult.notDone(), attempted);
+      return PartialResultWarning.reportFailedServers(
+          shell.output(), keepResult.notDone(), attempted);
     }
 
     private static String text(PointClient.MergeProtectionResult keepResult) {

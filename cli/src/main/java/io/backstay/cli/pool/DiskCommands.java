@@ -36,7 +36,7 @@ import picocli.CommandLine.Parameters;
 public final class DiskCommands {
   private DiskCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new DiskCommands())
         .addSubcommand(new Status().withShell(shell))
         .addSubcommand(new Fail().withShell(shell))
@@ -123,7 +123,7 @@ public final class DiskCommands {
       String lost = acceptLoss ? ", and the files that cannot be rebuilt without them" : "";
       if (!yes.isSet())
         new ConfirmationPrompt(shell)
-            .confirm(
+            .confirmDestruction(
                 archive, "the shards on the %s %s of %s%s".formatted(kind, disk, archive, lost));
       return follow(
           client.failDisk(archive, disk, acceptLoss, mayBeHealthy || isHealthy && !yes.isSet()));

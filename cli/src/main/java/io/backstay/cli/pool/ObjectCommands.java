@@ -32,7 +32,7 @@ import picocli.CommandLine.Parameters;
 public final class ObjectCommands {
   private ObjectCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new ObjectCommands())
         .addSubcommand(new ListObjects().withShell(shell))
         .addSubcommand(new Verify().withShell(shell))

@@ -34,14 +34,14 @@ final class ProcessNodeContext implements NodeContext {
   }
 
   @Override
-  public Reply call(ServerRecord server, Command command, Duration limit)
+  public Reply callServer(ServerRecord server, Command command, Duration limit)
       throws BackstayException, UnreachableException, InterruptedException {
     return process.serverClient().callServer(server, command, limit);
   }
 
   @Override
-  public boolean hasNotifications() {
-    return GroupLayout.ofServer(config.directory())
+  public boolean hasNotifySettings() {
+    return GroupLayout.findByServerDirectory(config.directory())
         .map(GroupLayout::notifySettingsFile)
         .filter(Files::exists)
         .isPresent();

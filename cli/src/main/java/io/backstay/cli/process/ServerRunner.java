@@ -83,19 +83,19 @@ public final class ServerRunner {
 
   /** Serves until the process receives SIGTERM. */
   public void run() throws IOException, InterruptedException, BackstayException {
-    if (failures.isPresent()) failures.get().start();
+    if (failures.isPresent()) failures.get().startAndWaitOutOutage();
     Path own = Files.createDirectories(Path.of(config.directory()));
     try (DirectoryLock lock = lock(own)) {
       FileDirectory disk = FileDirectory.openOrCreate(own);
       Directory directory =
           ReserveBackedDirectory.wrap(
-              failures.map(injected -> injected.disk(own).wrap(disk)).orElse(disk),
+              failures.map(injected -> injected.failingDisk(own).wrap(disk)).orElse(disk),
               SpaceReserve.BYTES_MAX);
       try (ServerProcess process =
           ServerProcess.open(config, Version.fullVersion(), directory, this::network, env)) {
         process.stopOnSignal();
         process.setAuditLog(auditLog());
-        GroupLayout.ofServer(config.directory())
+        GroupLayout.findByServerDirectory(config.directory())
             .ifPresent(group ->
                 process.setCrashReportSupplier(() -> new CrashLog(group).activeAt(env.now())));
         new HeapTrimmer(env).start();
@@ -126,7 +126,7 @@ public final class ServerRunner {
   }
 
   private AuditLog auditLog() {
-    return GroupLayout.ofServer(config.directory())
+    return GroupLayout.findByServerDirectory(config.directory())
         .<AuditLog>map(group ->
             config.role() == Role.WORKER
                 ? FileAuditLog.ofServer(group, config.name())
@@ -193,7 +193,7 @@ public final class ServerRunner {
                 context, LinuxSharedMemoryStore.ofThisHost(), endpoint(process), fileHost());
     PooledArchive.requireUnchangedPoolMode(own);
     if (config.pool().isEmpty()) return archive.create(own);
-    ErasureCode code = IsalErasureCode.of(config.pool().get().scheme());
+    ErasureCode code = IsalErasureCode.load(config.pool().get().scheme());
     LinuxPoolMounts real = new LinuxPoolMounts(tools());
     PoolMounts mounts = failures.map(injected -> injected.wrap(real.withFakeDisks())).orElse(real);
     PooledArchive pooled = new PooledArchive(own, mounts, code, archive, process::stopWithReason);
@@ -217,7 +217,7 @@ public final class ServerRunner {
             Path.of(config.directory(), SOCKETS),
             config.role() == Role.ARCHIVE ? NbdLimits.EXPORTS : NbdLimits.DEFAULT,
             ServerProcess.credentials(config),
-            process.operators(),
+            process.operatorKeyFilter(),
             env,
             process.metrics());
     if (config.nbdListen().isPresent()) endpoint.listenTcp(config.nbdListen().get());
@@ -227,7 +227,7 @@ public final class ServerRunner {
   private DeviceProvider files() {
     DeviceProvider all = new LinuxDeviceProvider(env);
     return failures
-        .map(injected -> injected.disk(Path.of(config.directory())).wrap(all))
+        .map(injected -> injected.failingDisk(Path.of(config.directory())).wrap(all))
         .orElse(all);
   }
 

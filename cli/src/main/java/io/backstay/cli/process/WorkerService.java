@@ -99,8 +99,7 @@ final class WorkerService implements RoleService {
                 env));
     runs =
         Optional.of(
-            TemporalRunClient.connect(
-                settings.access(), temporal.namespace(), config.group(), env));
+            TemporalRunClient.create(settings.access(), temporal.namespace(), config.group(), env));
     ClientConnection connection = new WorkerConnection();
     console =
         Optional.of(
@@ -125,7 +124,8 @@ final class WorkerService implements RoleService {
   private TemporalAssignment assignment(ServerConfig.Temporal temporal) {
     Membership group = process.membership();
     boolean isOwn = !temporal.plain() && temporal.cluster().isEmpty();
-    boolean isHere = group.activeNode().map(node -> node.host().equals(config.host())).orElse(true);
+    boolean isHere =
+        group.catalogNodeOnActiveHost().map(node -> node.host().equals(config.host())).orElse(true);
     Optional<String> configured =
         isOwn
             ? Optional.empty()
@@ -148,7 +148,8 @@ final class WorkerService implements RoleService {
   private void stopIfMoved(ServerConfig.Temporal temporal) throws InterruptedException {
     try {
       // A worker that has never reached Temporal may have started from an outdated copy.
-      if (worker.flatMap(BackstayWorker::error).isPresent()) process.serverClient().catalog();
+      if (worker.flatMap(BackstayWorker::notPollingReason).isPresent())
+        process.serverClient().fetchCatalog();
     } catch (UnreachableException e) {
       LOG.debug("the catalog cannot be reached: {}", e.getMessage());
     }
@@ -206,10 +207,10 @@ final class WorkerService implements RoleService {
           .handle(request);
     if (command instanceof Command.DescribeWorker)
       return new Reply.WorkerInfo(
-          assignment.mismatch().or(() -> worker.flatMap(BackstayWorker::error)),
+          assignment.mismatch().or(() -> worker.flatMap(BackstayWorker::notPollingReason)),
           worker.map(BackstayWorker::stuckRuns).orElse(List.of()),
           worker.filter(BackstayWorker::canReachTemporal).isEmpty(),
-          worker.flatMap(BackstayWorker::newCopies),
+          worker.flatMap(BackstayWorker::replicaRepairProgress),
           Optional.of(assignment.generation()).filter(generation -> generation > 0),
           isDiskFull());
     throw ErrorCode.UNSUPPORTED.exception(
@@ -238,13 +239,13 @@ final class WorkerService implements RoleService {
     }
 
     @Override
-    public ServerRpc servers() {
+    public ServerRpc serverRpc() {
       return process.serverClient();
     }
 
     /** Probes first, because other calls keep trying for longer than a gateway waits. */
     @Override
-    public TemporalRunClient runs() throws UnreachableException {
+    public TemporalRunClient temporalRunClient() throws UnreachableException {
       if (worker.orElseThrow().canReachTemporal()) return runs.orElseThrow();
       throw new UnreachableException("Temporal does not answer the worker " + config.name(), null);
     }

@@ -173,6 +173,7 @@ final class AddScheduleCommand extends ShellCommand {
     if (every == null) return DailyTimeParser.parse(at, zone, window);
     if (zone != null && window == null)
       throw new IllegalArgumentException("--time-zone applies only to --at and --window");
-    return new Recurrence.Every(DurationParser.parse(every), DailyTimeParser.window(window, zone));
+    return new Recurrence.Every(
+        DurationParser.parse(every), DailyTimeParser.parseWindow(window, zone));
   }
 }

@@ -40,7 +40,7 @@ public final class PolicyCommands {
 
   private PolicyCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new PolicyCommands())
         .addSubcommand(new Add().withShell(shell))
         .addSubcommand(new ListAll().withShell(shell))
@@ -121,7 +121,7 @@ public final class PolicyCommands {
     public Integer call() throws Exception {
       Optional<RetentionPolicy> kept =
           Optional.ofNullable(keep)
-              .map(text -> RetentionShorthand.parse(text, DailyTimeParser.zone(zone)));
+              .map(text -> RetentionShorthand.parse(text, DailyTimeParser.parseZone(zone)));
       Optional<Duration> delay =
           Optional.ofNullable(repairAfter)
               .map(DurationParser::parse)
@@ -163,7 +163,7 @@ public final class PolicyCommands {
 
     @Override
     public Integer call() throws Exception {
-      List<BackupPolicySummary> rows = shell.client().schedules().policies();
+      List<BackupPolicySummary> rows = shell.client().schedules().listBackupPolicies();
       shell.output().printList(rows, () -> table(rows));
       return 0;
     }

@@ -36,7 +36,7 @@ import picocli.CommandLine.Parameters;
 public final class RunCommands {
   private RunCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new RunCommands())
         .addSubcommand(new ListAll().withShell(shell))
         .addSubcommand(new Show().withShell(shell))
@@ -93,7 +93,7 @@ public final class RunCommands {
 
     private int listWaiting() throws BackstayException, IOException {
       List<RecoveryClient.RecoverySummary> recoveries =
-          shell.client().recoveries().list().stream()
+          shell.client().recoveries().listRunning().stream()
               .filter(recovery -> recovery.finding().isPresent())
               .filter(recovery -> volume == null || recovery.volume().equals(volume))
               .limit(limit)
@@ -191,7 +191,7 @@ public final class RunCommands {
     @Override
     public Integer call() throws Exception {
       Optional<RecoverWorkflow.ApprovalRequest> question =
-          shell.client().recoveries().pendingRequestOfRun(id);
+          shell.client().recoveries().findPendingApprovalOfRun(id);
       return question.isPresent() ? approveLoss(question.get()) : approveInput();
     }
 
@@ -199,7 +199,8 @@ public final class RunCommands {
         throws BackstayException, IOException, InterruptedException {
       if (!yes.isSet()) {
         shell.output().printMessage(approvalRequest.finding());
-        new ConfirmationPrompt(shell).confirm(approvalRequest.volume(), approvalRequest.loses());
+        new ConfirmationPrompt(shell)
+            .confirmDestruction(approvalRequest.volume(), approvalRequest.loses());
       }
       print(
           shell.client().recoveries().approve(approvalRequest),
@@ -213,7 +214,8 @@ public final class RunCommands {
       RunInput<?> input = waiting.input();
       shell.output().printMessage(input.summary());
       if (input.needsGrant() && !yes.isSet())
-        new ConfirmationPrompt(shell).confirm(input.volume(), "data of " + input.volume());
+        new ConfirmationPrompt(shell)
+            .confirmDestruction(input.volume(), "data of " + input.volume());
       print(
           runs.approve(waiting),
           approved ->
@@ -237,7 +239,7 @@ public final class RunCommands {
     public Integer call() throws Exception {
       RecoveryClient recoveries = shell.client().recoveries();
       print(
-          recoveries.reject(recoveries.requirePendingRequest(id)),
+          recoveries.reject(recoveries.requirePendingApproval(id)),
           answer -> "the recovery of %s is stopping; no data was lost".formatted(answer.volume()));
       return 0;
     }
@@ -275,7 +277,7 @@ public final class RunCommands {
       String state =
           cancelResult.workflowId() + ": " + cancelResult.state().toLowerCase(Locale.ROOT);
       return cancelResult.state().equals("CANCELLED")
-          ? state + "; " + RunHandle.describeLeftovers(cancelResult.workflowId())
+          ? state + "; " + RunHandle.describeDataLeftByCancel(cancelResult.workflowId())
           : state;
     }
   }

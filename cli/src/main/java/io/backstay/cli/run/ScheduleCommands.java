@@ -23,7 +23,7 @@ import picocli.CommandLine.Parameters;
 public final class ScheduleCommands {
   private ScheduleCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new ScheduleCommands())
         .addSubcommand(new AddScheduleCommand().withShell(shell))
         .addSubcommand(new ListSchedulesCommand().withShell(shell))

@@ -21,7 +21,8 @@ import picocli.CommandLine.Command;
 public final class ListServersCommand extends ShellCommand {
   @Override
   public Integer call() throws Exception {
-    return print(shell.client().status().servers(), ListServersCommand::text, "list the servers");
+    return print(
+        shell.client().status().summarizeServers(), ListServersCommand::text, "list the servers");
   }
 
   static String text(List<StatusClient.ServerSummary> servers) {
@@ -38,7 +39,7 @@ public final class ListServersCommand extends ShellCommand {
           server.state() == StatusReport.ProcessState.UP
               ? "now"
               : server.lastSeen().map(UnitFormat::time).orElse(null),
-          server.volumes().isEmpty() ? null : Names.summarize(server.volumes()));
+          server.volumes().isEmpty() ? null : Names.formatFirstFew(server.volumes()));
     return table.toString();
   }
 }

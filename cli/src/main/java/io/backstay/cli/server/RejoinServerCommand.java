@@ -19,7 +19,7 @@ public final class RejoinServerCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    print(shell.client().servers().rejoin(server), RejoinServerCommand::text);
+    print(shell.client().servers().rejoinDivergedServer(server), RejoinServerCommand::text);
     return 0;
   }
 

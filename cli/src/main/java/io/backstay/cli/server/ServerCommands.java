@@ -45,7 +45,7 @@ import picocli.CommandLine.Option;
 public final class ServerCommands {
   private ServerCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new ServerCommands())
         .addSubcommand(new ListServersCommand().withShell(shell))
         .addSubcommand(new SetServerCommand().withShell(shell))
@@ -102,16 +102,17 @@ public final class ServerCommands {
     private void requireFiles(ServerConfig server) throws IOException, BackstayException {
       if (!ServerDirectoryCheck.appliesTo(server.role())) return;
       Optional<GroupLayout> group =
-          GroupLayout.ofServer(server.directory()).filter(GroupLayout::exists);
+          GroupLayout.findByServerDirectory(server.directory()).filter(GroupLayout::exists);
       // Only root can read all copies of the catalog. Other users rely on the supervisor's earlier
       // check.
       boolean canInspect = group.isPresent() && Files.isReadable(group.get().groupFile());
       if (server.role() == Role.CATALOG && canInspect) {
         Optional<CatalogLossHandler.Loss> lost =
-            new CatalogLossHandler(group.get(), GroupFile.read(group.get())).checkFiles();
+            new CatalogLossHandler(group.get(), GroupFile.read(group.get())).checkForLostFiles();
         if (lost.isPresent()) throw new BackstayException(lost.get().reason());
       }
-      new ServerDirectoryCheck(server.name(), Path.of(server.directory()), config).claim();
+      new ServerDirectoryCheck(server.name(), Path.of(server.directory()), config)
+          .verifyOrAssignIdentity();
     }
   }
 

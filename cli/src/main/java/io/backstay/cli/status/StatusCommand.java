@@ -342,7 +342,7 @@ public final class StatusCommand extends ShellCommand {
 
   /** The age of the newest restorable point, or the reason why it is not known. */
   public static String newestPointAgeText(StatusReport.Volume volume) {
-    if (volume.hops().archive(volume.primary()).state() != StatusReport.ProcessState.UP)
+    if (volume.hops().archiveStage(volume.primary()).state() != StatusReport.ProcessState.UP)
       return "unknown"
           + volume.unknownSince().map(since -> ", last seen " + UnitFormat.time(since)).orElse("");
     return volume

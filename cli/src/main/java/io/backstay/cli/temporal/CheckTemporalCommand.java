@@ -53,7 +53,7 @@ public final class CheckTemporalCommand extends ShellCommand {
         new Result(
             place.address(),
             place.namespace(),
-            shell.localGroup().checkTemporal(access, place.namespace()));
+            shell.localGroup().checkTemporalRequirements(access, place.namespace()));
     shell.output().printObject(result, () -> text(result.findings()));
     boolean isGood = result.findings().stream().allMatch(TemporalValidator.Finding::isOk);
     return isGood ? 0 : CommandError.EXIT_PARTIAL;

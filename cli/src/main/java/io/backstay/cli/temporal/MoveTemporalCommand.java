@@ -74,7 +74,7 @@ public final class MoveTemporalCommand extends ShellCommand {
     GroupController processes = shell.localGroup().controller();
     if (group.isFirstHost()) activate(group, place);
     if (!place.equals(group.temporal()))
-      processes.switchTemporal(place, authority, shell::printProgress);
+      processes.switchTemporalServer(place, authority, shell::printProgress);
     try (GroupConnection connection = new GroupConnection(layout, shell.env())) {
       processes.up(GroupOptions.DEFAULT, connection, shell::printProgress);
       Result result =
@@ -105,7 +105,7 @@ public final class MoveTemporalCommand extends ShellCommand {
 
   private static List<ServerRecord> remoteWorkers(GroupConnection connection, GroupFile group)
       throws IOException, InterruptedException {
-    return connection.serverRpc(group).catalog().servers(Role.WORKER).stream()
+    return connection.serverRpc(group).fetchCatalog().servers(Role.WORKER).stream()
         .filter(worker -> !group.hasLocalServer(worker.name()))
         .toList();
   }
@@ -117,7 +117,7 @@ public final class MoveTemporalCommand extends ShellCommand {
     TemporalClientConfig access = options.clientConfig(place, member);
     for (int tries = 1; ; tries++) {
       Optional<TemporalValidator.Finding> bad =
-          shell.localGroup().checkTemporal(access, place.namespace()).stream()
+          shell.localGroup().checkTemporalRequirements(access, place.namespace()).stream()
               .filter(finding -> !finding.isOk())
               .findFirst();
       if (bad.isEmpty() && (tries > 1 || !group.isFirstHost())) return;
@@ -129,7 +129,7 @@ public final class MoveTemporalCommand extends ShellCommand {
       if (isHopeless) throw notReadyError(place, bad.orElseThrow());
       if (tries > 1) shell.env().sleep(POLL_INTERVAL);
       try (TemporalRunClient there =
-          TemporalRunClient.connect(access, place.namespace(), group.group(), shell.env())) {
+          TemporalRunClient.create(access, place.namespace(), group.group(), shell.env())) {
         there.prepareNamespace();
       } catch (UnreachableException e) {
         // The next check reports what is wrong.
@@ -153,11 +153,11 @@ public final class MoveTemporalCommand extends ShellCommand {
       ServerRpc servers = connection.serverRpc(group);
       Membership now = NodeListEditor.readMembership(servers);
       if (!now.active().flatMap(ActiveHost::external).equals(place.externalAddress()))
-        servers.send(
+        servers.callExpectingSuccess(
             ServerRpc.CATALOG,
             new SetActiveHost(
                 new ActiveHost(
-                    now.activeNode().orElseThrow().name(),
+                    now.catalogNodeOnActiveHost().orElseThrow().name(),
                     now.activeHostGeneration() + 1,
                     place.externalAddress())));
       if (group
@@ -166,7 +166,7 @@ public final class MoveTemporalCommand extends ShellCommand {
           .filter(former -> !place.externalAddress().equals(Optional.of(former)))
           .isEmpty()) return;
       try {
-        connection.runClient(group).leaveNamespace(servers);
+        connection.runClient(group).decommissionNamespace(servers);
       } catch (UnreachableException e) {
         shell.printProgress(
             "the former server does not answer. If it returns, delete its namespace %s; no worker uses it any more"

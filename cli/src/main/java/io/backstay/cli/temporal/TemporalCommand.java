@@ -40,7 +40,7 @@ public final class TemporalCommand implements Callable<Integer> {
   }
 
   /** All arguments, including options, are passed to Temporal. */
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new TemporalCommand(shell))
         .setStopAtPositional(true)
         .addSubcommand(new CheckTemporalCommand().withShell(shell))
@@ -57,7 +57,7 @@ public final class TemporalCommand implements Callable<Integer> {
     line.addAll(arguments);
     ProcessBuilder program = new ProcessBuilder(line).inheritIO();
     TemporalClientConfig access =
-        OperatorCredentials.of(shell.layout())
+        OperatorCredentials.ofFirstHostOperator(shell.layout())
             .temporalClientConfig(
                 shell.layout(), shell.localGroup().connection().withCurrentTemporalAddress(group));
     program.environment().put("TEMPORAL_ADDRESS", access.address());

@@ -29,17 +29,17 @@ public final class DailyTimeParser {
    * @param window times such as "22:00-06:00"; null for all day
    */
   public static Recurrence.Daily parse(String at, String zone, String window) {
-    return new Recurrence.Daily(time("--at", at), zone(zone), window(window, zone));
+    return new Recurrence.Daily(time("--at", at), parseZone(zone), parseWindow(window, zone));
   }
 
-  public static Optional<DailyWindow> window(String window, String zone) {
+  public static Optional<DailyWindow> parseWindow(String window, String zone) {
     if (window == null) return Optional.empty();
     String[] ends = window.split("-", 2);
     if (ends.length != 2)
       throw new IllegalArgumentException(
           "--window must be a time range such as 22:00-06:00; got '%s'".formatted(window));
     return Optional.of(
-        new DailyWindow(time("--window", ends[0]), time("--window", ends[1]), zone(zone)));
+        new DailyWindow(time("--window", ends[0]), time("--window", ends[1]), parseZone(zone)));
   }
 
   private static LocalTime time(String option, String text) {
@@ -53,7 +53,7 @@ public final class DailyTimeParser {
 
   /** Describes how the next clock change affects this time of day; empty if none does. */
   public static Optional<String> daylightSavingWarning(Recurrence.Daily daily, Instant now) {
-    return DstTransition.of(daily.at(), daily.zone(), now, A_YEAR).stream()
+    return DstTransition.findAffectingTimeOfDay(daily.at(), daily.zone(), now, A_YEAR).stream()
         .findFirst()
         .map(change ->
             "on %s, clocks in %s %s %s: the run starts %s"
@@ -68,7 +68,7 @@ public final class DailyTimeParser {
                         .orElse("only once, at the second occurrence of " + daily.at())));
   }
 
-  public static ZoneId zone(String zone) {
+  public static ZoneId parseZone(String zone) {
     if (zone == null) return ZoneId.systemDefault();
     try {
       return ZoneId.of(zone);

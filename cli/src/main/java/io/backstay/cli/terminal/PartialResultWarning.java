@@ -17,12 +17,13 @@ public final class PartialResultWarning {
    *
    * @param missing why each server did not respond, by name
    */
-  public static int report(Output output, Map<String, String> missing, String attempted) {
-    return report(output, new PartialResult<>(List.of(), missing), attempted);
+  public static int reportFailedServers(
+      Output output, Map<String, String> missing, String attempted) {
+    return reportFailedServers(output, new PartialResult<>(List.of(), missing), attempted);
   }
 
   /** Prints an error that names the missing servers, if any, and returns the exit code. */
-  public static int report(Output output, PartialResult<?> result, String attempted) {
+  public static int reportFailedServers(Output output, PartialResult<?> result, String attempted) {
     Map<String, String> missing = result.missing();
     if (missing.isEmpty()) return 0;
     CommandError commandError =
@@ -45,7 +46,7 @@ public final class PartialResultWarning {
   }
 
   /** Prints an error that names the servers that failed, if any, and returns the exit code. */
-  public static int report(
+  public static int reportFailedServers(
       Output output, List<FanOutResult.ServerFailure> notDone, String attempted) {
     if (notDone.isEmpty()) return 0;
     output.printError(

@@ -21,7 +21,7 @@ import picocli.CommandLine.Command;
 public final class ToolCommands {
   private ToolCommands() {}
 
-  public static CommandLine of(Shell shell, Supplier<CommandLine> allCommands) {
+  public static CommandLine createCommandLine(Shell shell, Supplier<CommandLine> allCommands) {
     return new CommandLine(new ToolCommands())
         .addSubcommand(new InspectCommand().withShell(shell))
         .addSubcommand(new WlogToWdiffCommand().withShell(shell))

@@ -150,8 +150,8 @@ final class AddVmCommand extends ShellCommand {
                 ? "no virtual machines yet; new ones will be added"
                 : "%s: %s%s; %s"
                     .formatted(
-                        Names.summarize(result.vms()),
-                        Names.summarize(result.volumes()),
+                        Names.formatFirstFew(result.vms()),
+                        Names.formatFirstFew(result.volumes()),
                         with,
                         next));
     if (policy == null || policy.keep == null) RetentionPrinter.print(shell, result.volumes());

@@ -29,7 +29,7 @@ public final class VmCommands {
 
   private VmCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     return new CommandLine(new VmCommands())
         .addSubcommand(new ListVms().withShell(shell))
         .addSubcommand(new AddVmCommand().withShell(shell))
@@ -140,7 +140,10 @@ public final class VmCommands {
     @Override
     public Integer call() throws Exception {
       print(
-          shell.client().vms().exclude(selectionOptions.vm(), selectionOptions.hostFilter()),
+          shell
+              .client()
+              .vms()
+              .excludeFromBackup(selectionOptions.vm(), selectionOptions.hostFilter()),
           done ->
               done.vm()
                   .map("%s is no longer backed up on %%s; its points are kept"::formatted)

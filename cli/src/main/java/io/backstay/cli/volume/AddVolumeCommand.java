@@ -10,8 +10,8 @@ import io.backstay.cli.terminal.SizeConverter;
 import io.backstay.client.connection.CommandError;
 import io.backstay.client.run.RunClient;
 import io.backstay.client.volume.VolumeClient;
-import io.backstay.host.attach.Attachment;
 import io.backstay.host.attach.AttachmentRegistry;
+import io.backstay.host.attach.AttachmentSpec;
 import io.backstay.host.group.GroupFile;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Compression;
@@ -256,7 +256,7 @@ public final class AddVolumeCommand extends ShellCommand {
     AddVolumeWorkflow.Result added = printer.follow(runs.start(input)).result();
     printIfText(ResultFormatter.text(added));
     AttachVolumeCommand.Result result =
-        AttachVolumeCommand.attach(shell, Attachment.withoutMount(volume));
+        AttachVolumeCommand.attach(shell, AttachmentSpec.withoutMount(volume));
     printIfText(AttachVolumeCommand.text(result));
     FullBackupWorkflow.Result backup =
         printer.follow(runs.start(new FullBackupWorkflow.Input(volume, null, null))).result();
@@ -290,7 +290,7 @@ public final class AddVolumeCommand extends ShellCommand {
 
   private AddVolumeWorkflow.Input input(GroupFile group, VolumeKind wanted, VolumeArgument volume) {
     Optional<String> path =
-        volume.device().map(device -> storage == null ? group.qualifyPath(device) : device);
+        volume.device().map(device -> storage == null ? group.qualifyPathWithHost(device) : device);
     String server = storage;
     if (server == null && path.isEmpty() && group.hosts().isPresent())
       server =
@@ -348,6 +348,6 @@ public final class AddVolumeCommand extends ShellCommand {
     return "added: "
         + result.added().size()
         + (result.existing().isEmpty() ? "" : ", already there: " + result.existing().size())
-        + (failed.isEmpty() ? "" : ", failed: " + Names.summarize(failed));
+        + (failed.isEmpty() ? "" : ", failed: " + Names.formatFirstFew(failed));
   }
 }

@@ -16,7 +16,7 @@ final class AdoptVolumeCommand extends VolumeCommand {
   @Override
   public Integer call() throws Exception {
     print(
-        shell.client().volumes().adopt(volume),
+        shell.client().volumes().adoptIntoCatalog(volume),
         adopted ->
             "%s: adopted on %s, backed up to %s; to check for remaining problems: backstay doctor %1$s"
                 .formatted(volume, adopted.storage(), String.join(", ", adopted.archives())));

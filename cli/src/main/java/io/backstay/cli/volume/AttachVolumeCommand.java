@@ -3,7 +3,7 @@ package io.backstay.cli.volume;
 import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.VolumeCommand;
 import io.backstay.client.volume.VolumeClient;
-import io.backstay.host.attach.Attachment;
+import io.backstay.host.attach.AttachmentSpec;
 import io.backstay.host.attach.LocalAttachment;
 import io.backstay.model.BackstayException;
 import io.backstay.wire.AttachmentStatus;
@@ -50,16 +50,17 @@ final class AttachVolumeCommand extends VolumeCommand {
     Optional<String> directory =
         mountPoint == null ? Optional.empty() : Optional.of(mountPoint.toFile().getCanonicalPath());
     print(
-        attach(shell, new Attachment(volume, directory, mountOptions)), AttachVolumeCommand::text);
+        attach(shell, new AttachmentSpec(volume, directory, mountOptions)),
+        AttachVolumeCommand::text);
     return 0;
   }
 
-  static Result attach(Shell shell, Attachment wanted)
+  static Result attach(Shell shell, AttachmentSpec wanted)
       throws BackstayException, IOException, InterruptedException {
     String volume = wanted.volume();
     VolumeClient volumes = shell.client().volumes();
     LocalAttachment local = shell.attachments().forVolume(volumes.catalogRecord(volume));
-    local.attach(wanted, volumes.servedVolumeClient(volume, null)::attach);
+    local.attach(wanted, volumes.servedVolumeClient(volume, null)::attachBlockDevice);
     AttachmentStatus status =
         volumes
             .servedVolumeClient(volume, null)

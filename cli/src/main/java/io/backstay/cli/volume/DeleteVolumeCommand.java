@@ -58,7 +58,7 @@ public final class DeleteVolumeCommand extends VolumeCommand {
     client.runs().requireCanStartRuns();
     shell.output().printMessage(text(effect));
     String what = "all restorable points of " + volume + (deleteData ? " and its data" : "");
-    if (!yes.isSet()) new ConfirmationPrompt(shell).confirm(volume, what);
+    if (!yes.isSet()) new ConfirmationPrompt(shell).confirmDestruction(volume, what);
     String aboutData = deleteData ? " (kept for 7 days, if Backstay created the data file)" : "";
     print(
         new RunPrinter(shell).follow(client.runs().start(input)),

@@ -49,7 +49,8 @@ final class DetachVolumeCommand extends VolumeCommand {
   private void detach(LocalAttachment attachment)
       throws BackstayException, IOException, InterruptedException {
     if (!force) {
-      if (attachment.managedMountPoint().isPresent()) UnmountCheck.requireResponsive(shell, volume);
+      if (attachment.managedMountPoint().isPresent())
+        UnmountCheck.requireVolumeResponsive(shell, volume);
       attachment.unmountAndRequireUnused();
     }
     attachment.detach(storage -> {

@@ -71,7 +71,7 @@ final class HookOptions {
 
   private static HookRegistry hooks(Shell shell, VolumeRecord record)
       throws IOException, BackstayException {
-    Path config = shell.layout().configFile(record.storage());
+    Path config = shell.layout().serverConfigFile(record.storage());
     if (Files.exists(config))
       return HookRegistry.of(
           new ProgramRunner(shell.searchPath()), Path.of(ServerConfig.read(config).directory()));

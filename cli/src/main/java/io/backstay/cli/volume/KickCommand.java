@@ -18,7 +18,7 @@ public final class KickCommand extends VolumeCommand {
   public Integer call() throws Exception {
     VolumeClient.KickResult kicked = shell.client().volumes().kick(volume);
     print(kicked, _ -> "%s: kicked %s".formatted(volume, String.join(", ", kicked.servers())));
-    return PartialResultWarning.report(
+    return PartialResultWarning.reportFailedServers(
         shell.output(), kicked.notDone(), "retry the failed transfers of " + volume);
   }
 }

@@ -35,7 +35,7 @@ final class ListVolumesCommand extends ShellCommand {
       return 0;
     }
     shell.output().printList(report.volumes(), () -> StatusCommand.formatVolumes(report));
-    return PartialResultWarning.report(
+    return PartialResultWarning.reportFailedServers(
         shell.output(), unreachableServers(report), "list the volumes");
   }
 

@@ -40,7 +40,7 @@ final class RetireVolumeCommand extends VolumeCommand {
 
   private void confirm() throws BackstayException, IOException {
     new ConfirmationPrompt(shell)
-        .confirm(
+        .confirmDestruction(
             volume,
             "This ends the backups of %s for good.".formatted(volume),
             ErrorInfo.of(

@@ -65,8 +65,8 @@ abstract sealed class ServingCommands extends VolumeCommand {
         throws BackstayException, IOException, InterruptedException {
       if (!yes)
         new ConfirmationPrompt(shell)
-            .confirmClientDisconnect(serving.stopImpact(), "stop " + volume);
-      return serving.stop();
+            .confirmClientDisconnect(serving.previewStopImpact(), "stop " + volume);
+      return serving.stopServing();
     }
   }
 
@@ -79,7 +79,7 @@ abstract sealed class ServingCommands extends VolumeCommand {
     @Override
     ServedVolumeClient.ServingState change(ServedVolumeClient serving)
         throws BackstayException, IOException, InterruptedException {
-      return serving.start();
+      return serving.startServing();
     }
   }
 
@@ -98,7 +98,7 @@ abstract sealed class ServingCommands extends VolumeCommand {
         throws BackstayException, IOException, InterruptedException {
       if (!yes.isSet())
         new ConfirmationPrompt(shell)
-            .confirm(
+            .confirmDestruction(
                 volume,
                 "the log entries of %s that have not reached any archive".formatted(volume));
       return serving.resetLog();
@@ -120,10 +120,10 @@ abstract sealed class ServingCommands extends VolumeCommand {
         throws BackstayException, IOException, InterruptedException {
       if (!yes.isSet())
         new ConfirmationPrompt(shell)
-            .confirm(
+            .confirmDestruction(
                 volume,
                 "the newest writes to %s, even if they could still be recovered".formatted(volume));
-      return serving.acceptLoss();
+      return serving.acceptLossAndResume();
     }
   }
 }

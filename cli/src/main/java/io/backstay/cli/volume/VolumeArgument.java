@@ -55,7 +55,7 @@ record VolumeArgument(String name, Optional<String> device) {
             : path.substring(path.lastIndexOf('/') + 1)
                 .replaceFirst("\\.[A-Za-z][A-Za-z0-9]*$", "");
     try {
-      return new VolumeArgument(Names.requireValidNew("volume", name), Optional.of(path));
+      return new VolumeArgument(Names.requireValidUnquarantined("volume", name), Optional.of(path));
     } catch (IllegalArgumentException e) {
       throw new IllegalArgumentException(
           "%s; to choose a name, use NAME=%s".formatted(e.getMessage(), path), e);

@@ -132,7 +132,8 @@ final class VolumeCertificateCommand extends ShellCommand {
    */
   private Optional<String> uri(VolumeRecord record, NbdClientTlsFiles files)
       throws BackstayException, IOException, InterruptedException {
-    Optional<NbdAddress> address = NbdAddress.of(shell.layout(), record.storage());
+    Optional<NbdAddress> address =
+        NbdAddress.readFromStorageConfig(shell.layout(), record.storage());
     if (address.isEmpty()) return Optional.empty();
     Optional<String> served =
         shell.client().volumes().servedVolumeClient(record.volume(), null).nbdUri();

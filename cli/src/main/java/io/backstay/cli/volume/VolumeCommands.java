@@ -32,7 +32,7 @@ import picocli.CommandLine.Option;
 public final class VolumeCommands {
   private VolumeCommands() {}
 
-  public static CommandLine of(Shell shell) {
+  public static CommandLine createCommandLine(Shell shell) {
     CommandLine line =
         new CommandLine(new VolumeCommands())
             .addSubcommand(new AddVolumeCommand().withShell(shell))
@@ -106,7 +106,8 @@ public final class VolumeCommands {
           + "\n\n"
           + volumeDetails
               .points()
-              .map(points -> PointCommands.table(points) + others(volumeDetails, points.size()))
+              .map(points ->
+                  PointCommands.formatPointTable(points) + others(volumeDetails, points.size()))
               .orElse("no points: " + volume.primary() + " cannot be reached");
     }
 

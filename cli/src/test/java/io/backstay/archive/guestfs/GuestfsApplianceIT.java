@@ -136,7 +136,12 @@ class GuestfsApplianceIT {
         dd if=used of=disk bs=1M seek=765 conv=notrunc
         """;
     programRunner.run(
-        "sh", "-c", script, "sh", directory.toString(), programRunner.path("mkfs.ext4"));
+        "sh",
+        "-c",
+        script,
+        "sh",
+        directory.toString(),
+        programRunner.resolveExecutable("mkfs.ext4"));
     served = new ServedDisk(directory.resolve("disk"), fileSystems);
     files = served.files;
   }
@@ -161,7 +166,7 @@ class GuestfsApplianceIT {
 
   private static void assertRefused(
       ErrorCode code, FileSystemProvider.GuestDisk disk, String path, String partition) {
-    assertThatThrownBy(() -> disk.find(path, partition, 1000))
+    assertThatThrownBy(() -> disk.resolvePath(path, partition, 1000))
         .asInstanceOf(type(BackstayException.class))
         .satisfies(e -> assertThat(e.error().code()).isEqualTo(code));
   }
@@ -169,12 +174,13 @@ class GuestfsApplianceIT {
   @Test
   @Order(1)
   void theJournalOfExt4IsReplayedWithoutAnAppliance(@TempDir Path to) throws Exception {
-    FileSystemProvider.LookupResult lookupResult = files.find("grub.cfg", "2", 1000);
+    FileSystemProvider.LookupResult lookupResult = files.resolvePath("grub.cfg", "2", 1000);
     try (FileExtractor extraction = FileExtractor.create(to, "grub.cfg")) {
-      extraction.finish(files.copy(lookupResult.partition(), lookupResult.path(), extraction));
+      extraction.finish(
+          files.copyFileTree(lookupResult.partition(), lookupResult.path(), extraction));
     }
     assertThat(to.resolve("grub.cfg")).hasContent("menu");
-    assertThat(files.wasRepaired(lookupResult.partition())).isFalse();
+    assertThat(files.wasFileSystemRepaired(lookupResult.partition())).isFalse();
     assertThat(vms()).isEmpty();
   }
 
@@ -189,10 +195,10 @@ class GuestfsApplianceIT {
     assertThat(files.readablePartitions())
         .extracting(Partition::name)
         .containsExactlyInAnyOrder("1", "2", "4", "4:@home", "5", "vg/root", "vg/small");
-    assertThat(files.find("", "4:@home", 1000).entries())
+    assertThat(files.resolvePath("", "4:@home", 1000).entries())
         .extracting(FileEntry::path)
         .containsExactly("anna");
-    assertThat(files.find("etc", "vg/root", 1000).entries())
+    assertThat(files.resolvePath("etc", "vg/root", 1000).entries())
         .extracting(FileEntry::path)
         .containsExactly("etc/fstab");
     assertRefused(ErrorCode.NOT_FOUND, files, "etc", "vg/small");
@@ -215,9 +221,9 @@ class GuestfsApplianceIT {
 
   @Test
   void anIntactExt4ThatSevenZipRejectsIsRead() throws Exception {
-    FileSystemProvider.LookupResult lookupResult = files.find("", "5", 1000);
+    FileSystemProvider.LookupResult lookupResult = files.resolvePath("", "5", 1000);
     assertThat(lookupResult.entries()).extracting(FileEntry::path).contains("lost+found");
-    assertThat(files.wasRepaired(lookupResult.partition())).isFalse();
+    assertThat(files.wasFileSystemRepaired(lookupResult.partition())).isFalse();
   }
 
   @Test
@@ -246,7 +252,7 @@ class GuestfsApplianceIT {
 
   @Test
   void hostileNamesAreListedAndCopied(@TempDir Path to) throws Exception {
-    FileSystemProvider.LookupResult lookupResult = files.find("names", "vg/root", 1000);
+    FileSystemProvider.LookupResult lookupResult = files.resolvePath("names", "vg/root", 1000);
     assertThat(lookupResult.entries())
         .extracting(FileEntry::name)
         .containsExactlyInAnyOrderElementsOf(NAMES);
@@ -267,7 +273,7 @@ class GuestfsApplianceIT {
 
   @Test
   void theApplianceIsUnprivileged() throws Exception {
-    files.find("etc", "vg/root", 1000);
+    files.resolvePath("etc", "vg/root", 1000);
     assertThat(vms())
         .singleElement()
         .satisfies(qemu ->
@@ -278,7 +284,7 @@ class GuestfsApplianceIT {
   @Test
   @Order(Integer.MAX_VALUE) // Saves one start of the appliance.
   void anotherPointTakesThePlaceOfAnIdleApplianceButNotOfOneInUse() throws Exception {
-    Partition root = files.find("data", "vg/root", 1000).partition();
+    Partition root = files.resolvePath("data", "vg/root", 1000).partition();
     List<ProcessHandle> first = vms();
     programRunner.run("cp", "--sparse=always", directory + "/live", directory + "/other");
     List<ProcessHandle> second;
@@ -286,12 +292,14 @@ class GuestfsApplianceIT {
       FileSink leaving =
           new AbortingSink(() -> {
             assertRefused(ErrorCode.BUSY, other.files, "etc", null);
-            assertThatCode(() -> files.find("etc", "vg/root", 1000)).doesNotThrowAnyException();
+            assertThatCode(() -> files.resolvePath("etc", "vg/root", 1000))
+                .doesNotThrowAnyException();
           });
-      assertThatThrownBy(() -> files.copy(root, "data", leaving)).hasMessage("the reader has left");
+      assertThatThrownBy(() -> files.copyFileTree(root, "data", leaving))
+          .hasMessage("the reader has left");
       assertThat(vms()).isEqualTo(first);
 
-      other.files.find("etc", "vg/root", 1000);
+      other.files.resolvePath("etc", "vg/root", 1000);
       second = vms();
       assertThat(second).hasSize(1).isNotEqualTo(first);
       first.getFirst().onExit().get();
@@ -302,7 +310,7 @@ class GuestfsApplianceIT {
   /** guestfish gets this signal when its archive is killed. */
   @Test
   void qemuEndsWithGuestfishAndTheNextRequestStartsItAgain(@TempDir Path to) throws Exception {
-    files.find("etc", "vg/root", 1000);
+    files.resolvePath("etc", "vg/root", 1000);
     ProcessHandle qemu = vms().getFirst();
     qemu.parent().orElseThrow().destroyForcibly();
     qemu.onExit().get();
@@ -314,7 +322,7 @@ class GuestfsApplianceIT {
   /** Does something else in the middle of a copy, and then gives up. */
   private record AbortingSink(Runnable meanwhile) implements FileSink {
     @Override
-    public void begin(FileEntry entry, int mode) throws IOException {
+    public void beginEntry(FileEntry entry, int mode) throws IOException {
       meanwhile.run();
       throw new IOException("the reader has left");
     }
@@ -326,6 +334,6 @@ class GuestfsApplianceIT {
     public void writeZeroes(long lengthBytes) {}
 
     @Override
-    public void restart() {}
+    public void discardAllAndRestart() {}
   }
 }

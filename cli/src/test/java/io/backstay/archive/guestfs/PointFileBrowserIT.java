@@ -78,7 +78,7 @@ class PointFileBrowserIT {
         "sh",
         "-c",
         "printf 'label: gpt\\nsize=32M\\nsize=32M\\nsize=8M\\n' | %s -q %s"
-            .formatted(programRunner.path("sfdisk"), disk));
+            .formatted(programRunner.resolveExecutable("sfdisk"), disk));
     Path ext = image("ext", 32);
     programRunner.run("mkfs.ext4", "-q", "-d", root.toString(), ext.toString());
     Path ntfs = image("ntfs", 32);
@@ -124,12 +124,13 @@ class PointFileBrowserIT {
             "nice",
             "unshare",
             "partx",
-            "7zz")) Files.createSymbolicLink(bin.resolve(name), Path.of(programRunner.path(name)));
+            "7zz"))
+      Files.createSymbolicLink(bin.resolve(name), Path.of(programRunner.resolveExecutable(name)));
     return new GuestFileSystemProvider(new ProgramRunner(bin.toString()), Env.system(), "test");
   }
 
   private void assertRefused(ErrorCode code, String path, String partition) {
-    assertThatThrownBy(() -> files.find(path, partition, 1000))
+    assertThatThrownBy(() -> files.resolvePath(path, partition, 1000))
         .asInstanceOf(type(BackstayException.class))
         .satisfies(e -> assertThat(e.error().code()).isEqualTo(code));
   }
@@ -145,12 +146,12 @@ class PointFileBrowserIT {
 
   @Test
   void aPathIsFoundInThePartitionThatHasIt() throws Exception {
-    LookupResult lookupResult = files.find("etc", null, 1000);
+    LookupResult lookupResult = files.resolvePath("etc", null, 1000);
     assertThat(lookupResult.partition().name()).isEqualTo("1");
     assertThat(lookupResult.entries())
         .extracting(FileEntry::name)
         .containsExactlyInAnyOrder("fstab", "link", "ssh");
-    FileEntry file = files.find("boot.ini", null, 1000).entries().getFirst();
+    FileEntry file = files.resolvePath("boot.ini", null, 1000).entries().getFirst();
     assertThat(file.sizeBytes()).isEqualTo(14);
     assertThat(file.modified()).isPresent();
     assertRefused(ErrorCode.NOT_FOUND, "etc/passwd", null);
@@ -210,7 +211,7 @@ class PointFileBrowserIT {
       Path disk = image(feature, 32);
       programRunner.run("mkfs.ext4", "-q", "-O", feature, disk.toString());
       try (ServedDisk one = new ServedDisk(disk, without)) {
-        assertThatThrownBy(() -> one.files.find("", null, 1000))
+        assertThatThrownBy(() -> one.files.resolvePath("", null, 1000))
             .asInstanceOf(type(BackstayException.class))
             .satisfies(e -> assertThat(e.error().next()).contains("apt install guestfish"));
       }
@@ -264,7 +265,7 @@ class PointFileBrowserIT {
         "sh",
         "-c",
         "printf 'g\\nn\\n1\\n256\\n+32M\\nw\\n' | %s -b 4096 %s"
-            .formatted(programRunner.path("fdisk"), disk));
+            .formatted(programRunner.resolveExecutable("fdisk"), disk));
     copy(directory.resolve("ext"), disk, MIB);
     Path to = directory.resolve("from-4kn");
 

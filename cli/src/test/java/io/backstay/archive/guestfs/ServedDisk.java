@@ -28,16 +28,16 @@ final class ServedDisk implements AutoCloseable {
         new ProgramRunner(System.getenv("PATH"))
             .start("nbdkit", "-f", "-U", socket.toString(), "file", disk.toString());
     while (!Files.exists(socket) && server.isAlive()) Env.system().sleep(Duration.ofMillis(20));
-    files = fileSystems.open("nbd+unix:///?socket=" + socket);
+    files = fileSystems.openGuestDisk("nbd+unix:///?socket=" + socket);
   }
 
   static FileExtractor.CopyResult extract(FileSystemProvider.GuestDisk from, String path, Path to)
       throws Exception {
-    FileSystemProvider.LookupResult lookupResult = from.find(path, null, 1);
+    FileSystemProvider.LookupResult lookupResult = from.resolvePath(path, null, 1);
     String name = path.substring(path.lastIndexOf('/') + 1);
     try (FileExtractor extraction = FileExtractor.create(to, name.isEmpty() ? "root" : name)) {
       return extraction.finish(
-          from.copy(lookupResult.partition(), lookupResult.path(), extraction));
+          from.copyFileTree(lookupResult.partition(), lookupResult.path(), extraction));
     }
   }
 

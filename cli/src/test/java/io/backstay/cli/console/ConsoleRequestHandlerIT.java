@@ -83,7 +83,7 @@ class ConsoleRequestHandlerIT {
     GRPCServerHelper.registerServicesAndHealthChecks(services.getServices(), builder);
     temporal = builder.build().start();
     runs =
-        TemporalRunClient.connect(
+        TemporalRunClient.create(
             TemporalClientConfig.unauthenticated("127.0.0.1:" + temporal.getPort()),
             "default",
             "g",
@@ -91,7 +91,7 @@ class ConsoleRequestHandlerIT {
     group = new GatewayFixture(directory);
     group.others = Optional.of(new FakeServerRpc());
     for (String name : List.of("w0", "w1")) {
-      group.send(
+      group.callExpectingSuccess(
           "c0", new Command.WriteServer(new ServerRecord(name, Role.WORKER, "h1", "h1:3", ""), 0));
       workers.put(name, worker());
     }
@@ -175,7 +175,7 @@ class ConsoleRequestHandlerIT {
     group.later = Duration.ofHours(13);
     assertWorkerRefuses(signed(good), "'run' has expired");
     group.later = Duration.ZERO;
-    group.send("c0", new Command.RevokeTokens(Optional.of(good.claims().id())));
+    group.callExpectingSuccess("c0", new Command.RevokeTokens(Optional.of(good.claims().id())));
     assertWorkerRefuses(signed(good), "revoked");
 
     assertThat(runs.list(Optional.empty(), TemporalRunClient.ListFilter.ALL, 10)).isEmpty();
@@ -284,7 +284,7 @@ class ConsoleRequestHandlerIT {
   }
 
   private void schedule(String name, String volumes) throws Exception {
-    group.send(
+    group.callExpectingSuccess(
         "c0",
         new Command.WriteSchedule(
             new ScheduleRecord(
@@ -375,8 +375,8 @@ class ConsoleRequestHandlerIT {
     }
 
     @Override
-    public CatalogView catalog() {
-      return servers.catalog();
+    public CatalogView fetchCatalog() {
+      return servers.fetchCatalog();
     }
   }
 
@@ -392,12 +392,12 @@ class ConsoleRequestHandlerIT {
     }
 
     @Override
-    public ServerRpc servers() {
+    public ServerRpc serverRpc() {
       return group;
     }
 
     @Override
-    public TemporalRunClient runs() throws UnreachableException {
+    public TemporalRunClient temporalRunClient() throws UnreachableException {
       if (isTemporalDown) throw new UnreachableException("Temporal is down", null);
       temporalUses.incrementAndGet();
       return runs;

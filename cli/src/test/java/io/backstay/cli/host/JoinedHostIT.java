@@ -116,7 +116,7 @@ class JoinedHostIT {
     there = Files.createDirectories(directory.resolve("there"));
     try (GroupSetup setup = new GroupSetup(layout, then)) {
       group =
-          setup.create(
+          setup.createOrUpdateFiles(
               new GroupOptions(
                   Optional.empty(),
                   Optional.empty(),
@@ -127,7 +127,7 @@ class JoinedHostIT {
                   Optional.of("localhost"),
                   HostNetworkConfig.WILDCARD_ADDRESS));
     }
-    KitKey.withoutPassphrase(now.random()).write(layout.directory());
+    KitKey.generateRandom(now.random()).write(layout.directory());
     startCatalog();
     startArchive();
     operator = new GroupConnection(layout, now);
@@ -139,7 +139,7 @@ class JoinedHostIT {
   }
 
   private void startCatalog() throws Exception {
-    ServerConfig config = ServerConfig.read(layout.configFile("c0"));
+    ServerConfig config = ServerConfig.read(layout.serverConfigFile("c0"));
     FileDirectory files = FileDirectory.openOrCreate(directory.resolve("catalog"));
     catalog = ServerProcess.open(config, "test", files, now);
     Path certificates = layout.certificatesDirectory();
@@ -171,7 +171,7 @@ class JoinedHostIT {
             "h2",
             "127.0.0.1:0",
             Optional.empty(),
-            group.firstHostNode().address(),
+            group.firstHostCatalogNode().address(),
             files.toString(),
             files.resolve("a1.crt").toString(),
             files.resolve("a1.key").toString(),
@@ -194,7 +194,7 @@ class JoinedHostIT {
   }
 
   private void write(ServerRecord server) throws Exception {
-    operator.serverRpc(group).send("c0", new Command.WriteServer(server, 0));
+    operator.serverRpc(group).callExpectingSuccess("c0", new Command.WriteServer(server, 0));
   }
 
   private Reply call(Command command) throws Exception {
@@ -217,9 +217,9 @@ class JoinedHostIT {
   /** Rule N5. */
   @Test
   void aCertificateIsRenewedAtHalfItsLifetimeAndTheNewestKitIsDelivered() throws Exception {
-    assertThat(CertificateAuthority.daysLeft(shown(), now.now())).isBetween(160L, 170L);
+    assertThat(CertificateAuthority.daysUntilExpiry(shown(), now.now())).isBetween(160L, 170L);
     new CredentialDistributor(layout, operator, now).run();
-    assertThat(CertificateAuthority.daysLeft(shown(), now.now())).isBetween(363L, 366L);
+    assertThat(CertificateAuthority.daysUntilExpiry(shown(), now.now())).isBetween(363L, 366L);
     assertThat(
             RecoveryKit.decrypt(
                     Files.readAllBytes(there.resolve("recovery.kit")),
@@ -231,9 +231,9 @@ class JoinedHostIT {
   /** Rule N4. */
   @Test
   void aRemovedHostIsRejectedAlthoughItsCertificateIsValid() throws Exception {
-    archive.dialer().dial("c0", group.firstHostNode().address()).close();
+    archive.dialer().dial("c0", group.firstHostCatalogNode().address()).close();
     operator.client(group).servers().removeHost("h2");
-    assertThatThrownBy(() -> archive.dialer().dial("c0", group.firstHostNode().address()))
+    assertThatThrownBy(() -> archive.dialer().dial("c0", group.firstHostCatalogNode().address()))
         .isInstanceOf(UnreachableException.class)
         .hasMessageContaining("a1 does not belong to the group");
   }
@@ -241,10 +241,10 @@ class JoinedHostIT {
   /** Rule U11: the first host is lost with its disks, and only an old kit is left. */
   @Test
   void anOldKitDoesNotRestoreWhatAnotherHostKnowsWasRemoved() throws Exception {
-    operator.serverRpc(group).catalog();
-    RecoveryKit old = RecoveryKit.of(layout.directory(), now.now());
-    operator.serverRpc(group).send("c0", new Command.RemoveServer("a0"));
-    archive.serverClient().catalog();
+    operator.serverRpc(group).fetchCatalog();
+    RecoveryKit old = RecoveryKit.fromGroupDirectory(layout.directory(), now.now());
+    operator.serverRpc(group).callExpectingSuccess("c0", new Command.RemoveServer("a0"));
+    archive.serverClient().fetchCatalog();
     catalog.close();
 
     GroupLayout anew = new GroupLayout(directory.resolve("anew"));
@@ -256,10 +256,10 @@ class JoinedHostIT {
   /** Rule Q15: only a disk of a pool is left, and its kit is older than its copy of the catalog. */
   @Test
   void theCopyOfTheCatalogNextToAKitIsUsed() throws Exception {
-    operator.serverRpc(group).catalog();
-    RecoveryKit old = RecoveryKit.of(layout.directory(), now.now());
-    operator.serverRpc(group).send("c0", new Command.RemoveServer("a0"));
-    operator.serverRpc(group).catalog();
+    operator.serverRpc(group).fetchCatalog();
+    RecoveryKit old = RecoveryKit.fromGroupDirectory(layout.directory(), now.now());
+    operator.serverRpc(group).callExpectingSuccess("c0", new Command.RemoveServer("a0"));
+    operator.serverRpc(group).fetchCatalog();
     Path disk = directory.resolve("disk");
     CatalogCopy.load(FileDirectory.openOrCreate(layout.operatorDirectory()))
         .orElseThrow()
@@ -282,25 +282,25 @@ class JoinedHostIT {
         .write(OperatorKeyStore.toKeyFileLines(before));
     CertificateAuthority authority =
         CertificateAuthority.open(layout.caDirectory(), group.group(), now);
-    CertificateFiles files = authority.issueSigning("alice", Role.OPERATOR, directory);
+    CertificateFiles files = authority.issueSigningKeyAndCert("alice", Role.OPERATOR, directory);
     Signer alice = Signer.load(files.key(), files.certificate());
     OperatorList after = before.withOperator("alice", List.of(key(alice.certificate())));
     assertThatThrownBy(() -> change(alice.sign(Cbor.write(after))))
         .as("whoever has the authority's key can make such a certificate")
         .hasMessageContaining("does not recognise the operator");
 
-    SignedContent added = operators.write(after);
+    SignedContent added = operators.signAndWrite(after);
     change(added);
     SignedContent hers = alice.sign(new byte[] {1});
     assertThat(archive.verifier().signatureVerifier().verify(hers, Role.OPERATOR)).hasSize(1);
-    change(operators.write(after.withoutOperator("alice")));
+    change(operators.signAndWrite(after.withoutOperator("alice")));
     change(added); // an older list
     assertThatThrownBy(() -> archive.verifier().signatureVerifier().verify(hers, Role.OPERATOR))
         .isInstanceOf(BackstayException.class);
   }
 
   private void change(SignedContent list) throws Exception {
-    operator.serverRpc(group).send("a1", new Command.ChangeOperators(list));
+    operator.serverRpc(group).callExpectingSuccess("a1", new Command.ChangeOperators(list));
   }
 
   /**
@@ -323,7 +323,7 @@ class JoinedHostIT {
   /** Rule N6: as after a virtual machine was cloned. */
   @Test
   void anOlderCopyOfAServerStopsAndTheOriginalKeepsRunning() throws Exception {
-    archive.serverClient().catalog(); // now it knows the other host
+    archive.serverClient().fetchCatalog(); // now it knows the other host
     Path clone = Files.createDirectories(directory.resolve("clone"));
     try (Stream<Path> files = Files.list(there)) {
       for (Path file : files.filter(Files::isRegularFile).toList())
@@ -346,14 +346,15 @@ class JoinedHostIT {
     assertThat(((Reply.ServerInfo) call(new Command.DescribeServer())).staleClones())
         .extracting(Reply.DuplicateServerInfo::server)
         .containsExactly("a1");
-    assertThat(new ServerDirectoryCheck("a1", clone, directory.resolve("a1.json")).check())
+    assertThat(
+            new ServerDirectoryCheck("a1", clone, directory.resolve("a1.json")).findStartupError())
         .hasValueSatisfying(reason -> assertThat(reason.next()).contains("rm " + clone));
   }
 
   /** Rule N4: a certificate from the authority is not enough to be an operator on another host. */
   @Test
   void anArchiveKnowsTheOperatorsThatExistedWhenItJoined() throws Exception {
-    OperatorCredentials files = OperatorCredentials.of(layout);
+    OperatorCredentials files = OperatorCredentials.ofFirstHostOperator(layout);
     SignedContent signed = files.signing().load().sign(new byte[] {1});
     OperatorKeyStore known = new OperatorKeyStore(FileDirectory.openOrCreate(there));
     known.write(List.of(key(read(files.certificate())), key(read(files.signing().certificate()))));

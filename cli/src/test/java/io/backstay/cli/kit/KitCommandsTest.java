@@ -32,7 +32,7 @@ class KitCommandsTest {
   void createGroup() throws Exception {
     layout = new GroupLayout(directory.resolve("group"));
     try (GroupSetup setup = new GroupSetup(layout, Env.system())) {
-      setup.create(GroupOptions.DEFAULT);
+      setup.createOrUpdateFiles(GroupOptions.DEFAULT);
     }
   }
 
@@ -43,7 +43,7 @@ class KitCommandsTest {
         new Shell(InputStream.nullInputStream(), System.out, System.err, environment, Env.system());
     List<String> line = new ArrayList<>(List.of(command));
     line.addAll(List.of("--passphrase-file", file.toString()));
-    return KitCommands.of(shell).execute(line.toArray(String[]::new)) == 0;
+    return KitCommands.createCommandLine(shell).execute(line.toArray(String[]::new)) == 0;
   }
 
   private KitKey key() throws IOException {

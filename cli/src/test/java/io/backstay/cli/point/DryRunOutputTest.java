@@ -56,8 +56,8 @@ class DryRunOutputTest {
       }
 
       @Override
-      public CatalogView catalog() throws IOException, InterruptedException {
-        return servers.catalog();
+      public CatalogView fetchCatalog() throws IOException, InterruptedException {
+        return servers.fetchCatalog();
       }
     };
   }
@@ -71,7 +71,7 @@ class DryRunOutputTest {
   }
 
   private static RemovalPreview preview(List<PointRemovalDecision> dispositions) {
-    return new RemovalPreview("log0", "a0", PointRemovalPreview.of(dispositions, 0));
+    return new RemovalPreview("log0", "a0", PointRemovalPreview.pageOfDecisions(dispositions, 0));
   }
 
   @Test

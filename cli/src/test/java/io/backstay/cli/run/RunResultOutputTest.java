@@ -133,10 +133,10 @@ class RunResultOutputTest {
 
   @Test
   void aCancelledRestoreNamesWhatItLeavesBehind() {
-    assertThat(RunHandle.describeLeftovers("restore/log0/srv/x.img"))
+    assertThat(RunHandle.describeDataLeftByCancel("restore/log0/srv/x.img"))
         .contains(" /srv/x.img.partial", "repeat the command");
-    assertThat(RunHandle.describeLeftovers("restore/log0/n1:/x")).contains(" n1:/x.partial");
-    assertThat(RunHandle.describeLeftovers("full-backup/log0"))
+    assertThat(RunHandle.describeDataLeftByCancel("restore/log0/n1:/x")).contains(" n1:/x.partial");
+    assertThat(RunHandle.describeDataLeftByCancel("full-backup/log0"))
         .startsWith("the data copied so far");
   }
 
@@ -146,7 +146,7 @@ class RunResultOutputTest {
     PrintStream nowhere = new PrintStream(OutputStream.nullOutputStream());
     Shell shell =
         new Shell(InputStream.nullInputStream(), nowhere, nowhere, Map.of(), Env.system());
-    shell.format(format);
+    shell.setFormat(format);
 
     assertThat(
             Stream.of(

@@ -68,7 +68,7 @@ class FanOutResultTest {
     ByteArrayOutputStream err = new ByteArrayOutputStream();
     PrintStream to = new PrintStream(err, true, StandardCharsets.UTF_8);
     assertThat(
-            PartialResultWarning.report(
+            PartialResultWarning.reportFailedServers(
                 new Output(to, to, OutputFormat.TEXT), kicked.notDone(), "kick log0"))
         .isEqualTo(CommandError.EXIT_PARTIAL);
     assertThat(err.toString(StandardCharsets.UTF_8))
@@ -85,7 +85,7 @@ class FanOutResultTest {
     ByteArrayOutputStream err = new ByteArrayOutputStream();
     PrintStream to = new PrintStream(err, true, StandardCharsets.UTF_8);
 
-    PartialResultWarning.report(
+    PartialResultWarning.reportFailedServers(
         new Output(to, to, OutputFormat.TEXT), keep(true, "a0").toPartialResult(List.of()), "list");
 
     assertThat(err.toString(StandardCharsets.UTF_8)).contains("[not-authorised, exit 3]");

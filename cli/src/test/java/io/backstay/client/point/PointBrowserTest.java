@@ -33,8 +33,8 @@ class PointBrowserTest {
   }
 
   private PointBrowser points(String archive) throws Exception {
-    VolumeRecord record = servers.catalog().volumes().get("log0");
-    return PointBrowser.of(servers, record, archive);
+    VolumeRecord record = servers.fetchCatalog().volumes().get("log0");
+    return PointBrowser.forVolume(servers, record, archive);
   }
 
   @Test
@@ -51,10 +51,10 @@ class PointBrowserTest {
     List<Point> all = points(null).listNewest(Integer.MAX_VALUE, ListPoints.Filter.ANY);
     for (OutputFormat format : OutputFormat.values()) {
       ByteArrayOutputStream whole = new ByteArrayOutputStream();
-      output(whole, format).printList(all, () -> PointCommands.table(all));
+      output(whole, format).printList(all, () -> PointCommands.formatPointTable(all));
       ByteArrayOutputStream paged = new ByteArrayOutputStream();
       Output.PagePrinter<Point> pages =
-          output(paged, format).new PagePrinter<>(PointCommands::table);
+          output(paged, format).new PagePrinter<>(PointCommands::formatPointTable);
       points(null).forEachPage(ListPoints.Filter.ANY, pages::printPage);
       pages.finish("");
       assertThat(paged.toString(UTF_8)).isEqualTo(whole.toString(UTF_8));
@@ -89,7 +89,8 @@ class PointBrowserTest {
   @Test
   void theTableMarksExplicitPoints() throws Exception {
     List<String> lines =
-        PointCommands.table(points(null).listNewest(Integer.MAX_VALUE, ListPoints.Filter.ANY))
+        PointCommands.formatPointTable(
+                points(null).listNewest(Integer.MAX_VALUE, ListPoints.Filter.ANY))
             .lines()
             .toList();
     assertThat(lines.get(0)).matches("GID +TIME +LABEL +KEPT +SIZE +STORED");

@@ -56,7 +56,7 @@ class NbdOutageImpactTest {
       }
 
       @Override
-      public CatalogView catalog() {
+      public CatalogView fetchCatalog() {
         throw new AssertionError("not needed");
       }
     };

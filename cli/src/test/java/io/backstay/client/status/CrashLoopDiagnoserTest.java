@@ -153,7 +153,8 @@ class CrashLoopDiagnoserTest {
 
     assertThat(loops(crashes("a0", 3, 1, Cause.SIGNAL)).refine(record, late))
         .singleElement()
-        .matches(problem -> problem.kind() == Kind.SERVER_CRASHING && problem.isCausedByServer());
+        .matches(problem ->
+            problem.kind() == Kind.SERVER_CRASHING && problem.isDueToUnreachableServer());
     assertThat(loops(crashes("a7", 3, 1, Cause.SIGNAL)).refine(record, late)).isEqualTo(late);
   }
 }

@@ -114,7 +114,7 @@ class StatusCollectorIT {
     }
 
     @Override
-    public CatalogView catalog() throws IOException {
+    public CatalogView fetchCatalog() throws IOException {
       throw new UnreachableException("c0 is unreachable", null);
     }
   }
@@ -186,7 +186,8 @@ class StatusCollectorIT {
                 SINCE,
                 GROUP.temporal(),
                 List.of(
-                    GROUP.firstHostNode(), new ServerRecord("g0", Role.GATEWAY, "n0", "g0:1", "")),
+                    GROUP.firstHostCatalogNode(),
+                    new ServerRecord("g0", Role.GATEWAY, "n0", "g0:1", "")),
                 Set.of(),
                 false,
                 Optional.empty(),
@@ -230,7 +231,7 @@ class StatusCollectorIT {
     }
 
     @Override
-    public CatalogView catalog() {
+    public CatalogView fetchCatalog() {
       Map<String, VolumeRecord> volumes = new HashMap<>();
       for (int i = 0; i < MANY; i++)
         volumes.put(
@@ -312,7 +313,7 @@ class StatusCollectorIT {
           }
 
           @Override
-          public CatalogView catalog() throws IOException {
+          public CatalogView fetchCatalog() throws IOException {
             throw new UnreachableException("c0 is unreachable", null);
           }
         };
@@ -377,7 +378,7 @@ class StatusCollectorIT {
           }
 
           @Override
-          public CatalogView catalog() {
+          public CatalogView fetchCatalog() {
             return RecordFixtures.catalogView(
                 new CatalogVersion(history, 1), "g", SINCE, all, Map.of(), Map.of(), List.of());
           }

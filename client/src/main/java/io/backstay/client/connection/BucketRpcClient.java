@@ -20,7 +20,7 @@ public final class BucketRpcClient {
   /** Asks all archives about their buckets, with their copies of one volume or of all. */
   public BucketResolver queryBuckets(Command.ListVolumes which)
       throws IOException, InterruptedException {
-    CatalogView view = servers.catalog();
+    CatalogView view = servers.fetchCatalog();
     return new BucketResolver(
         view,
         FanOutResult.callAll(
@@ -31,7 +31,7 @@ public final class BucketRpcClient {
   /** Whether the name is that of a bucket, as far as the archives can tell. */
   public boolean mayExist(String name) throws IOException, InterruptedException {
     // Only the list of buckets is needed, so ask about a volume that is unlikely to exist.
-    return BucketResolver.mayBeBucket(servers.catalog(), name)
+    return BucketResolver.mayBeBucket(servers.fetchCatalog(), name)
         && queryBuckets(new Command.ListVolumes(name)).mayExist(name);
   }
 

@@ -21,7 +21,7 @@ public interface ClientConnection {
    */
   String firstCatalogNodeName();
 
-  ServerRpc servers();
+  ServerRpc serverRpc();
 
   /** Whether the catalog has several nodes, as far as is known without asking it. */
   default boolean isCatalogReplicated() {
@@ -31,7 +31,7 @@ public interface ClientConnection {
   /**
    * @throws UnreachableException if Temporal is not listening, or if there is no operator key
    */
-  TemporalRunClient runs() throws UnreachableException;
+  TemporalRunClient temporalRunClient() throws UnreachableException;
 
   /**
    * @throws UnreachableException caused by {@link NoOperatorKeyException} if there is no key

@@ -81,7 +81,7 @@ public record FanOutResult<T extends Reply>(Map<String, T> replies, List<ServerF
   /** The servers with one of these roles, on all hosts. */
   public static List<String> serversWithRoles(ServerRpc servers, Role... roles)
       throws IOException, InterruptedException {
-    return servers.catalog().servers().stream()
+    return servers.fetchCatalog().servers().stream()
         .filter(server -> List.of(roles).contains(server.role()))
         .map(ServerRecord::name)
         .toList();

@@ -22,13 +22,13 @@ public final class VolumeLookup {
   public static VolumeRecord require(ServerRpc servers, String volume)
       throws BackstayException, IOException, InterruptedException {
     if (Names.isQuarantined(volume)) {
-      Optional<VolumeRecord> trashed = TrashEntry.findVolumeRecord(servers, volume);
+      Optional<VolumeRecord> trashed = TrashEntry.fetchDeletedVolumeRecord(servers, volume);
       if (trashed.isPresent()) return trashed.get();
     }
-    CatalogView view = servers.catalog();
+    CatalogView view = servers.fetchCatalog();
     VolumeRecord record = view.volumes().get(Names.nameBeforeQuarantine(volume));
     if (record == null) throw unknownVolumeError(view, volume);
-    return record.withName(volume);
+    return record.withQuarantineName(volume);
   }
 
   /** The refusal for a volume that is not in this copy of the catalog. */

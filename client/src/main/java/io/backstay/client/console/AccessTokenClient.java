@@ -74,11 +74,12 @@ public final class AccessTokenClient {
    * @throws BackstayException {@code not-found} if the group has no gateway, {@code unreachable} if
    *     none responds
    */
-  public PartialResult<SignInLink> issueLink(TokenRequest wanted, Collection<String> localGateways)
+  public PartialResult<SignInLink> issueLoginLink(
+      TokenRequest wanted, Collection<String> localGateways)
       throws BackstayException, IOException, InterruptedException {
     Signer signer = connection.signer();
     List<String> gateways =
-        new ArrayList<>(FanOutResult.serversWithRoles(connection.servers(), Role.GATEWAY));
+        new ArrayList<>(FanOutResult.serversWithRoles(connection.serverRpc(), Role.GATEWAY));
     if (gateways.isEmpty())
       throw ErrorCode.NOT_FOUND
           .exception("the group has no gateway to serve the console")
@@ -88,7 +89,7 @@ public final class AccessTokenClient {
     SignedContent signed = signer.sign(Cbor.write(token));
     var replies =
         FanOutResult.callAll(
-                connection.servers(),
+                connection.serverRpc(),
                 gateways,
                 new Command.PrepareLogin(signed.certificate()),
                 Reply.ConsoleUrl.class)
@@ -113,7 +114,9 @@ public final class AccessTokenClient {
       throws BackstayException, IOException, InterruptedException {
     AccessToken token = newToken(wanted, AccessToken.Kind.SCRIPT);
     SignedContent signed = connection.signer().sign(Cbor.write(token));
-    connection.servers().send(ServerRpc.CATALOG, new Command.RegisterToken(signed));
+    connection
+        .serverRpc()
+        .callExpectingSuccess(ServerRpc.CATALOG, new Command.RegisterToken(signed));
     return new IssuedToken(new TokenCodec.BearerToken(signed, Optional.empty()).encode(), token);
   }
 
@@ -143,7 +146,7 @@ public final class AccessTokenClient {
             wanted.volumes(),
             now,
             until);
-    CatalogView catalog = connection.servers().catalog();
+    CatalogView catalog = connection.serverRpc().fetchCatalog();
     for (String missing : Names.unmatchedLiterals(token.volumes(), catalog.volumes().keySet()))
       throw VolumeLookup.unknownVolumeError(catalog, missing);
     return token;
@@ -153,7 +156,7 @@ public final class AccessTokenClient {
   public List<AccessToken> listTokens()
       throws BackstayException, IOException, InterruptedException {
     return connection
-        .servers()
+        .serverRpc()
         .query(ServerRpc.CATALOG, new Command.ListTokens(), Reply.Tokens.class)
         .tokens();
   }
@@ -174,7 +177,9 @@ public final class AccessTokenClient {
     Set<String> revoked = new LinkedHashSet<>(List.of(idOrName));
     tokens.forEach(token -> revoked.add(token.id()));
     for (String id : revoked)
-      connection.servers().send(ServerRpc.CATALOG, new Command.RevokeTokens(Optional.of(id)));
+      connection
+          .serverRpc()
+          .callExpectingSuccess(ServerRpc.CATALOG, new Command.RevokeTokens(Optional.of(id)));
     if (tokens.isEmpty() && !AccessToken.isValidId(idOrName))
       throw ErrorCode.NOT_FOUND
           .exception("there is no token '%s'".formatted(idOrName))
@@ -186,7 +191,9 @@ public final class AccessTokenClient {
   /** Revokes every token issued so far, including links that were not opened yet. */
   public RevokeResult revokeAll() throws BackstayException, IOException, InterruptedException {
     List<AccessToken> tokens = listTokens();
-    connection.servers().send(ServerRpc.CATALOG, new Command.RevokeTokens(Optional.empty()));
+    connection
+        .serverRpc()
+        .callExpectingSuccess(ServerRpc.CATALOG, new Command.RevokeTokens(Optional.empty()));
     return new RevokeResult(tokens);
   }
 }

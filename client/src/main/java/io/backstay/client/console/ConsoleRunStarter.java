@@ -83,10 +83,10 @@ public final class ConsoleRunStarter {
   StartedRun start(Command.StartRun request)
       throws BackstayException, IOException, InterruptedException {
     AccessToken token = signatureVerifier.verifyToken(request.token());
-    CatalogView view = connection.servers().catalog();
+    CatalogView view = connection.serverRpc().fetchCatalog();
     Instant now = connection.env().now();
     token.requireCoversVolume(AccessToken.Right.RUN, request.volume(), view.revocations(), now);
-    VolumeRecord record = VolumeLookup.require(connection.servers(), request.volume());
+    VolumeRecord record = VolumeLookup.require(connection.serverRpc(), request.volume());
     List<String> volumes =
         request.action() == TokenRunKind.BACKUP
             ? backedUpWith(record, view)
@@ -97,7 +97,7 @@ public final class ConsoleRunStarter {
           "the disks of a virtual machine are always backed up together");
 
     String id = "console/%s/%s".formatted(volumes.getFirst(), request.action().externalName());
-    TemporalRunClient runs = connection.runs();
+    TemporalRunClient runs = connection.temporalRunClient();
     Optional<RunListEntry> previous = runs.findLatestEntry(id);
     if (previous.isPresent()) requireFinished(previous.get(), request, now);
     RunInput<?> input = input(request, record, volumes, view);
@@ -105,7 +105,8 @@ public final class ConsoleRunStarter {
         runs.startIfNoNewerRun(previous.map(RunListEntry::run), id, input, token.displayName())
             .orElseThrow(() -> tooSoonError(request, id, now));
 
-    String summary = volumes.size() > 1 ? "backup of " + Names.summarize(volumes) : input.summary();
+    String summary =
+        volumes.size() > 1 ? "backup of " + Names.formatFirstFew(volumes) : input.summary();
     log.accept(
         new AuditEntry(
             now, token.displayName(), host, "console: " + summary, CommandError.EXIT_DETACHED));
@@ -145,7 +146,7 @@ public final class ConsoleRunStarter {
       case BACKUP -> {
         for (Reservation held : view.reservations())
           if (volumes.contains(held.volume())
-              && connection.runs().findOpen(held.workflowId()).isPresent())
+              && connection.temporalRunClient().findOpen(held.workflowId()).isPresent())
             throw alreadyRunningError(request, held.workflowId());
         // Like a policy's backup: the disks are frozen together, and new disks are copied in full.
         yield volumes.size() > 1
@@ -157,10 +158,11 @@ public final class ConsoleRunStarter {
       case VERIFY -> {
         LocatedPoint point = point(request);
         yield new VerifyRestoreWorkflow.Input(
-            volume, point.gid(), record.nullIfPrimary(point.archive()));
+            volume, point.gid(), record.archiveOrNullIfPrimary(point.archive()));
       }
       case REHEARSAL ->
-          new RestoreDrillWorkflow.Input(volume, record.nullIfPrimary(point(request).archive()));
+          new RestoreDrillWorkflow.Input(
+              volume, record.archiveOrNullIfPrimary(point(request).archive()));
       case RESTORE -> restoreInput(point(request), view);
     };
   }
@@ -202,14 +204,14 @@ public final class ConsoleRunStarter {
   private Optional<Reply.VolumeInfo> info(String server, String volume)
       throws BackstayException, IOException, InterruptedException {
     return connection
-        .servers()
+        .serverRpc()
         .query(server, new Command.ListVolumes(volume), Reply.Volumes.class)
         .find(volume);
   }
 
   private LocatedPoint point(Command.StartRun request)
       throws BackstayException, IOException, InterruptedException {
-    return new PointClient(connection.servers(), connection.env())
+    return new PointClient(connection.serverRpc(), connection.env())
         .resolve(
             request.volume(),
             new PointSelector(request.gid().orElse(null), null, null, null),
@@ -221,7 +223,7 @@ public final class ConsoleRunStarter {
       throws BackstayException, IOException, InterruptedException {
     Command find = new Command.FindRestoreRoot(point.chosen().point().sizeBytes());
     String root =
-        connection.servers().query(point.archive(), find, Reply.RestoreRoot.class).directory();
+        connection.serverRpc().query(point.archive(), find, Reply.RestoreRoot.class).directory();
     String name =
         "%s-gid%d-%s%s"
             .formatted(
@@ -231,7 +233,7 @@ public final class ConsoleRunStarter {
                 Work.Restore.TEMPORARY_SUFFIX);
     HostPath target =
         new HostPath(
-            view.server(point.archive()).map(ServerRecord::host),
+            view.findServer(point.archive()).map(ServerRecord::host),
             Path.of(root, name).normalize().toString());
     return new RestoreWorkflow.Input(
         point.volume(),

@@ -49,7 +49,7 @@ public final class WorkerClient {
     return Cbor.jsonMapper().readValue(query(which, "show a run"), RunView.class);
   }
 
-  public PartialResult<List<ScheduleSummary>> schedules()
+  public PartialResult<List<ScheduleSummary>> listSchedules()
       throws BackstayException, IOException, InterruptedException {
     return Cbor.jsonMapper()
         .readValue(query(new Command.ShowSchedules(), "list schedules"), new TypeReference<>() {});
@@ -66,7 +66,7 @@ public final class WorkerClient {
 
   private byte[] query(Command command, String attempted)
       throws BackstayException, IOException, InterruptedException {
-    List<String> workers = FanOutResult.serversWithRoles(connection.servers(), Role.WORKER);
+    List<String> workers = FanOutResult.serversWithRoles(connection.serverRpc(), Role.WORKER);
     ErrorInfo error = ErrorInfo.of(ErrorCode.UNREACHABLE, "the group has no worker");
     for (String worker : workers) {
       Reply reply =
@@ -92,11 +92,11 @@ public final class WorkerClient {
     Thread asking =
         connection
             .env()
-            .fork(
+            .startVirtualThread(
                 "ask " + worker,
                 () -> {
                   try {
-                    reply.set(connection.servers().call(worker, command));
+                    reply.set(connection.serverRpc().call(worker, command));
                   } catch (IOException e) {
                     reply.set(unreachableReply(e.getMessage()));
                   } catch (InterruptedException e) {

@@ -12,6 +12,6 @@ public interface DownloadTarget {
    *
    * @param sizeBytes empty for a packed directory
    */
-  OutputStream begin(String fileName, Optional<Long> sizeBytes)
+  OutputStream openStream(String fileName, Optional<Long> sizeBytes)
       throws BackstayException, IOException;
 }

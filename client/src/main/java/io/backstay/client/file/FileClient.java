@@ -33,7 +33,7 @@ import java.util.function.LongConsumer;
  * all are searched.
  */
 public final class FileClient {
-  /** The maximum number of points that {@link #versions} opens. */
+  /** The maximum number of points that {@link #listVersions} opens. */
   public static final int VERSIONS_MAX = 6;
 
   /** Points can be seconds apart, so the nearest ones alone would rarely show a difference. */
@@ -44,7 +44,7 @@ public final class FileClient {
   private final Optional<SignedContent> token;
 
   public FileClient(ClientConnection connection) {
-    this(connection.servers(), Optional.empty());
+    this(connection.serverRpc(), Optional.empty());
   }
 
   private FileClient(ServerRpc servers, Optional<SignedContent> token) {
@@ -99,7 +99,7 @@ public final class FileClient {
       long gid, Instant time, Optional<FileEntry> entry, Optional<String> problem) {}
 
   /** What is at the path in a few earlier points, newest first. */
-  public List<FileVersion> versions(LocatedPoint point, Optional<String> partition, String path)
+  public List<FileVersion> listVersions(LocatedPoint point, Optional<String> partition, String path)
       throws BackstayException, IOException, InterruptedException {
     List<FileVersion> versions = new ArrayList<>();
     for (Point earlier : earlierPoints(point)) {

@@ -72,7 +72,7 @@ public final class FileExtractor implements FileSink, Closeable {
     this.target = target;
     this.parent = parent;
     this.work = work;
-    this.top = work.path().resolve("copy");
+    this.top = work.descriptorPath().resolve("copy");
   }
 
   /**
@@ -89,7 +89,7 @@ public final class FileExtractor implements FileSink, Closeable {
           .next("choose another directory, or move %s elsewhere".formatted(target));
     PathHandle parent = PathHandle.createDirectories(directory);
     try {
-      return new FileExtractor(target, parent, parent.createPrivateChild(".backstay-"));
+      return new FileExtractor(target, parent, parent.createPrivateSubdirectory(".backstay-"));
     } catch (IOException e) {
       parent.close();
       throw e;
@@ -110,7 +110,7 @@ public final class FileExtractor implements FileSink, Closeable {
   }
 
   @Override
-  public void begin(FileEntry entry, int mode) throws IOException {
+  public void beginEntry(FileEntry entry, int mode) throws IOException {
     finishFile();
     if (skip(entry)) return;
     Path path = place(entry.path());
@@ -152,7 +152,7 @@ public final class FileExtractor implements FileSink, Closeable {
       bytes += entry.sizeBytes();
       return;
     }
-    begin(entry, mode);
+    beginEntry(entry, mode);
     if (linked.size() < LINKED_MAX) writing.ifPresent(file -> linked.put(inode, file.path()));
   }
 
@@ -229,7 +229,7 @@ public final class FileExtractor implements FileSink, Closeable {
   }
 
   @Override
-  public void restart() throws IOException {
+  public void discardAllAndRestart() throws IOException {
     finishFile();
     delete(top);
     directories.clear();
@@ -259,9 +259,9 @@ public final class FileExtractor implements FileSink, Closeable {
             ? target
             : target.resolveSibling(localPath(target.getFileName() + INCOMPLETE));
     // A directory can only be moved while it is writable. After the move, its name may be replaced.
-    try (PathHandle directory = ofTop.isPresent() ? work.openChild("copy") : null) {
-      Files.move(top, parent.path().resolve(to.getFileName()));
-      if (directory != null) applyAttributes(ofTop.get(), directory.path());
+    try (PathHandle directory = ofTop.isPresent() ? work.openSubdirectory("copy") : null) {
+      Files.move(top, parent.descriptorPath().resolve(to.getFileName()));
+      if (directory != null) applyAttributes(ofTop.get(), directory.descriptorPath());
     }
     return new CopyResult(to, files, bytes, problem);
   }
@@ -272,7 +272,7 @@ public final class FileExtractor implements FileSink, Closeable {
     try (parent;
         work) {
       delete(top);
-      parent.delete(Path.of(work.toString()).getFileName().toString());
+      parent.deleteChild(Path.of(work.toString()).getFileName().toString());
     }
   }
 

@@ -63,7 +63,7 @@ final class FileStreamReader implements Closeable {
           some.forEach(into::add);
         }
         case Message.FilesEnd(Optional<String> problem) -> {
-          return problem.isPresent() || into.hasMore();
+          return problem.isPresent() || into.isTruncated();
         }
         case Message other -> throw invalid(other.description());
       }
@@ -88,7 +88,7 @@ final class FileStreamReader implements Closeable {
               throw invalid("the path '%s'".formatted(entry.path()));
             remainingBytes = entry.kind() == FileEntry.Kind.FILE ? entry.sizeBytes() : 0;
             if (inode.isPresent()) sink.beginHardLink(entry, mode & 0777, inode.get());
-            else sink.begin(entry, mode & 0777);
+            else sink.beginEntry(entry, mode & 0777);
           }
           case Message.FileBytes _ -> bytes(payload.bytes(), sink);
           case Message.FileZeroes(long length) -> zeroes(length, sink);
@@ -96,7 +96,7 @@ final class FileStreamReader implements Closeable {
               expand(chunk, payload.bytes(), sink);
           case Message.FilesRestart _ -> {
             remainingBytes = 0;
-            sink.restart();
+            sink.discardAllAndRestart();
           }
           case Message.FilesEnd(Optional<String> problem) when remainingBytes == 0 -> {
             return problem;

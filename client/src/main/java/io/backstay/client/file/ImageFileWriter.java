@@ -38,7 +38,7 @@ public final class ImageFileWriter implements Closeable {
     this.path = path;
     this.overwritePolicy = overwritePolicy;
     this.directory = PathHandle.openDirectory(path.getParent());
-    this.partialPath = directory.path().resolve(partialPath(path).getFileName());
+    this.partialPath = directory.descriptorPath().resolve(partialPath(path).getFileName());
     try {
       this.file = new SparseFileWriter(partialPath);
     } catch (IOException e) {
@@ -115,7 +115,7 @@ public final class ImageFileWriter implements Closeable {
     file.finish();
     file.sync();
     requireFree(path, overwritePolicy);
-    directory.rename(partialPath.getFileName().toString(), path.getFileName().toString());
+    directory.renameChild(partialPath.getFileName().toString(), path.getFileName().toString());
     directory.sync();
     return writer.received;
   }
@@ -131,7 +131,7 @@ public final class ImageFileWriter implements Closeable {
     }
 
     @Override
-    public void begin(FileEntry entry, int mode) throws IOException {
+    public void beginEntry(FileEntry entry, int mode) throws IOException {
       if (file.position() > 0 || entry.sizeBytes() != sizeBytes)
         throw new IOException(
             "the archive sent %d bytes for a point of %d".formatted(entry.sizeBytes(), sizeBytes));
@@ -151,7 +151,7 @@ public final class ImageFileWriter implements Closeable {
     }
 
     @Override
-    public void restart() throws IOException {
+    public void discardAllAndRestart() throws IOException {
       throw new IOException("the archive did not send the whole point");
     }
   }

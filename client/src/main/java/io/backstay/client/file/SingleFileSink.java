@@ -23,11 +23,11 @@ final class SingleFileSink extends StreamSink {
   }
 
   @Override
-  public void begin(FileEntry entry, int mode) throws BackstayException, IOException {
+  public void beginEntry(FileEntry entry, int mode) throws BackstayException, IOException {
     if (out.isPresent() || entry.kind() != FileEntry.Kind.FILE)
       throw incompleteError("the archive did not send exactly one file");
     remainingBytes = entry.sizeBytes();
-    out = Optional.of(download.begin(name, Optional.of(remainingBytes)));
+    out = Optional.of(download.openStream(name, Optional.of(remainingBytes)));
   }
 
   @Override

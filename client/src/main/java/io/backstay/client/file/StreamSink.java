@@ -33,7 +33,7 @@ abstract class StreamSink implements FileSink {
   }
 
   @Override
-  public void restart() throws BackstayException {
+  public void discardAllAndRestart() throws BackstayException {
     throw incompleteError("a file is damaged");
   }
 

@@ -50,7 +50,8 @@ final class ZipSink extends StreamSink implements Closeable {
 
   ZipSink(DownloadTarget download, String name) throws BackstayException, IOException {
     this.top = sanitize(name);
-    this.out = new BufferedOutputStream(download.begin(name + ".zip", Optional.empty()), 1 << 16);
+    this.out =
+        new BufferedOutputStream(download.openStream(name + ".zip", Optional.empty()), 1 << 16);
     this.zip = new Zip(out);
   }
 
@@ -59,7 +60,7 @@ final class ZipSink extends StreamSink implements Closeable {
   }
 
   @Override
-  public void begin(FileEntry entry, int mode) throws BackstayException, IOException {
+  public void beginEntry(FileEntry entry, int mode) throws BackstayException, IOException {
     String name = entry.path().isEmpty() ? top : top + "/" + sanitize(entry.path());
     characters += name.length() + entry.link().orElse("").length();
     if (names.size() >= ENTRIES_MAX || characters > CHARACTERS_MAX)

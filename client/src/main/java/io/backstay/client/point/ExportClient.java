@@ -25,7 +25,7 @@ public final class ExportClient {
   private final ServerRpc servers;
 
   public ExportClient(ClientConnection connection) {
-    this.servers = connection.servers();
+    this.servers = connection.serverRpc();
   }
 
   /**
@@ -79,7 +79,7 @@ public final class ExportClient {
   /** The default name of an export. The same request always gets the same name. */
   static String defaultName(String volume, long gid, boolean writable) {
     String end = "-%d%s".formatted(gid, writable ? "-rw" : "");
-    return Names.shorten(volume, Names.CHARACTERS_MAX - end.length()) + end;
+    return Names.shortenWithChecksum(volume, Names.CHARACTERS_MAX - end.length()) + end;
   }
 
   /**
@@ -103,7 +103,7 @@ public final class ExportClient {
         info.nbdUri(),
         chosen.point().time(),
         archive,
-        servers.catalog().server(archive).map(ServerRecord::host).orElse(""),
+        servers.fetchCatalog().findServer(archive).map(ServerRecord::host).orElse(""),
         chosen.gap().map(ChosenPoint.Gap::seconds),
         chosen.gap().map(ChosenPoint.Gap::evidence),
         info.error());
@@ -172,6 +172,6 @@ public final class ExportClient {
   /** Disconnects an export's clients and discards their writes. */
   public void close(String archive, String volume, String name)
       throws BackstayException, IOException, InterruptedException {
-    servers.send(archive, new Command.CloseExport(volume, name));
+    servers.callExpectingSuccess(archive, new Command.CloseExport(volume, name));
   }
 }

@@ -21,7 +21,8 @@ public record LocatedPoint(String volume, RestoreArchiveChoice source, ChosenPoi
     return new LocatedPoint(
         record.volume(),
         source,
-        PointBrowser.of(servers, record, source.archive()).resolvePoint(which.toQuery(record)));
+        PointBrowser.forVolume(servers, record, source.archive())
+            .resolvePoint(which.toQuery(record)));
   }
 
   public String archive() {

@@ -49,17 +49,18 @@ public final class PointBrowser {
   /**
    * @param named server name; null for the volume's primary archive
    */
-  public static PointBrowser of(ServerRpc servers, VolumeRecord record, String named)
+  public static PointBrowser forVolume(ServerRpc servers, VolumeRecord record, String named)
       throws BackstayException, IOException, InterruptedException {
     String archive =
-        ArchiveSelector.select(servers.catalog(), record, Optional.ofNullable(named)).name();
+        ArchiveSelector.select(servers.fetchCatalog(), record, Optional.ofNullable(named)).name();
     return new PointBrowser(servers, archive, record.volume());
   }
 
-  /** Like {@link #of}, but also accepts a bucket, whose points an archive then lists. */
+  /** Like {@link #forVolume}, but also accepts a bucket, whose points an archive then lists. */
   static PointBrowser ofArchiveOrBucket(ServerRpc servers, VolumeRecord record, String named)
       throws BackstayException, IOException, InterruptedException {
-    if (!BucketResolver.mayBeBucket(servers.catalog(), named)) return of(servers, record, named);
+    if (!BucketResolver.mayBeBucket(servers.fetchCatalog(), named))
+      return forVolume(servers, record, named);
     String archive =
         new BucketRpcClient(servers)
             .queryBuckets(new ListVolumes(record.volume()))
@@ -76,7 +77,7 @@ public final class PointBrowser {
   static RestoreArchiveChoice chooseArchive(
       ServerRpc servers, VolumeRecord record, String named, PointSelector which)
       throws BackstayException, IOException, InterruptedException {
-    String first = of(servers, record, named).archive();
+    String first = forVolume(servers, record, named).archive();
     Map<String, List<Point>> newest = new TreeMap<>();
     if (record.allArchives().size() > 1)
       for (String archive : record.allArchives())
@@ -104,7 +105,7 @@ public final class PointBrowser {
     try {
       return PointFinder.resolve(volume, query, which -> page(which).points());
     } catch (BackstayException e) {
-      throw bucket.map(name -> BucketResolver.toBucketError(e, volume, name)).orElse(e);
+      throw bucket.map(name -> BucketResolver.toBucketPointNotFound(e, volume, name)).orElse(e);
     }
   }
 
@@ -114,7 +115,7 @@ public final class PointBrowser {
     for (var command = Optional.of(new ListPoints(volume).only(which)); command.isPresent(); ) {
       Reply.Points page = page(command.get());
       if (command.get().fromGid() == 0 || !page.points().isEmpty()) visitor.accept(page.points());
-      command = command.get().nextPage(page);
+      command = command.get().nextPageRequest(page);
     }
   }
 

@@ -48,7 +48,7 @@ public final class PointClient {
   /** Opens a paged listing of a volume's points at one archive. */
   public PointBrowser browse(String volume, String archive)
       throws BackstayException, IOException, InterruptedException {
-    return PointBrowser.of(servers, VolumeLookup.require(servers, volume), archive);
+    return PointBrowser.forVolume(servers, VolumeLookup.require(servers, volume), archive);
   }
 
   /** Like {@link #browse}, but the name may also be that of a bucket. */
@@ -58,7 +58,7 @@ public final class PointClient {
   }
 
   /** Like {@link #browse}, but if the primary archive is unreachable, another one is chosen. */
-  public PointBrowser browseReachable(String volume, String archive)
+  public PointBrowser browseReachableArchive(String volume, String archive)
       throws BackstayException, IOException, InterruptedException {
     if (archive != null) return browse(volume, archive);
     // For any point but the newest, a restore prefers the primary archive.
@@ -70,7 +70,8 @@ public final class PointClient {
   }
 
   /**
-   * Summarises the points in a span of time, at the archive that {@link #browseReachable} chooses.
+   * Summarises the points in a span of time, at the archive that {@link #browseReachableArchive}
+   * chooses.
    *
    * @param from empty for the oldest point
    * @param to exclusive; empty for now
@@ -82,7 +83,7 @@ public final class PointClient {
     Duration maxGap = PointFinder.defaultMaxGap(VolumeLookup.require(servers, volume));
     Command sum = new Command.SummarizePoints(volume, from, to, steps, maxGap);
     return servers
-        .query(browseReachable(volume, archive).archive(), sum, Reply.PointTimeline.class)
+        .query(browseReachableArchive(volume, archive).archive(), sum, Reply.PointTimeline.class)
         .timeline();
   }
 
@@ -122,7 +123,7 @@ public final class PointClient {
   public ChosenPoint resolveInArchive(String volume, PointSelector which, String archive)
       throws BackstayException, IOException, InterruptedException {
     VolumeRecord record = VolumeLookup.require(servers, volume);
-    return PointBrowser.of(servers, record, archive).resolvePoint(which.toQuery(record));
+    return PointBrowser.forVolume(servers, record, archive).resolvePoint(which.toQuery(record));
   }
 
   /**
@@ -132,7 +133,7 @@ public final class PointClient {
    */
   public Optional<Point> findInBucket(String volume, PointSelector which, String name)
       throws BackstayException, IOException, InterruptedException {
-    if (name == null || !BucketResolver.mayBeBucket(servers.catalog(), name))
+    if (name == null || !BucketResolver.mayBeBucket(servers.fetchCatalog(), name))
       return Optional.empty();
     VolumeRecord record = VolumeLookup.require(servers, volume);
     return Optional.of(
@@ -211,7 +212,7 @@ public final class PointClient {
   public UndeleteResult undelete(String volume, long gid)
       throws BackstayException, IOException, InterruptedException {
     String archive = VolumeLookup.require(servers, volume).primary();
-    servers.send(archive, new Command.UndeletePoint(volume, gid));
+    servers.callExpectingSuccess(archive, new Command.UndeletePoint(volume, gid));
     return new UndeleteResult(volume, gid, archive);
   }
 

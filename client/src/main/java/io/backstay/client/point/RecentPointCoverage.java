@@ -38,14 +38,14 @@ public record RecentPointCoverage(Instant from, Instant to, Map<String, String> 
   /** Asks all archives at once. For each volume, the primary archive's answer is preferred. */
   static RecentPointCoverage query(ServerRpc servers, Env env)
       throws IOException, InterruptedException {
-    CatalogView catalog = servers.catalog();
+    CatalogView catalog = servers.fetchCatalog();
     Instant now = env.now();
     var command = new Command.OutlinePoints(now.minus(SPAN), now);
     Map<String, Map<String, String>> replies = new ConcurrentHashMap<>();
     List<Runnable> queries = new ArrayList<>();
     for (ServerRecord archive : catalog.servers(Role.ARCHIVE))
       queries.add(() -> replies.put(archive.name(), outlines(servers, archive.name(), command)));
-    env.forkAll("history", queries).await(TIMEOUT);
+    env.startVirtualThreads("history", queries).await(TIMEOUT);
 
     Map<String, String> volumes = new TreeMap<>();
     for (VolumeRecord record : catalog.volumes().values())
@@ -69,7 +69,7 @@ public record RecentPointCoverage(Instant from, Instant to, Map<String, String> 
   }
 
   /** A copy with only the volumes whose names match. */
-  public RecentPointCoverage filter(Predicate<String> names) {
+  public RecentPointCoverage filterVolumes(Predicate<String> names) {
     Map<String, String> matching = new TreeMap<>(volumes);
     matching.keySet().removeIf(names.negate());
     return new RecentPointCoverage(from, to, matching);

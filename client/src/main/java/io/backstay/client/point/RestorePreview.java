@@ -61,7 +61,7 @@ public record RestorePreview(
     RestorePlan plan =
         RestorePlan.choose(
             new Plan.Head(true),
-            servers.catalog(),
+            servers.fetchCatalog(),
             record,
             where.archive(),
             chosen,

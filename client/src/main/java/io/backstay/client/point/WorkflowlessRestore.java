@@ -51,7 +51,7 @@ public final class WorkflowlessRestore {
 
   public WorkflowlessRestore(ClientConnection connection) {
     this.connection = connection;
-    this.servers = connection.servers();
+    this.servers = connection.serverRpc();
     this.env = connection.env();
   }
 
@@ -62,7 +62,7 @@ public final class WorkflowlessRestore {
    */
   public RestoreWorkflow.Result run(RestoreWorkflow.Input input, Consumer<OperationReport> progress)
       throws BackstayException, IOException, InterruptedException {
-    CatalogView view = servers.catalog();
+    CatalogView view = servers.fetchCatalog();
     VolumeRecord record = VolumeLookup.require(servers, input.volume());
     LocatedPoint point = LocatedPoint.of(servers, record, input.pointSelector(), input.archive());
     HostPath to = HostPath.parse("target", input.to());
@@ -80,7 +80,7 @@ public final class WorkflowlessRestore {
     SignedContent permission =
         new GrantIssuer(connection)
             .signPathPermission(
-                input.volume(), List.of(PathPermission.hostPath(plan.host(), plan.path())));
+                input.volume(), List.of(PathPermission.formatHostPath(plan.host(), plan.path())));
     Work work =
         new Work.Restore(
             plan.gid(),
@@ -91,11 +91,11 @@ public final class WorkflowlessRestore {
             plan.bytesPerSecondMax(),
             Optional.of(permission));
     String operation = operationId(plan);
-    servers.send(
+    servers.callExpectingSuccess(
         plan.archive(), new Command.TakeHold(operation, plan.volume(), plan.gid(), HOLD_DURATION));
     OperationReport last =
         watch(plan, new Command.StartOperation(operation, plan.volume(), 0, work), progress);
-    servers.send(plan.archive(), new Command.ReleaseHold(operation, plan.volume()));
+    servers.callExpectingSuccess(plan.archive(), new Command.ReleaseHold(operation, plan.volume()));
     if (last.result().orElse(null) instanceof WorkResult.Restored done)
       return RestoreWorkflow.Result.of(input, plan, done);
     throw new BackstayException(
@@ -120,8 +120,10 @@ public final class WorkflowlessRestore {
           earlier.state() == OperationReport.State.RUNNING
               || earlier.state() == OperationReport.State.PARKED;
       if (!isOpen || !earlier.operation().endsWith(step)) continue;
-      servers.send(plan.archive(), new Command.CancelOperation(earlier.operation(), plan.volume()));
-      servers.send(plan.archive(), new Command.ReleaseHold(earlier.operation(), plan.volume()));
+      servers.callExpectingSuccess(
+          plan.archive(), new Command.CancelOperation(earlier.operation(), plan.volume()));
+      servers.callExpectingSuccess(
+          plan.archive(), new Command.ReleaseHold(earlier.operation(), plan.volume()));
     }
     return "direct-%016x%s".formatted(env.random().nextLong(), step);
   }

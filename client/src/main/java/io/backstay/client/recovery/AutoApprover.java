@@ -17,7 +17,7 @@ final class AutoApprover implements AutoCloseable {
 
   /** The calls that an approval takes: see {@link RecoveryClient}. */
   interface RecoveryApi {
-    Optional<RecoverWorkflow.ApprovalRequest> pendingRequest(String volume)
+    Optional<RecoverWorkflow.ApprovalRequest> findPendingApproval(String volume)
         throws BackstayException, IOException;
 
     void sendApproval(RecoverWorkflow.ApprovalRequest approvalRequest)
@@ -56,7 +56,7 @@ final class AutoApprover implements AutoCloseable {
   private void approve(String volume, Predicate<RecoverWorkflow.ApprovalRequest> isAgreed)
       throws InterruptedException {
     try {
-      Optional<RecoverWorkflow.ApprovalRequest> asked = recoveryApi.pendingRequest(volume);
+      Optional<RecoverWorkflow.ApprovalRequest> asked = recoveryApi.findPendingApproval(volume);
       if (asked.isPresent()) ungranted.remove(volume);
       if (asked.filter(isAgreed).isPresent()) {
         // Noted first, because the answer may arrive although its call fails.

@@ -16,7 +16,8 @@ public final class HealSelector {
    * may not have been reported yet; but not while an archive is unreachable, because a new copy is
    * then more urgent.
    */
-  public static List<HealWorkflow.Input> select(VolumeRecord record, List<Problem> problems) {
+  public static List<HealWorkflow.Input> selectCopiesToHeal(
+      VolumeRecord record, List<Problem> problems) {
     String volume = record.volume();
     List<HealWorkflow.Input> known =
         problems.stream()

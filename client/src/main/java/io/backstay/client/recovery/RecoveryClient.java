@@ -61,7 +61,8 @@ public final class RecoveryClient {
       steps.run();
       return;
     }
-    Optional<OperatorActivityTask> task = connection.runs().claimOperatorTask(run.key());
+    Optional<OperatorActivityTask> task =
+        connection.temporalRunClient().claimOperatorTask(run.key());
     try {
       RepairResult repairs = steps.run();
       task.ifPresent(claimed -> claimed.complete(repairs));
@@ -76,7 +77,7 @@ public final class RecoveryClient {
   /** Waits briefly for the end, so that repeating the command starts a new run. */
   private void cancel(RunHandle<?> run, Exception cause) {
     try {
-      connection.runs().cancel(run.key(), cause.getMessage());
+      connection.temporalRunClient().cancel(run.key(), cause.getMessage());
       run.awaitEnd(Duration.ofSeconds(10));
     } catch (BackstayException | UnreachableException e) {
       cause.addSuppressed(e);
@@ -84,12 +85,12 @@ public final class RecoveryClient {
   }
 
   /** All running recoveries. */
-  public List<RecoverySummary> list() throws UnreachableException {
-    return recoveries().listOpen().stream().map(RecoverySummary::of).toList();
+  public List<RecoverySummary> listRunning() throws UnreachableException {
+    return recoveries().listOpenRecoveries().stream().map(RecoverySummary::of).toList();
   }
 
   /** The pending question of a volume's recovery; empty if there is none. */
-  public Optional<RecoverWorkflow.ApprovalRequest> pendingRequest(String volume)
+  public Optional<RecoverWorkflow.ApprovalRequest> findPendingApproval(String volume)
       throws BackstayException, UnreachableException {
     return recoveries().pendingRequest(volume);
   }
@@ -104,9 +105,14 @@ public final class RecoveryClient {
       throws BackstayException, UnreachableException {
     String step = "";
     while (!run.awaitEnd(Duration.ofSeconds(1))) {
-      Optional<RecoverWorkflow.ApprovalRequest> question = pendingRequest(volume);
+      Optional<RecoverWorkflow.ApprovalRequest> question = findPendingApproval(volume);
       if (question.isPresent()) return question;
-      String now = connection.runs().status(run.key()).map(RunStatus::step).orElse(step);
+      String now =
+          connection
+              .temporalRunClient()
+              .queryCurrentStep(run.key())
+              .map(RunStatus::step)
+              .orElse(step);
       if (!now.equals(step)) steps.accept(now);
       step = now;
     }
@@ -129,9 +135,9 @@ public final class RecoveryClient {
     var calls =
         new AutoApprover.RecoveryApi() {
           @Override
-          public Optional<RecoverWorkflow.ApprovalRequest> pendingRequest(String volume)
+          public Optional<RecoverWorkflow.ApprovalRequest> findPendingApproval(String volume)
               throws BackstayException, IOException {
-            return RecoveryClient.this.pendingRequest(volume);
+            return RecoveryClient.this.findPendingApproval(volume);
           }
 
           @Override
@@ -154,28 +160,28 @@ public final class RecoveryClient {
    *
    * @param workflowId {@code recover/NAME} also finds a recovery that was started under another id
    */
-  public Optional<RecoverWorkflow.ApprovalRequest> pendingRequestOfRun(String workflowId)
+  public Optional<RecoverWorkflow.ApprovalRequest> findPendingApprovalOfRun(String workflowId)
       throws BackstayException, UnreachableException {
     Optional<String> volume =
         connection
-            .runs()
+            .temporalRunClient()
             .findOpen(workflowId)
             .flatMap(TemporalRunClient.ActiveRun::input)
             .filter(input ->
                 input instanceof RecoverWorkflow.Input
                     || input instanceof RecoverDqliteWorkflow.Input)
             .map(RunInput::volume);
-    if (volume.isPresent()) return pendingRequest(volume.get());
+    if (volume.isPresent()) return findPendingApproval(volume.get());
     Matcher usualId = RECOVERY_ID.matcher(workflowId);
-    return usualId.matches() ? pendingRequest(usualId.group(1)) : Optional.empty();
+    return usualId.matches() ? findPendingApproval(usualId.group(1)) : Optional.empty();
   }
 
   /**
    * @throws BackstayException {@code not-found} if the run has no pending question
    */
-  public RecoverWorkflow.ApprovalRequest requirePendingRequest(String workflowId)
+  public RecoverWorkflow.ApprovalRequest requirePendingApproval(String workflowId)
       throws BackstayException, IOException {
-    return pendingRequestOfRun(workflowId)
+    return findPendingApprovalOfRun(workflowId)
         .orElseThrow(() ->
             ErrorCode.NOT_FOUND
                 .exception("no recovery '%s' is waiting for approval".formatted(workflowId))
@@ -197,11 +203,11 @@ public final class RecoveryClient {
       throws BackstayException, IOException, InterruptedException {
     String volume = approvalRequest.volume();
     if (approvalRequest.run().isEmpty()) {
-      ServerRpc servers = connection.servers();
+      ServerRpc servers = connection.serverRpc();
       String storage = VolumeLookup.require(servers, volume).storage();
-      servers.send(storage, new Command.AcceptLoss(volume));
+      servers.callExpectingSuccess(storage, new Command.AcceptLoss(volume));
     } else if (approvalRequest.run().equals(RecoverDqliteWorkflow.TYPE)) {
-      Optional<TemporalRunClient.ActiveRun> run = recoveries().findRun(volume);
+      Optional<TemporalRunClient.ActiveRun> run = recoveries().findOpenRecovery(volume);
       GrantScope exchange =
           new GrantScope(DqliteSwapPlan.GRANT, approvalRequest.id(), Optional.empty());
       if (run.isPresent())
@@ -220,14 +226,14 @@ public final class RecoveryClient {
     String volume = approvalRequest.volume();
     String restore = "recover/%s/%s".formatted(volume, approvalRequest.run());
     for (int poll = 0; poll < POLLS_MAX; poll++) {
-      Optional<TemporalRunClient.ActiveRun> run = connection.runs().findOpen(restore);
+      Optional<TemporalRunClient.ActiveRun> run = connection.temporalRunClient().findOpen(restore);
       Optional<RunInput<?>> input = run.flatMap(TemporalRunClient.ActiveRun::input);
       if (input.isPresent()) {
         new GrantIssuer(connection).issue(run.get(), input.get());
         return;
       }
-      if (recoveries().findRun(volume).isEmpty() || recoveries().pendingRequest(volume).isPresent())
-        return;
+      if (recoveries().findOpenRecovery(volume).isEmpty()
+          || recoveries().pendingRequest(volume).isPresent()) return;
       connection.env().sleep(POLL_INTERVAL);
     }
     throw ErrorCode.UNREACHABLE
@@ -237,7 +243,7 @@ public final class RecoveryClient {
   }
 
   private RecoveryApprovalClient recoveries() throws UnreachableException {
-    return new RecoveryApprovalClient(connection.runs());
+    return new RecoveryApprovalClient(connection.temporalRunClient());
   }
 
   /** A running recovery. The finding and the loss are set only while a question is pending. */

@@ -35,7 +35,7 @@ public final class GrantIssuer {
   }
 
   /** Whether the input names any paths for {@link #permitPaths} to permit. */
-  public static boolean hasPaths(RunInput<?> input) {
+  public static boolean needsPathPermission(RunInput<?> input) {
     return !RunInputPaths.from(input).paths().isEmpty();
   }
 
@@ -44,7 +44,8 @@ public final class GrantIssuer {
       throws BackstayException, IOException, InterruptedException {
     RunInputPaths named = RunInputPaths.from(input);
     if (named.paths().isEmpty()) return;
-    List<String> places = named.qualifiedPaths(input.volume(), connection.servers().catalog());
+    List<String> places =
+        named.qualifiedPaths(input.volume(), connection.serverRpc().fetchCatalog());
     if (!places.isEmpty()) permitPaths(input.volume(), places);
   }
 
@@ -69,7 +70,8 @@ public final class GrantIssuer {
       throws BackstayException, IOException, InterruptedException {
     if (input instanceof ChangeDiskWorkflow.Input disk) {
       var scope =
-          new GrantScope(disk.work().grantCommand(), disk.path(), Optional.of(disk.archive()));
+          new GrantScope(
+              disk.toWork().commandNameForGrant(), disk.path(), Optional.of(disk.archive()));
       issue(run, disk.volume(), Optional.empty(), scope);
       return;
     }
@@ -80,11 +82,12 @@ public final class GrantIssuer {
       issue(run, request.volume(), Optional.empty(), scope);
       return;
     }
-    ServerRpc servers = connection.servers();
+    ServerRpc servers = connection.serverRpc();
     VolumeRecord record = VolumeLookup.require(servers, input.volume());
     Optional<Long> createdVersion =
         Names.isQuarantined(input.volume()) ? Optional.empty() : record.createdVersion();
-    issue(run, input.volume(), createdVersion, GrantScope.of(input, record, servers.catalog()));
+    issue(
+        run, input.volume(), createdVersion, GrantScope.of(input, record, servers.fetchCatalog()));
   }
 
   /**
@@ -116,6 +119,6 @@ public final class GrantIssuer {
 
   private void sendToCatalog(Command command)
       throws BackstayException, IOException, InterruptedException {
-    connection.servers().send(ServerRpc.CATALOG, command);
+    connection.serverRpc().callExpectingSuccess(ServerRpc.CATALOG, command);
   }
 }

@@ -64,7 +64,8 @@ public record GrantScope(String command, String target, Optional<String> server)
 
   /** The grant's target, in the format used by the server on the target's host. */
   public static String target(CatalogView group, HostPath target) throws BackstayException {
-    return PathPermission.hostPath(RestorePlan.host(group, target.host()), target.path());
+    return PathPermission.formatHostPath(
+        RestorePlan.resolveDestinationHost(group, target.host()), target.path());
   }
 
   private static Optional<String> at(String archive, VolumeRecord record) {

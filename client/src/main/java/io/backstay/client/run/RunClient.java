@@ -90,15 +90,15 @@ public final class RunClient {
     long deadline = connection.env().nanoTime() + MOVE_TIMEOUT.toNanos();
     while (true) {
       try {
-        TemporalRunClient runs = connection.runs();
+        TemporalRunClient runs = connection.temporalRunClient();
         // A frozen host accepts connections.
-        if (connection.isCatalogReplicated()) runs.requireServing();
+        if (connection.isCatalogReplicated()) runs.requireTemporalUp();
         return runs;
       } catch (UnreachableException e) {
         if (e.getCause() instanceof NoOperatorKeyException || !connection.isCatalogReplicated())
           throw e;
-        if (connection.servers().catalog().isCopy() || connection.env().nanoTime() - deadline > 0)
-          throw e;
+        if (connection.serverRpc().fetchCatalog().isCopy()
+            || connection.env().nanoTime() - deadline > 0) throw e;
         connection.env().sleep(POLL_INTERVAL);
       }
     }
@@ -109,14 +109,17 @@ public final class RunClient {
     Runnable recording =
         () -> {
           try {
-            connection.runs().recordInCatalog(run, connection.servers());
+            connection.temporalRunClient().recordInCatalog(run, connection.serverRpc());
           } catch (BackstayException | IOException | RejectedExecutionException e) {
             // The run has started nevertheless.
           } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
           }
         };
-    connection.env().forkAll("record the run", List.of(recording)).await(RECORD_TIMEOUT);
+    connection
+        .env()
+        .startVirtualThreads("record the run", List.of(recording))
+        .await(RECORD_TIMEOUT);
   }
 
   /** Signs the input, so that the restore can create its file without consulting the catalog. */
@@ -124,7 +127,8 @@ public final class RunClient {
       throws BackstayException, IOException, InterruptedException {
     if (input.overwrite() || input.grant() != null) return input;
     String path =
-        GrantScope.target(connection.servers().catalog(), HostPath.parse("target", input.to()));
+        GrantScope.target(
+            connection.serverRpc().fetchCatalog(), HostPath.parse("target", input.to()));
     String grant = GrantCodec.encode(grantIssuer.signPathPermission(input.volume(), List.of(path)));
     return new RestoreWorkflow.Input(
         input.volume(),
@@ -141,7 +145,8 @@ public final class RunClient {
 
   private void grant(RunKey run, RunInput<?> input)
       throws IOException, InterruptedException, BackstayException {
-    Optional<TemporalRunClient.ActiveRun> open = connection.runs().findOpen(run.workflowId());
+    Optional<TemporalRunClient.ActiveRun> open =
+        connection.temporalRunClient().findOpen(run.workflowId());
     if (open.isEmpty()) return; // The run has already finished; its result gives the reason.
     try {
       grantIssuer.issue(open.get(), input);
@@ -163,7 +168,7 @@ public final class RunClient {
       throws BackstayException, IOException, InterruptedException {
     RunKey run = awaitRestart(workflowId);
     Class<?> result =
-        RunType.byName(connection.runs().workflowType(run))
+        RunType.byName(connection.temporalRunClient().workflowType(run))
             .<Class<?>>map(RunType::resultType)
             .orElse(JsonNode.class);
     return new RunHandle<>(connection, new StartResult(run, StartResult.Mode.ATTACHED, ""), result);
@@ -179,7 +184,8 @@ public final class RunClient {
       try {
         return awaitTemporal().requireLatestRun(workflowId);
       } catch (BackstayException e) {
-        if (!isListed(workflowId)) return connection.runs().requireLatestRun(workflowId);
+        if (!isListed(workflowId))
+          return connection.temporalRunClient().requireLatestRun(workflowId);
         connection.env().sleep(POLL_INTERVAL);
       }
     }
@@ -188,7 +194,7 @@ public final class RunClient {
   private boolean isListed(String workflowId) throws InterruptedException {
     try {
       return connection
-          .servers()
+          .serverRpc()
           .query(ServerRpc.CATALOG, new Command.ListOpenRuns(), Reply.OpenRuns.class)
           .runs()
           .stream()
@@ -209,12 +215,14 @@ public final class RunClient {
       throws BackstayException, IOException, InterruptedException {
     try {
       return new PartialResult<>(
-          connection.runs().list(volume, listFilter, limit).stream().map(RunSummary::of).toList(),
+          connection.temporalRunClient().list(volume, listFilter, limit).stream()
+              .map(RunSummary::of)
+              .toList(),
           Map.of());
     } catch (UnreachableException e) {
       if (e.getCause() instanceof NoOperatorKeyException) throw e;
       ServerOperationList known =
-          ServerOperationList.query(connection.servers(), volume, e.getMessage());
+          ServerOperationList.query(connection.serverRpc(), volume, e.getMessage());
       return new PartialResult<>(
           known.reports().stream()
               .filter(
@@ -234,13 +242,13 @@ public final class RunClient {
    */
   public RunReport describe(RunKey key)
       throws BackstayException, IOException, InterruptedException {
-    RunDescription run = connection.runs().describe(key);
+    RunDescription run = connection.temporalRunClient().describe(key);
     List<RunWaitReason> waiting = new ArrayList<>();
     Optional<OperationReport> operation = Optional.empty();
     if (run.status().map(RunStatus::operation).isPresent())
-      operation = operation(connection.servers(), run.status().get(), waiting);
+      operation = operation(connection.serverRpc(), run.status().get(), waiting);
     return RunReport.of(
-        run, operation, waiting, EarlierRun.listBefore(run.row(), connection.runs()));
+        run, operation, waiting, EarlierRun.listBefore(run.row(), connection.temporalRunClient()));
   }
 
   /** A run that was started directly in Temporal and needs an operator's signature. */
@@ -253,10 +261,11 @@ public final class RunClient {
    */
   public UnapprovedRun previewApproval(String workflowId)
       throws BackstayException, UnreachableException {
-    Optional<TemporalRunClient.ActiveRun> open = connection.runs().findOpen(workflowId);
+    Optional<TemporalRunClient.ActiveRun> open =
+        connection.temporalRunClient().findOpen(workflowId);
     RunInput<?> input =
         open.flatMap(TemporalRunClient.ActiveRun::input)
-            .filter(found -> found.needsGrant() || GrantIssuer.hasPaths(found))
+            .filter(found -> found.needsGrant() || GrantIssuer.needsPathPermission(found))
             .orElseThrow(() -> notWaitingError(workflowId));
     return new UnapprovedRun(open.orElseThrow(), input);
   }
@@ -280,8 +289,8 @@ public final class RunClient {
     // The catalog first, so that the run stays cancelled if Temporal loses it.
     Optional<OpenRun> marked = markCancelled(workflowId, progressLog);
     try {
-      RunKey run = connection.runs().requireLatestRun(workflowId);
-      connection.runs().cancel(run, "backstay run cancel");
+      RunKey run = connection.temporalRunClient().requireLatestRun(workflowId);
+      connection.temporalRunClient().cancel(run, "backstay run cancel");
       return cancelResult(run, "CANCELLING");
     } catch (BackstayException | UnreachableException e) {
       if (marked.isEmpty()) throw e;
@@ -294,7 +303,7 @@ public final class RunClient {
       throws InterruptedException {
     try {
       return connection
-          .servers()
+          .serverRpc()
           .query(ServerRpc.CATALOG, new Command.CancelRun(workflowId), Reply.OpenRuns.class)
           .runs()
           .stream()
@@ -319,15 +328,16 @@ public final class RunClient {
           "  Temporal does not have the run now. The catalog has recorded the cancellation, and a worker will carry it out");
       return cancelled;
     }
-    TemporalRunClient runs = connection.runs();
-    ServerRpc servers = connection.servers();
+    TemporalRunClient runs = connection.temporalRunClient();
+    ServerRpc servers = connection.serverRpc();
     RunKey run = new RunKey(cancelled.workflowId(), cancelled.runId());
     Optional<RunOutcome> outcome;
     boolean notified = false;
     while ((outcome = runs.await(run, POLL_INTERVAL)).isEmpty()) {
       List<RunDescription.RetryingActivity> waiting = runs.retryingActivities(run);
       if (waiting.isEmpty()) continue;
-      Optional<RunStatus> step = runs.status(run).filter(status -> status.operation() != null);
+      Optional<RunStatus> step =
+          runs.queryCurrentStep(run).filter(status -> status.operation() != null);
       // The reported failure may predate the server's restart.
       if (step.isPresent() && isReachable(servers, step.get().server())) continue;
       if (step.isPresent() && isLeft(servers, step.get().operation(), run)) {
@@ -353,8 +363,9 @@ public final class RunClient {
    */
   public void terminate(String workflowId) throws BackstayException, UnreachableException {
     connection
-        .runs()
-        .terminate(connection.runs().requireLatestRun(workflowId), "backstay recover run");
+        .temporalRunClient()
+        .terminate(
+            connection.temporalRunClient().requireLatestRun(workflowId), "backstay recover run");
   }
 
   private static Optional<OperationReport> operation(
@@ -465,6 +476,6 @@ public final class RunClient {
    * @throws UnreachableException if Temporal is down, or if there is no operator key
    */
   public void requireCanStartRuns() throws IOException, InterruptedException {
-    awaitTemporal().requireServing(FROZEN_AFTER);
+    awaitTemporal().requireTemporalUp(FROZEN_AFTER);
   }
 }

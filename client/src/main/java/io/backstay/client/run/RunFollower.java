@@ -61,7 +61,7 @@ final class RunFollower {
    */
   RunFollower(ClientConnection connection, Duration pollInterval, Consumer<RunProgress> progress) {
     this.connection = connection;
-    this.servers = connection.servers();
+    this.servers = connection.serverRpc();
     this.env = connection.env();
     this.pollInterval = pollInterval;
     this.progress = progress;
@@ -95,7 +95,7 @@ final class RunFollower {
   /** The connection learns from the catalog if Temporal has moved to another host. */
   private void readCatalog() throws InterruptedException {
     try {
-      servers.catalog();
+      servers.fetchCatalog();
     } catch (IOException | RejectedExecutionException e) {
       // The run needs no catalog to be followed.
     }
@@ -103,7 +103,7 @@ final class RunFollower {
 
   private Optional<RunOutcome> await() throws InterruptedException {
     try {
-      TemporalRunClient runs = connection.runs();
+      TemporalRunClient runs = connection.temporalRunClient();
       if (original.isEmpty()) original = runs.originalRunId(current.run());
       return runs.await(current, AWAIT_TIMEOUT);
     } catch (UnreachableException e) {
@@ -118,7 +118,7 @@ final class RunFollower {
   private Optional<RunOutcome> findAgain() throws InterruptedException {
     RunKey lost = current.run();
     try {
-      TemporalRunClient runs = connection.runs();
+      TemporalRunClient runs = connection.temporalRunClient();
       if (runs.originalRunId(lost).isPresent()) return Optional.empty();
       // The catalog first: a run leaves its list only after Temporal has it.
       String id = original.orElse(lost.runId());
@@ -160,7 +160,8 @@ final class RunFollower {
         waitReason = Optional.empty();
         return;
       }
-      Optional<RunWaitReason> own = waitReason(reported, connection.runs().retryingActivities(run));
+      Optional<RunWaitReason> own =
+          waitReason(reported, connection.temporalRunClient().retryingActivities(run));
       waitReason = own.isPresent() ? own : waitReasonOfChildren(run);
     } catch (UnreachableException e) {
       waitReason = Optional.of(RunWaitReason.unreachable("Temporal", e));
@@ -176,7 +177,10 @@ final class RunFollower {
     if (env.now().isBefore(nextChildCheck)) return childWaitReason;
     nextChildCheck = env.now().plus(CHILD_CHECK_INTERVAL);
     childWaitReason = Optional.empty();
-    for (RunKey child : connection.runs().children(run).stream().limit(CHILDREN_MAX).toList()) {
+    for (RunKey child :
+        connection.temporalRunClient().listOpenChildren(run).stream()
+            .limit(CHILDREN_MAX)
+            .toList()) {
       childWaitReason = waitReasonOf(child).map(waiting -> waiting.inChildRun(child.workflowId()));
       if (childWaitReason.isPresent()) break;
     }
@@ -188,12 +192,14 @@ final class RunFollower {
     Optional<RunStatus> reported = status(child);
     return isReportedByServer(reported)
         ? progressAtServer(child.workflowId(), reported.get()).flatMap(RunProgress::waiting)
-        : connection.runs().retryingActivities(child).stream().findFirst().map(RunWaitReason::of);
+        : connection.temporalRunClient().retryingActivities(child).stream()
+            .findFirst()
+            .map(RunWaitReason::of);
   }
 
   /** The status of the run's active child, if any (as in a recovery), else of the run itself. */
   private Optional<RunStatus> status(RunKey run) throws UnreachableException {
-    Optional<RunStatus> reported = connection.runs().status(run);
+    Optional<RunStatus> reported = connection.temporalRunClient().queryCurrentStep(run);
     Optional<String> child = reported.map(RunStatus::child);
     if (child.isEmpty()) return reported;
     Optional<RunStatus> status = status(new RunKey(child.get(), ""));

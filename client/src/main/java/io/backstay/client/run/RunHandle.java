@@ -65,7 +65,7 @@ public final class RunHandle<R> {
 
   /** Whether the run finishes within this time, with any outcome. */
   public boolean awaitEnd(Duration limit) throws UnreachableException {
-    return connection.runs().await(started, limit).isPresent();
+    return connection.temporalRunClient().await(started, limit).isPresent();
   }
 
   static ErrorInfo errorOf(RunOutcome outcome) {
@@ -74,7 +74,7 @@ public final class RunHandle<R> {
       case RunOutcome.Cancelled cancelled ->
           ErrorInfo.of(ErrorCode.CANCELLED, "the run was cancelled")
               .found(cancelled.reason())
-              .next(describeLeftovers(cancelled.run().workflowId()));
+              .next(describeDataLeftByCancel(cancelled.run().workflowId()));
       case RunOutcome.Terminated terminated ->
           ErrorInfo.of(ErrorCode.CANCELLED, "the run was terminated")
               .found(terminated.reason())
@@ -85,7 +85,7 @@ public final class RunHandle<R> {
   }
 
   /** Explains which data remains on disk after a run is cancelled. */
-  public static String describeLeftovers(String workflowId) {
+  public static String describeDataLeftByCancel(String workflowId) {
     return RestoreWorkflow.Input.destinationFromWorkflowId(workflowId)
         .map(
             "the data written so far remains in %1$s.partial, or in %1$s if that target already existed; repeat the command to resume"

@@ -68,13 +68,13 @@ record RunInputPaths(Optional<String> server, List<HostPath> paths) {
     Set<String> hosts =
         group.servers(Role.STORAGE).stream().map(ServerRecord::host).collect(Collectors.toSet());
     Optional<String> usual =
-        user.flatMap(group::server)
+        user.flatMap(group::findServer)
             .map(ServerRecord::host)
             .or(() -> hosts.stream().findFirst().filter(_ -> hosts.size() == 1));
     return paths.stream()
         .flatMap(path ->
             path.host().or(() -> usual).stream()
-                .map(name -> PathPermission.hostPath(name, path.path())))
+                .map(name -> PathPermission.formatHostPath(name, path.path())))
         .toList();
   }
 }

@@ -74,7 +74,7 @@ public record BackupPolicySpec(
             name + "-keep", ScheduledRunKind.RETAIN.workflow, Map.of("grant", grant), daily, now));
     // Every archive needs its own schedule, because any of them may receive copies later.
     List<String> archives =
-        connection.servers().catalog().servers(Role.ARCHIVE).stream()
+        connection.serverRpc().fetchCatalog().servers(Role.ARCHIVE).stream()
             .map(ServerRecord::name)
             .sorted()
             .toList();

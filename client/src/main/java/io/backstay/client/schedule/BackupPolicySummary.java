@@ -39,7 +39,7 @@ public record BackupPolicySummary(
             .findFirst()
             .orElse("no backups"),
         parts.stream()
-            .flatMap(schedule -> SharedRetentionLookup.of(schedule).stream())
+            .flatMap(schedule -> SharedRetentionLookup.findInSchedule(schedule).stream())
             .map(value -> RetentionShorthand.describe(value.policy()))
             .findFirst(),
         parts.stream()

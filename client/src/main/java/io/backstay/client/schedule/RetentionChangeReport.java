@@ -33,12 +33,12 @@ public record RetentionChangeReport(
     List<String> withoutPolicy = new ArrayList<>();
     List<String> unknown = new ArrayList<>();
     for (String other : record.allArchivesExcept(archive)) {
-      Optional<CopyRetention> retention = survey.retentionAt(record, other);
+      Optional<CopyRetention> retention = survey.retentionAtArchive(record, other);
       if (retention.isEmpty()) unknown.add(other);
       else if (retention.get().policy().isEmpty()) withoutPolicy.add(other);
     }
     return new RetentionChangeReport(
-        survey.retentionAt(record, archive),
+        survey.retentionAtArchive(record, archive),
         preview,
         survey.firstAutomaticRunTime(record, archive).filter(now::isBefore),
         withoutPolicy,

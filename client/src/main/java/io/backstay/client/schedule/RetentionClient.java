@@ -44,7 +44,7 @@ public final class RetentionClient {
 
   public RetentionClient(ClientConnection connection) {
     this.connection = connection;
-    this.servers = connection.servers();
+    this.servers = connection.serverRpc();
   }
 
   /**
@@ -54,16 +54,20 @@ public final class RetentionClient {
       String volume, String archive, Optional<CopyRetention> retention) {}
 
   /** Returns the policy for every copy of these volumes. Unknown names are skipped. */
-  public List<CopyRetentionEntry> describe(Collection<String> volumes)
+  public List<CopyRetentionEntry> listPolicies(Collection<String> volumes)
       throws BackstayException, IOException, InterruptedException {
     List<VolumeRecord> records =
-        volumes.stream().map(servers.catalog().volumes()::get).filter(Objects::nonNull).toList();
-    RetentionSurvey survey = RetentionSurvey.of(servers, connection.env(), records);
+        volumes.stream()
+            .map(servers.fetchCatalog().volumes()::get)
+            .filter(Objects::nonNull)
+            .toList();
+    RetentionSurvey survey = RetentionSurvey.fetch(servers, connection.env(), records);
     List<CopyRetentionEntry> copies = new ArrayList<>();
     for (VolumeRecord record : records)
       for (String archive : record.allArchives())
         copies.add(
-            new CopyRetentionEntry(record.volume(), archive, survey.retentionAt(record, archive)));
+            new CopyRetentionEntry(
+                record.volume(), archive, survey.retentionAtArchive(record, archive)));
     return copies;
   }
 
@@ -111,11 +115,11 @@ public final class RetentionClient {
   }
 
   /** Removes the points that the current policy does not keep. */
-  public RunHandle<RetainWorkflow.Result> apply(String volume, String archive)
+  public RunHandle<RetainWorkflow.Result> startPruning(String volume, String archive)
       throws BackstayException, IOException, InterruptedException {
     VolumeRecord record = VolumeLookup.require(servers, volume);
     Optional<String> shared =
-        SharedRetentionLookup.findGrant(
+        SharedRetentionLookup.findSignedPolicy(
             new CatalogScheduleStore(servers).all(), record, archive(record, archive));
     return new RunClient(connection)
         .start(new RetainWorkflow.Input(volume, archive, shared.orElse(null)));
@@ -131,7 +135,7 @@ public final class RetentionClient {
    *
    * @param policy empty to keep all points
    */
-  public SetPolicyResult set(
+  public SetPolicyResult setPolicy(
       String volume,
       String archive,
       Optional<RetentionPolicy> policy,
@@ -146,21 +150,21 @@ public final class RetentionClient {
       // Create the schedule first, so that an interrupted call never leaves a policy without a
       // schedule.
       if (addSchedule(new CatalogScheduleStore(servers), record, at))
-        connection.runs().scheduleReconciler(servers).reconcile();
+        connection.temporalRunClient().scheduleReconciler(servers).reconcile();
     }
     var run =
         runAwaiter.follow(
             new RunClient(connection)
                 .start(new SetRetentionWorkflow.Input(volume, at, policy.orElse(null))));
-    RetentionSurvey survey = RetentionSurvey.of(servers, connection.env(), List.of(record));
+    RetentionSurvey survey = RetentionSurvey.fetch(servers, connection.env(), List.of(record));
     return new SetPolicyResult(
         run, RetentionChangeReport.of(survey, record, at, preview, connection.env().now()));
   }
 
   private String archive(VolumeRecord record, String named)
       throws BackstayException, IOException, InterruptedException {
-    if (!BucketResolver.mayBeBucket(servers.catalog(), named))
-      return PointBrowser.of(servers, record, named).archive();
+    if (!BucketResolver.mayBeBucket(servers.fetchCatalog(), named))
+      return PointBrowser.forVolume(servers, record, named).archive();
     responsibleArchive(named, record); // Refuses an unknown name.
     return named;
   }
@@ -169,9 +173,11 @@ public final class RetentionClient {
   private boolean addSchedule(CatalogScheduleStore catalog, VolumeRecord record, String at)
       throws BackstayException, IOException, InterruptedException {
     List<ScheduleRecord> schedules = catalog.all();
-    if (new RetentionScheduleResolver(schedules).forNewPolicy(record, at).isPresent()) return false;
+    if (new RetentionScheduleResolver(schedules).findScheduleForNewPolicy(record, at).isPresent())
+      return false;
     try {
-      catalog.write(RetentionScheduleResolver.newAutomatic(at, schedules, connection.env().now()));
+      catalog.writeIfVersionMatches(
+          RetentionScheduleResolver.newAutomaticSchedule(at, schedules, connection.env().now()));
       return true;
     } catch (BackstayException e) {
       // A concurrent 'retention set' has just added the schedule.

@@ -25,7 +25,7 @@ import java.util.Optional;
  * @param replies the replies by archive; unreachable archives are omitted
  */
 record RetentionSurvey(List<ScheduleRecord> schedules, Map<String, Reply.Volumes> replies) {
-  public static RetentionSurvey of(ServerRpc servers, Env env, List<VolumeRecord> records)
+  public static RetentionSurvey fetch(ServerRpc servers, Env env, List<VolumeRecord> records)
       throws BackstayException, IOException, InterruptedException {
     List<String> archives =
         records.stream().flatMap(record -> record.allArchives().stream()).distinct().toList();
@@ -36,7 +36,7 @@ record RetentionSurvey(List<ScheduleRecord> schedules, Map<String, Reply.Volumes
   }
 
   /** Empty if the archive was unreachable. */
-  public Optional<CopyRetention> retentionAt(VolumeRecord record, String archive) {
+  public Optional<CopyRetention> retentionAtArchive(VolumeRecord record, String archive) {
     return info(record, archive).map(info -> CopyRetention.of(record, archive, info, schedules));
   }
 
@@ -46,7 +46,7 @@ record RetentionSurvey(List<ScheduleRecord> schedules, Map<String, Reply.Volumes
         .flatMap(Reply.RetentionInfo::automaticFrom)
         .flatMap(from ->
             new RetentionScheduleResolver(schedules)
-                .forNewPolicy(record, archive)
+                .findScheduleForNewPolicy(record, archive)
                 .flatMap(
                     schedule -> RetentionScheduleResolver.firstAutomaticRunTime(schedule, from)));
   }
@@ -57,7 +57,7 @@ record RetentionSurvey(List<ScheduleRecord> schedules, Map<String, Reply.Volumes
       return replies.values().stream()
           .flatMap(all ->
               all
-                  .bucket(archive)
+                  .findBucket(archive)
                   .flatMap(bucket -> bucket.findVolumeCopy(record.volume()))
                   .stream())
           .max(Comparator.comparing(copy -> copy.uploaded().orElse(Instant.MIN)))

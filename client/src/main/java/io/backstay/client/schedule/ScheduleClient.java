@@ -35,7 +35,7 @@ public final class ScheduleClient {
 
   public ScheduleClient(ClientConnection connection) {
     this.connection = connection;
-    this.store = new CatalogScheduleStore(connection.servers());
+    this.store = new CatalogScheduleStore(connection.serverRpc());
   }
 
   /** All schedules. Their runs are unknown if Temporal is unreachable. */
@@ -44,7 +44,7 @@ public final class ScheduleClient {
     List<ScheduleRecord> records = store.all();
     try {
       ScheduleReconciler temporal = temporal();
-      TemporalRunClient runs = connection.runs();
+      TemporalRunClient runs = connection.temporalRunClient();
       List<ScheduleSummary> rows = new ArrayList<>();
       for (ScheduleRecord record : records)
         rows.add(ScheduleSummary.of(record, temporal.findState(record.name()), runs));
@@ -86,9 +86,9 @@ public final class ScheduleClient {
 
     Optional<String> copy = IneffectiveSchedule.bucketOrArchiveName(record);
     boolean isForBucket =
-        copy.isPresent() && new BucketRpcClient(store.servers()).mayExist(copy.get());
+        copy.isPresent() && new BucketRpcClient(store.serverRpc()).mayExist(copy.get());
     List<IneffectiveSchedule> idle =
-        IneffectiveSchedule.find(record, store.servers().catalog(), _ -> isForBucket);
+        IneffectiveSchedule.find(record, store.serverRpc().fetchCatalog(), _ -> isForBucket);
     for (IneffectiveSchedule idleSchedule : idle)
       if (idleSchedule.reason() == IneffectiveSchedule.Reason.UNKNOWN_ARCHIVE)
         throw ErrorCode.UNKNOWN_SERVER
@@ -97,7 +97,7 @@ public final class ScheduleClient {
             .next("to see all servers: backstay server list");
     requireUnusedName(record.name());
     try {
-      store.write(record);
+      store.writeIfVersionMatches(record);
     } catch (BackstayException e) {
       if (e.error().code() != ErrorCode.VERSION_CONFLICT) throw e;
       throw ErrorCode.ALREADY_EXISTS
@@ -130,13 +130,13 @@ public final class ScheduleClient {
   /** Stops the schedule from starting runs until {@link #resume}. */
   public ChangeResult pause(String name)
       throws BackstayException, IOException, InterruptedException {
-    store.write(store.get(name).paused(true, connection.env().now()));
+    store.writeIfVersionMatches(store.get(name).withPaused(true, connection.env().now()));
     return publish(name, "paused");
   }
 
   public ChangeResult resume(String name)
       throws BackstayException, IOException, InterruptedException {
-    store.write(store.get(name).paused(false, connection.env().now()));
+    store.writeIfVersionMatches(store.get(name).withPaused(false, connection.env().now()));
     return publish(name, "resumed");
   }
 
@@ -170,7 +170,7 @@ public final class ScheduleClient {
   }
 
   /** All policies, by name. */
-  public List<BackupPolicySummary> policies()
+  public List<BackupPolicySummary> listBackupPolicies()
       throws BackstayException, IOException, InterruptedException {
     Map<String, List<ScheduleRecord>> parts = new TreeMap<>();
     for (ScheduleRecord schedule : store.all())
@@ -178,7 +178,7 @@ public final class ScheduleClient {
           .policy()
           .ifPresent(name -> parts.computeIfAbsent(name, _ -> new ArrayList<>()).add(schedule));
     List<String> volumes =
-        connection.servers().catalog().volumes().keySet().stream().sorted().toList();
+        connection.serverRpc().fetchCatalog().volumes().keySet().stream().sorted().toList();
     return parts.entrySet().stream()
         .map(entry -> BackupPolicySummary.of(entry.getKey(), entry.getValue(), volumes))
         .toList();
@@ -217,7 +217,7 @@ public final class ScheduleClient {
     List<String> written = new ArrayList<>();
     try {
       for (ScheduleRecord schedule : schedules) {
-        store.write(schedule);
+        store.writeIfVersionMatches(schedule);
         written.add(schedule.name());
       }
     } catch (BackstayException e) {
@@ -260,7 +260,7 @@ public final class ScheduleClient {
   }
 
   private ScheduleReconciler temporal() throws UnreachableException {
-    return connection.runs().scheduleReconciler(connection.servers());
+    return connection.temporalRunClient().scheduleReconciler(connection.serverRpc());
   }
 
   /**

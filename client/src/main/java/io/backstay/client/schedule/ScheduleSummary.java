@@ -99,6 +99,6 @@ public record ScheduleSummary(
   private static String completed(ForEachVolumeWorkflow.Result result) {
     return result.skipped().isEmpty()
         ? "completed"
-        : "completed; skipped these busy volumes: " + Names.summarize(result.skipped());
+        : "completed; skipped these busy volumes: " + Names.formatFirstFew(result.skipped());
   }
 }

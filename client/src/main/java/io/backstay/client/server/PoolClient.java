@@ -32,7 +32,7 @@ public final class PoolClient {
 
   public PoolClient(ClientConnection connection) {
     this.connection = connection;
-    this.servers = connection.servers();
+    this.servers = connection.serverRpc();
   }
 
   /** The pools of all archives that have one. */
@@ -66,7 +66,7 @@ public final class PoolClient {
     Command init = new PoolCommand.InitDisk(path);
     requireOperatorKey();
     info(archive);
-    servers.send(archive, init);
+    servers.callExpectingSuccess(archive, init);
   }
 
   /** Adds an initialized disk. The run lasts until the missing shards are rebuilt. */
@@ -100,7 +100,7 @@ public final class PoolClient {
   public void expediteRepair(String archive)
       throws BackstayException, IOException, InterruptedException {
     requireOperatorKey();
-    servers.send(archive, new PoolCommand.RepairPool());
+    servers.callExpectingSuccess(archive, new PoolCommand.RepairPool());
   }
 
   /**

@@ -41,23 +41,23 @@ public final class ServerClient {
 
   public ServerClient(ClientConnection connection) {
     this.connection = connection;
-    this.servers = connection.servers();
+    this.servers = connection.serverRpc();
   }
 
   /** All servers in the catalog. Uses the newest cached copy if the catalog is unreachable. */
   public List<ServerRecord> list() throws IOException, InterruptedException {
-    return servers.catalog().servers();
+    return servers.fetchCatalog().servers();
   }
 
   /** The servers and the list of nodes. */
   public Membership membership() throws IOException, InterruptedException {
-    return servers.catalog().membership();
+    return servers.fetchCatalog().membership();
   }
 
   /** Whether the catalog server is reachable. */
   public boolean isCatalogReachable() throws IOException, InterruptedException {
     try {
-      return !servers.catalog().isCopy();
+      return !servers.fetchCatalog().isCopy();
     } catch (UnreachableException e) {
       return false;
     }
@@ -84,7 +84,7 @@ public final class ServerClient {
       Reply.CatalogRecords records =
           servers.query(ServerRpc.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class);
       ServerRecord before =
-          records.server(name).orElseThrow(() -> unknownServerError(records, name));
+          records.findServer(name).orElseThrow(() -> unknownServerError(records, name));
       Map<String, String> labels = new TreeMap<>(before.labels());
       labels.putAll(given);
       labels.keySet().removeAll(removed);
@@ -118,17 +118,17 @@ public final class ServerClient {
   public void updateAddress(ServerRecord moved)
       throws BackstayException, IOException, InterruptedException {
     long version = records().serverVersions().getOrDefault(moved.name(), 0L);
-    servers.send(ServerRpc.CATALOG, new Command.WriteServer(moved, version));
+    servers.callExpectingSuccess(ServerRpc.CATALOG, new Command.WriteServer(moved, version));
   }
 
   /** Switches the group to the newest protocol. From then on, older servers are rejected. */
   public void finishUpgrade() throws BackstayException, IOException, InterruptedException {
     Reply.CatalogRecords records = records();
-    ServerRecord first = records.membership().firstHostNode().orElseThrow();
+    ServerRecord first = records.membership().catalogNodeOnFirstHost().orElseThrow();
     long version = records.serverVersions().getOrDefault(first.name(), 0L);
-    servers.send(
+    servers.callExpectingSuccess(
         ServerRpc.CATALOG,
-        new Command.WriteServer(first.withProtocol(ProtocolVersion.VERSION_MAX), version));
+        new Command.WriteServer(first.withProtocolVersion(ProtocolVersion.VERSION_MAX), version));
   }
 
   private Reply.CatalogRecords records()
@@ -164,7 +164,7 @@ public final class ServerClient {
    * @throws BackstayException if a volume or a schedule needs one of these servers
    */
   public void removeHost(String host) throws BackstayException, IOException, InterruptedException {
-    servers.send(ServerRpc.CATALOG, new Command.RemoveHost(host));
+    servers.callExpectingSuccess(ServerRpc.CATALOG, new Command.RemoveHost(host));
   }
 
   /**
@@ -173,7 +173,7 @@ public final class ServerClient {
    *
    * @throws BackstayException {@code wrong-state} if the server has not diverged
    */
-  public RejoinResult rejoin(String server)
+  public RejoinResult rejoinDivergedServer(String server)
       throws BackstayException, IOException, InterruptedException {
     CatalogCopyStatus info =
         servers
@@ -186,17 +186,17 @@ public final class ServerClient {
                     .attempted("let %s rejoin the group".formatted(server))
                     .next("backstay doctor"));
     String history = info.other().orElseThrow().history().id();
-    servers.send(server, new Command.Rejoin(history));
+    servers.callExpectingSuccess(server, new Command.Rejoin(history));
     return new RejoinResult(server, info.known().history().id(), history);
   }
 
   /** Sends the new operator list to all servers. Returns the reason for each unreachable server. */
-  public Map<String, String> announceOperators(SignedContent operators)
+  public Map<String, String> broadcastOperatorList(SignedContent operators)
       throws BackstayException, IOException, InterruptedException {
     Map<String, String> missing = new TreeMap<>();
     for (ServerRecord server : list()) {
       try {
-        servers.send(server.name(), new Command.ChangeOperators(operators));
+        servers.callExpectingSuccess(server.name(), new Command.ChangeOperators(operators));
       } catch (IOException e) {
         missing.put(server.name(), String.valueOf(e.getMessage()));
       } catch (BackstayException e) {
@@ -249,16 +249,17 @@ public final class ServerClient {
    */
   public void recordAuditEntry(AuditEntry command)
       throws BackstayException, IOException, InterruptedException {
-    if (auditOnCatalogNodes(command)) return;
-    for (ServerRecord archive : servers.catalog().servers(Role.ARCHIVE)) {
+    if (recordAuditOnCatalogHosts(command)) return;
+    for (ServerRecord archive : servers.fetchCatalog().servers(Role.ARCHIVE)) {
       try {
-        servers.send(archive.name(), new Command.AddAuditEntry(command));
+        servers.callExpectingSuccess(archive.name(), new Command.AddAuditEntry(command));
         return;
       } catch (UnreachableException e) {
         // Try the next server.
       }
     }
-    servers.send(connection.firstCatalogNodeName(), new Command.AddAuditEntry(command));
+    servers.callExpectingSuccess(
+        connection.firstCatalogNodeName(), new Command.AddAuditEntry(command));
   }
 
   /**
@@ -267,9 +268,10 @@ public final class ServerClient {
    *
    * @return whether any other host has logged it
    */
-  public boolean auditOnCatalogNodes(AuditEntry command) throws IOException, InterruptedException {
-    Membership group = servers.catalog().membership();
-    if (!group.isReplicated()) return false;
+  public boolean recordAuditOnCatalogHosts(AuditEntry command)
+      throws IOException, InterruptedException {
+    Membership group = servers.fetchCatalog().membership();
+    if (!group.isCatalogReplicated()) return false;
     AtomicBoolean isLogged = new AtomicBoolean();
     List<Runnable> calls = new ArrayList<>();
     for (ServerRecord node : group.catalogNodes())
@@ -283,7 +285,7 @@ public final class ServerClient {
               calls.add(() -> {
                 if (tryAudit(worker, command)) isLogged.set(true);
               }));
-    connection.env().forkAll("log the command", calls).await(LOG_MAX);
+    connection.env().startVirtualThreads("log the command", calls).await(LOG_MAX);
     return isLogged.get();
   }
 

@@ -59,7 +59,7 @@ final class ServerUsageChecker {
       return;
     }
     if (!(reply instanceof Reply.Volumes(List<Reply.VolumeInfo> volumes, _))) return;
-    Set<String> known = servers.catalog().volumes().keySet();
+    Set<String> known = servers.fetchCatalog().volumes().keySet();
     for (Reply.VolumeInfo volume : volumes) {
       if (!known.contains(volume.volume())) VolumeInUseCheck.requireUnused(volume);
     }

@@ -47,7 +47,7 @@ public final class BucketClient {
         .found(
             all.isEmpty()
                 ? "no buckets"
-                : "buckets " + Names.summarize(all.stream().map(BucketStatus::name).toList()))
+                : "buckets " + Names.formatFirstFew(all.stream().map(BucketStatus::name).toList()))
         .next("to add one: backstay bucket add --help");
   }
 
@@ -62,14 +62,14 @@ public final class BucketClient {
    *
    * @param acknowledge whether to stop reporting the objects that were hidden until now
    */
-  public PartialResult<List<BucketStatus>> check(String name, boolean acknowledge)
+  public PartialResult<List<BucketStatus>> runDailyCheck(String name, boolean acknowledge)
       throws BackstayException, IOException, InterruptedException {
     for (BucketStatus bucket : status(Optional.of(name)).value())
       for (String archive : bucket.archives())
-        servers.send(archive, new BucketCommand.CheckBucket(name, acknowledge));
+        servers.callExpectingSuccess(archive, new BucketCommand.CheckBucket(name, acknowledge));
     // Only the bucket's state is needed, so ask about a volume that is unlikely to exist.
     while (queryArchives(new Command.ListVolumes(name)).replies().values().stream()
-        .anyMatch(volumes -> volumes.bucket(name).filter(BucketInfo::checking).isPresent()))
+        .anyMatch(volumes -> volumes.findBucket(name).filter(BucketInfo::checking).isPresent()))
       env.sleep(POLL_INTERVAL);
     return status(Optional.of(name));
   }
@@ -78,7 +78,7 @@ public final class BucketClient {
   public List<Problem> problems(String name) throws IOException, InterruptedException {
     return BucketDiagnoser.diagnose(
             queryArchives(new Command.ListVolumes()).replies(),
-            servers.catalog().volumes(),
+            servers.fetchCatalog().volumes(),
             env.now())
         .stream()
         .filter(problem -> problem.subject().server().equals(Optional.of(name)))

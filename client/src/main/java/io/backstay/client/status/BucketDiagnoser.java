@@ -66,7 +66,7 @@ record BucketDiagnoser(String bucket, SortedMap<String, BucketInfo> byArchive, I
       String attempted =
           volumes.isEmpty()
               ? "check " + info.name()
-              : "upload %s to %s".formatted(Names.summarize(volumes), info.name());
+              : "upload %s to %s".formatted(Names.formatFirstFew(volumes), info.name());
       cause(info)
           .ifPresent(reason ->
               lines.add(
@@ -150,7 +150,7 @@ record BucketDiagnoser(String bucket, SortedMap<String, BucketInfo> byArchive, I
     if (!rules.isEmpty())
       evidence.add(
           "lifecycle rules of %s expire or freeze its objects: %s"
-              .formatted(bucket, Names.summarize(rules)));
+              .formatted(bucket, Names.formatFirstFew(rules)));
     long cold = checks().mapToLong(BucketInfo.CheckResult::cold).max().orElse(0);
     if (cold > 0)
       evidence.add(
@@ -170,12 +170,16 @@ record BucketDiagnoser(String bucket, SortedMap<String, BucketInfo> byArchive, I
                 RemedyKind.REPLICATE,
                 new RemedyStep.StartWorkflow(
                     new ReplicateWorkflow.Input(
-                        record.volume(), bucket, record.nullIfPrimary(archive), null, null)))
+                        record.volume(),
+                        bucket,
+                        record.archiveOrNullIfPrimary(archive),
+                        null,
+                        null)))
             : Remedy.manual(
                 "find out what removes or changes objects in the bucket. No damage is known in newer points. The finding ends when the damaged points expire");
     return new Problem(
         Problem.Kind.BUCKET_DAMAGED,
-        Problem.Subject.volumeAt(record.volume(), bucket),
+        Problem.Subject.volumeOnServer(record.volume(), bucket),
         "%s of %s cannot be restored from %s%s: %s"
             .formatted(
                 PoolStatus.pluralize(damage.points(), "point"),

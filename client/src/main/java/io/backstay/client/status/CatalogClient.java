@@ -23,7 +23,7 @@ public final class CatalogClient {
 
   /** Asks all nodes in parallel, and waits at most a few seconds. */
   public CatalogStatus status() throws IOException, InterruptedException {
-    Membership group = connection.servers().catalog().membership();
+    Membership group = connection.serverRpc().fetchCatalog().membership();
     return CatalogStatus.of(group, describeNode(group));
   }
 
@@ -34,10 +34,13 @@ public final class CatalogClient {
         group.catalogNodes().stream()
             .<Runnable>map(node ->
                 () ->
-                    describeNode(connection.servers(), node.name())
+                    describeNode(connection.serverRpc(), node.name())
                         .ifPresent(own -> info.put(node.name(), own)))
             .toList();
-    connection.env().forkAll("ask the nodes", queries).await(StatusCollector.REPLY_TIMEOUT);
+    connection
+        .env()
+        .startVirtualThreads("ask the nodes", queries)
+        .await(StatusCollector.REPLY_TIMEOUT);
     return Map.copyOf(info);
   }
 
@@ -57,11 +60,11 @@ public final class CatalogClient {
   }
 
   /** The signed records of the leader. */
-  public Reply.CatalogRecords records()
+  public Reply.CatalogRecords fetchSignedRecords()
       throws BackstayException, IOException, InterruptedException {
-    connection.servers().catalog(); // The copy names the nodes.
+    connection.serverRpc().fetchCatalog(); // The copy names the nodes.
     return connection
-        .servers()
+        .serverRpc()
         .query(ServerRpc.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class);
   }
 }

@@ -37,9 +37,9 @@ record CatalogNodeDiagnoser(
 
   List<Problem> diagnose() {
     List<Problem> all = new ArrayList<>();
-    if (status.isReplicated() && status.leader().isEmpty())
+    if (status.hasMultipleVoters() && status.leader().isEmpty())
       all.add(checkLeaderReachable().orElseGet(this::noLeader));
-    if (status.isReplicated()) {
+    if (status.hasMultipleVoters()) {
       status.nodes().forEach(node -> checkLag(node).ifPresent(all::add));
       all.addAll(checkDivergence());
       all.addAll(checkClocks());
@@ -214,7 +214,7 @@ record CatalogNodeDiagnoser(
     List<ServerRecord> voters =
         status.nodes().stream()
             .filter(node -> node.role().isVoter())
-            .flatMap(node -> group.server(node.name()).stream())
+            .flatMap(node -> group.findServer(node.name()).stream())
             .toList();
     Function<ServerRecord, Stream<String>> places =
         node ->

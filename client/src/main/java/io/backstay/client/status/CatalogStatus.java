@@ -122,8 +122,8 @@ public record CatalogStatus(
         best.map(NodeInfo::term).orElse(0L),
         best.map(NodeInfo::commitIndex).orElse(0L),
         voters,
-        group.firstHostNode().map(ServerRecord::host).orElse(""),
-        group.activeNode().map(ServerRecord::host).orElse(""),
+        group.catalogNodeOnFirstHost().map(ServerRecord::host).orElse(""),
+        group.catalogNodeOnActiveHost().map(ServerRecord::host).orElse(""),
         group.activeHostGeneration(),
         group.active().flatMap(ActiveHost::external),
         isChanging,
@@ -189,7 +189,7 @@ public record CatalogStatus(
   }
 
   private static boolean containsNode(List<String> ids, String node) {
-    return ids.stream().map(NodeInfo::nameOf).anyMatch(node::equals);
+    return ids.stream().map(NodeInfo::nodeNameOfRaftId).anyMatch(node::equals);
   }
 
   private static NodeState state(NodeInfo info, RaftRole raftRole, Optional<NodeInfo> leader) {
@@ -206,11 +206,11 @@ public record CatalogStatus(
     return leader.isPresent() && info.leader().isPresent() ? NodeState.HEALTHY : NodeState.ELECTING;
   }
 
-  public boolean isReplicated() {
+  public boolean hasMultipleVoters() {
     return voters > 1;
   }
 
-  public boolean isReachable(String node) {
+  public boolean isNodeReachable(String node) {
     return nodes.stream()
         .anyMatch(listed -> listed.name().equals(node) && listed.state() != NodeState.DOWN);
   }
@@ -218,7 +218,7 @@ public record CatalogStatus(
   /**
    * Whether a leader answers, Raft has the members that it should have, and these nodes are fine.
    */
-  public boolean isSettled(Set<String> wanted) {
+  public boolean isMembershipSettled(Set<String> wanted) {
     return leader.isPresent()
         && !isChanging
         && nodes.stream()
@@ -228,6 +228,6 @@ public record CatalogStatus(
 
   /** Whether a leader answers and every node is fine. */
   public boolean isHealthy() {
-    return isSettled(nodes.stream().map(Node::name).collect(Collectors.toSet()));
+    return isMembershipSettled(nodes.stream().map(Node::name).collect(Collectors.toSet()));
   }
 }

@@ -92,7 +92,7 @@ final class CrashLoopDiagnoser {
 
   private Optional<CrashSeries> repeatedCrashes(String server) {
     return crashesOf(server)
-        .filter(value -> value.count() >= CRASHES_MIN && value.isLastWithin(LASTS, now));
+        .filter(value -> value.count() >= CRASHES_MIN && value.isLastCrashWithin(LASTS, now));
   }
 
   /** Startup failures do not count: such a server is simply down until it responds. */
@@ -131,7 +131,7 @@ final class CrashLoopDiagnoser {
                 record.allArchives())
             .flatMap(List::stream)
             .filter(this::isCrashing)
-            .map(server -> problem(server, Subject.volumeAt(record.volume(), server)))
+            .map(server -> problem(server, Subject.volumeOnServer(record.volume(), server)))
             .toList();
     if (crashing.isEmpty()) return ofVolume;
     List<Problem> all = new ArrayList<>(crashing);

@@ -4,7 +4,7 @@ import io.backstay.diagnosis.CopyCondition;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.RemedyContext;
 import io.backstay.diagnosis.UncataloguedVolume;
-import io.backstay.diagnosis.VolumeDiagnosis;
+import io.backstay.diagnosis.VolumeDiagnoser;
 import io.backstay.diagnosis.VolumeEvidence;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
@@ -86,15 +86,16 @@ final class GroupStatusDiagnoser {
             .toList();
     PathQueryBatch paths = new PathQueryBatch();
     parallelCaller.callAll(paths.queries(evidence, storageCaller));
-    List<VolumeDiagnosis> volumes =
+    List<VolumeDiagnoser> volumes =
         evidence.stream()
             .map(volumeEvidence ->
-                new VolumeDiagnosis(volumeEvidence.withDeviceInfo(paths), remedyContext))
+                new VolumeDiagnoser(volumeEvidence.withFetchedDeviceInfo(paths), remedyContext))
             .toList();
     Map<String, List<Problem>> problems = new TreeMap<>();
-    for (VolumeDiagnosis volume : volumes)
+    for (VolumeDiagnoser volume : volumes)
       problems.put(
-          volume.record().volume(), volume.problems(replies.overdueChecker(), replies.placement()));
+          volume.volumeRecord().volume(),
+          volume.problems(replies.overdueChecker(), replies.placement()));
     List<Problem> ofServers = new ArrayList<>(byServer.diagnose(volumes));
     // Skip unknown volumes if the catalog is stale; the replacement catalog will list them.
     if (recordCondition == CopyCondition.HEALTHY && !byServer.isCatalogOutdated())
@@ -115,7 +116,7 @@ final class GroupStatusDiagnoser {
 
   private List<Problem> adaptToHost(List<Problem> problems) {
     return problems.stream()
-        .map(problem -> problem.forRemoteHost(host().catalog().addressHost()))
+        .map(problem -> problem.asShownOnOtherHosts(host().catalog().addressHost()))
         .toList();
   }
 

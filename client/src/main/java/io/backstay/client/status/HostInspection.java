@@ -117,7 +117,7 @@ public record HostInspection(
   }
 
   /** The problem of keys or configuration files that are missing in a group's directory. */
-  public static Problem damagedFilesProblem(String directory, List<String> files) {
+  public static Problem damagedGroupFilesProblem(String directory, List<String> files) {
     return new Problem(
         Problem.Kind.GROUP_DAMAGED,
         Problem.Subject.server("group"),

@@ -7,7 +7,7 @@ import java.util.List;
 
 /** Inspects the host on which a client runs. The {@code host} module implements it. */
 public interface HostProbe {
-  HostProfile host();
+  HostProfile hostProfile();
 
   /** Collects the facts now. */
   HostInspection inspect(Instant now) throws IOException;

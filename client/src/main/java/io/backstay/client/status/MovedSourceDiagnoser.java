@@ -42,7 +42,7 @@ final class MovedSourceDiagnoser {
     for (VolumeRecord record : view.volumes().values()) {
       Optional<String> former =
           Optional.ofNullable(newest.get(record.volume())).flatMap(PathPermission::movedFrom);
-      Optional<String> host = view.server(record.storage()).map(ServerRecord::host);
+      Optional<String> host = view.findServer(record.storage()).map(ServerRecord::host);
       if (record.kind() != VolumeKind.PLAIN
           || former.isEmpty()
           || host.isEmpty()
@@ -56,7 +56,7 @@ final class MovedSourceDiagnoser {
   private static Problem problem(VolumeRecord record, String host, String former) {
     return new Problem(
         Kind.SOURCE_MOVED,
-        Subject.volumeAt(record.volume(), record.storage()),
+        Subject.volumeOnServer(record.volume(), record.storage()),
         "since the takeover, backups have been reading a restored copy on %s. %s is back, but the original on that host (%s) is not being backed up"
             .formatted(host, former, record.device()),
         Remedy.manual(

@@ -113,7 +113,7 @@ public record Overview(
   }
 
   /** The part of this overview that concerns only the given volumes. */
-  public Overview filter(Predicate<String> volumes) {
+  public Overview filterVolumes(Predicate<String> volumes) {
     List<Row> shown =
         rows.stream().filter(row -> row.volumes().stream().allMatch(volumes)).toList();
     List<FindingWithHost> advice =

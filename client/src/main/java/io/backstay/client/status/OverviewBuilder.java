@@ -158,7 +158,7 @@ record OverviewBuilder(StatusReport report, CatalogView catalog, List<HostReport
     if (volume.state().equals(StatusReport.RETIRED)) return "retired";
     return volume.kind() == VolumeKind.LOGGED
         ? "continuous"
-        : volume.hops().archive(volume.primary()).schedule().orElse("manual");
+        : volume.hops().archiveStage(volume.primary()).schedule().orElse("manual");
   }
 
   private FindingWithHost advice(Problem problem) {
@@ -216,7 +216,7 @@ record OverviewBuilder(StatusReport report, CatalogView catalog, List<HostReport
   }
 
   private ServerRecord first() {
-    return catalog.membership().firstHostNode().orElseThrow();
+    return catalog.membership().catalogNodeOnFirstHost().orElseThrow();
   }
 
   private Optional<Path> directory(ServerRecord on) {

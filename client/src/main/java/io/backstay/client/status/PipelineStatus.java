@@ -32,7 +32,7 @@ public record PipelineStatus(
   }
 
   /** The state at one of the volume's archives. */
-  public ArchiveStage archive(String server) {
+  public ArchiveStage archiveStage(String server) {
     return archives.stream()
         .filter(stage -> stage.server().equals(server))
         .findFirst()

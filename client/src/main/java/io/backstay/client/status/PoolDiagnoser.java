@@ -41,7 +41,8 @@ record PoolDiagnoser(List<PoolStatus> pools, UnaryOperator<Problem> adaptToHost)
   static PoolDiagnoser of(List<StatusReport.Server> servers, HostProfile host) {
     return new PoolDiagnoser(
         PoolStatus.of(servers),
-        problem -> host.isFirst() ? problem : problem.forRemoteHost(host.catalog().addressHost()));
+        problem ->
+            host.isFirst() ? problem : problem.asShownOnOtherHosts(host.catalog().addressHost()));
   }
 
   List<Problem> refine(List<Problem> ofServers, List<VolumeRecord> volumes) {
@@ -62,7 +63,7 @@ record PoolDiagnoser(List<PoolStatus> pools, UnaryOperator<Problem> adaptToHost)
     List<Problem> all = new ArrayList<>(ofVolume);
     for (PoolStatus pool : pools) {
       if (!record.allArchives().contains(pool.archive())) continue;
-      Subject on = Subject.volumeAt(record.volume(), pool.archive());
+      Subject on = Subject.volumeOnServer(record.volume(), pool.archive());
       pool.outageProblem()
           .map(adaptToHost)
           .ifPresent(outage -> {
@@ -111,7 +112,7 @@ record PoolDiagnoser(List<PoolStatus> pools, UnaryOperator<Problem> adaptToHost)
     List<String> evidence = new ArrayList<>();
     evidence.add(
         "%s has too few shards to read all of %s"
-            .formatted(pool.archive(), Names.summarize(paths)));
+            .formatted(pool.archive(), Names.formatFirstFew(paths)));
     points(paths).ifPresent(evidence::add);
     damage.ifPresent(problem -> evidence.addAll(problem.evidence()));
     Optional<Remedy> waiting = recoveryRemedy(pool);
@@ -137,7 +138,7 @@ record PoolDiagnoser(List<PoolStatus> pools, UnaryOperator<Problem> adaptToHost)
     if (paths.stream().anyMatch(path -> path.endsWith(".raw")))
       return Optional.of("every point that is based on that image may be damaged");
     return paths.stream()
-        .flatMap(path -> Diff.parse(path.substring(path.lastIndexOf('/') + 1)).stream())
+        .flatMap(path -> Diff.parseFileName(path.substring(path.lastIndexOf('/') + 1)).stream())
         .map(diff -> diff.from().begin())
         .min(Comparator.naturalOrder())
         .map("the points after gid %d may be damaged, up to the next full backup"::formatted);
@@ -152,7 +153,7 @@ record PoolDiagnoser(List<PoolStatus> pools, UnaryOperator<Problem> adaptToHost)
         : Optional.of(
             Remedy.manual(
                 "bring back %s before you give up any disk; the files are kept until then"
-                    .formatted(Names.summarize(missing))));
+                    .formatted(Names.formatFirstFew(missing))));
   }
 
   private static Remedy renewal(VolumeRecord record, String archive) {
@@ -160,7 +161,8 @@ record PoolDiagnoser(List<PoolStatus> pools, UnaryOperator<Problem> adaptToHost)
         ? Remedy.manual(
             "no other archive has this data. Make a full backup, so that new points do not need it. The finding lasts until the damaged points are deleted",
             new RemedyStep.StartWorkflow(
-                new FullBackupWorkflow.Input(record.volume(), null, record.nullIfPrimary(archive))))
+                new FullBackupWorkflow.Input(
+                    record.volume(), null, record.archiveOrNullIfPrimary(archive))))
         : Remedy.lossless(
             RemedyKind.REPLICATE,
             new RemedyStep.StartWorkflow(new HealWorkflow.Input(record.volume(), archive, null)));
@@ -179,7 +181,7 @@ record PoolDiagnoser(List<PoolStatus> pools, UnaryOperator<Problem> adaptToHost)
                 .formatted(
                     pool.archive(),
                     PoolStatus.pluralize(total, "file"),
-                    Names.summarize(pool.info().repair().lostPaths())),
+                    Names.formatFirstFew(pool.info().repair().lostPaths())),
             recoveryRemedy(pool)
                 .orElse(
                     Remedy.manual(

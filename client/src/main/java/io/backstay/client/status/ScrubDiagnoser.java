@@ -40,7 +40,7 @@ final class ScrubDiagnoser {
         Problem.Kind.SCRUB_OVERDUE,
         Problem.Subject.server(archive),
         "some data has not been read for more than %d days, so damage may go unnoticed: %s"
-            .formatted(ScrubInfo.PERIOD.toDays(), Names.summarize(volumes)),
+            .formatted(ScrubInfo.PERIOD.toDays(), Names.formatFirstFew(volumes)),
         Remedy.manual(
             "if %s was stopped, its scrub catches up by itself; otherwise see its log, and scrub now"
                 .formatted(archive),

@@ -6,7 +6,7 @@ import io.backstay.diagnosis.Problem.Subject;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.RemedyKind;
 import io.backstay.diagnosis.RemedyStep;
-import io.backstay.diagnosis.VolumeDiagnosis;
+import io.backstay.diagnosis.VolumeDiagnoser;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
@@ -192,13 +192,13 @@ final class ServerDiagnoser {
           .filter(listed ->
               listed.host().equals(report.catalog().orElseThrow().activeHost())
                   && !local.hasServer(listed.name()))
-          .map(listed -> ServerRecord.hostOf(listed.address()))
+          .map(listed -> ServerRecord.hostOfAddress(listed.address()))
           .findFirst();
     if (server.equals(HostInspection.TEMPORAL) && !local.isFirst())
       return Optional.of(local.catalog().addressHost());
     return report.servers().stream()
         .filter(listed -> listed.name().equals(server) && !local.hasServer(server))
-        .map(listed -> ServerRecord.hostOf(listed.address()))
+        .map(listed -> ServerRecord.hostOfAddress(listed.address()))
         .findFirst();
   }
 
@@ -241,7 +241,7 @@ final class ServerDiagnoser {
         .isPresent();
   }
 
-  List<Problem> diagnose(List<VolumeDiagnosis> volumes) {
+  List<Problem> diagnose(List<VolumeDiagnoser> volumes) {
     List<Problem> all = new ArrayList<>(checkSimulatedFailures());
     all.addAll(damagedFiles());
     for (InspectedHosts.InspectedHost other : hosts.reported()) {
@@ -271,11 +271,12 @@ final class ServerDiagnoser {
   private List<Problem> damagedFiles() {
     return localInfo.damagedFiles().isEmpty()
         ? List.of()
-        : List.of(HostInspection.damagedFilesProblem(local.directory(), localInfo.damagedFiles()));
+        : List.of(
+            HostInspection.damagedGroupFilesProblem(local.directory(), localInfo.damagedFiles()));
   }
 
   /** A remote host on which nothing responds gets a single finding, named after its main server. */
-  private List<Problem> checkReachability(List<VolumeDiagnosis> volumes) {
+  private List<Problem> checkReachability(List<VolumeDiagnoser> volumes) {
     Map<String, List<UnreachableServer>> byCause = new LinkedHashMap<>();
     for (UnreachableServer server : unreachableServers)
       byCause
@@ -323,7 +324,7 @@ final class ServerDiagnoser {
 
   private boolean isUnreachable(String host) {
     return report.servers().stream()
-        .filter(server -> ServerRecord.hostOf(server.address()).equals(host))
+        .filter(server -> ServerRecord.hostOfAddress(server.address()).equals(host))
         .noneMatch(server -> server.state() == StatusReport.ProcessState.UP);
   }
 
@@ -361,7 +362,7 @@ final class ServerDiagnoser {
     return losses.entrySet().stream()
         .map(entry ->
             new Problem.ServerLossRemedy(
-                entry.getKey(), takeover.withLoss(String.join("; ", entry.getValue()))))
+                entry.getKey(), takeover.withDataLossWarning(String.join("; ", entry.getValue()))))
         .toList();
   }
 
@@ -436,7 +437,7 @@ final class ServerDiagnoser {
             : Remedy.manual(
                     "mount the original disk of %1$s. If that disk is lost, move %2$s elsewhere and run 'backstay up --replace %1$s'"
                         .formatted(server.name(), local.directory() + "/servers/" + server.name()))
-                .withLoss(
+                .withDataLossWarning(
                     "if you replace the server: any data that clients wrote to it after it"
                         + " diverged from the group"));
   }
@@ -466,11 +467,11 @@ final class ServerDiagnoser {
                 Optional.of(copy.stopped()),
                 List.of(
                     "another host, at %s, has an outdated duplicate of %s. The duplicate was stopped"
-                        .formatted(ServerRecord.hostOf(copy.address()), copy.server())),
+                        .formatted(ServerRecord.hostOfAddress(copy.address()), copy.server())),
                 Remedy.manual(
                         "run 'backstay doctor' on that host. Before you delete the host, copy"
                             + " any data that exists only there. This finding clears after a day")
-                    .withLoss(ONLY_THERE),
+                    .withDataLossWarning(ONLY_THERE),
                 List.of(),
                 List.of()))
         .toList();
@@ -495,7 +496,7 @@ final class ServerDiagnoser {
         .toList();
   }
 
-  private Problem problem(UnreachableServer server, List<VolumeDiagnosis> volumes) {
+  private Problem problem(UnreachableServer server, List<VolumeDiagnoser> volumes) {
     Optional<InspectedHosts.InspectedHost> other = hosts.reportingHost(server.name());
     if (other.isPresent()) {
       Problem there = seenFrom(other.get()).problem(server, volumes);
@@ -503,13 +504,14 @@ final class ServerDiagnoser {
       // For a copied server, the advice is text from the report, which that host could forge.
       return there.withRemedy(
           there.kind() == Kind.SERVER_CLONED
-              ? Remedy.manual("run 'backstay doctor' on " + host).withLoss(ONLY_THERE)
+              ? Remedy.manual("run 'backstay doctor' on " + host).withDataLossWarning(ONLY_THERE)
               : there.remedy().onHost(host));
     }
 
     List<Problem.ServerLossRemedy> otherwise =
         volumes.stream()
-            .flatMap(volume -> volume.fallbackIfLost(unreachableServers(), server.name()).stream())
+            .flatMap(
+                volume -> volume.remedyIfServersLost(unreachableServers(), server.name()).stream())
             .toList();
     Optional<HostInspection.MissingFiles> missing =
         Optional.ofNullable(localInfo.missing().get(server.name()));
@@ -521,7 +523,7 @@ final class ServerDiagnoser {
             server,
             Kind.SERVER_CLONED,
             found,
-            Remedy.manual(reason.next()).withLoss(ONLY_THERE),
+            Remedy.manual(reason.next()).withDataLossWarning(ONLY_THERE),
             List.of());
       return missing.get().isElsewhere()
           ? problem(server, server.unreachableKind(), found, mountRemedy(server.name()), List.of())

@@ -37,18 +37,18 @@ public final class StatusClient {
 
   /** Servers, volumes and running operations. The volume list is empty if it is unavailable. */
   public StatusReport report() throws IOException, InterruptedException {
-    return new StatusCollector(probe, connection.servers(), this::probeTemporal, connection.env())
+    return new StatusCollector(probe, connection.serverRpc(), this::probeTemporal, connection.env())
         .collect();
   }
 
   /** Listing a run proves that Temporal serves the namespace. */
   private void probeTemporal() throws UnreachableException {
     try {
-      connection.runs().requireOwnNamespace();
+      connection.temporalRunClient().requireOwnNamespace();
     } catch (BackstayException e) {
       throw new UnreachableException(e.getMessage(), e);
     }
-    connection.runs().list(Optional.empty(), TemporalRunClient.ListFilter.OPEN, 1);
+    connection.temporalRunClient().list(Optional.empty(), TemporalRunClient.ListFilter.OPEN, 1);
   }
 
   /**
@@ -81,7 +81,7 @@ public final class StatusClient {
    */
   public HealthReport health(List<String> volumes, HealthReport.AgeLimits ages)
       throws BackstayException, IOException, InterruptedException {
-    for (String volume : volumes) VolumeLookup.require(connection.servers(), volume);
+    for (String volume : volumes) VolumeLookup.require(connection.serverRpc(), volume);
     return HealthReport.of(reportRequiringVolumeList(), volumes, ages);
   }
 
@@ -99,7 +99,7 @@ public final class StatusClient {
             && !report.isCatalogUnreachable(connection.firstCatalogNodeName())
             && report.volumes().stream().noneMatch(listed -> listed.name().equals(volume.get()));
     if (isUnknown)
-      throw VolumeLookup.unknownVolumeError(connection.servers().catalog(), volume.get());
+      throw VolumeLookup.unknownVolumeError(connection.serverRpc().fetchCatalog(), volume.get());
     List<Problem> problems =
         report.problems().stream()
             .filter(problem -> volume.isEmpty() || problem.affectsVolume(volume.get()))
@@ -109,20 +109,20 @@ public final class StatusClient {
   }
 
   /** All servers, with the volumes that depend on each. */
-  public PartialResult<List<ServerSummary>> servers()
+  public PartialResult<List<ServerSummary>> summarizeServers()
       throws BackstayException, IOException, InterruptedException {
     StatusReport report = reportRequiringVolumeList();
-    return new PartialResult<>(servers(report), report.unreachableServers());
+    return new PartialResult<>(summarizeServers(report), report.unreachableServers());
   }
 
   /** The progress of new copies and of the repair of pools. */
-  public PartialResult<RepairStatus> repairs() throws IOException, InterruptedException {
+  public PartialResult<RepairStatus> fetchRepairStatus() throws IOException, InterruptedException {
     return RepairStatus.of(report());
   }
 
   /** All hosts, by name. */
-  public List<HostSummary> hosts() throws IOException, InterruptedException {
-    return hosts(report().servers(), connection.firstCatalogNodeName());
+  public List<HostSummary> summarizeHosts() throws IOException, InterruptedException {
+    return summarizeHosts(report().servers(), connection.firstCatalogNodeName());
   }
 
   /**
@@ -141,7 +141,7 @@ public final class StatusClient {
       List<String> volumes) {}
 
   /** The servers in a report. */
-  public static List<ServerSummary> servers(StatusReport report) {
+  public static List<ServerSummary> summarizeServers(StatusReport report) {
     return report.servers().stream()
         .map(server ->
             new ServerSummary(
@@ -197,7 +197,8 @@ public final class StatusClient {
       Optional<Long> certificateDaysLeft) {}
 
   /** The hosts of these servers, by name. */
-  public static List<HostSummary> hosts(List<StatusReport.Server> servers, String catalog) {
+  public static List<HostSummary> summarizeHosts(
+      List<StatusReport.Server> servers, String catalog) {
     List<HostSummary> hosts = new ArrayList<>();
     servers.stream()
         .collect(
@@ -206,7 +207,7 @@ public final class StatusClient {
             hosts.add(
                 new HostSummary(
                     host,
-                    ServerRecord.hostOf(value.getFirst().address()),
+                    ServerRecord.hostOfAddress(value.getFirst().address()),
                     value.stream().anyMatch(server -> server.name().equals(catalog)),
                     value.stream().map(StatusReport.Server::name).toList(),
                     value.stream()

@@ -90,7 +90,7 @@ public final class StatusCollector {
 
   public StatusCollector(HostProbe probe, ServerRpc rpc, TemporalProbe temporal, Env env) {
     this.probe = probe;
-    this.host = probe.host();
+    this.host = probe.hostProfile();
     this.rpc = rpc;
     this.temporal = temporal;
     this.env = env;
@@ -150,7 +150,8 @@ public final class StatusCollector {
         .forEach((storage, all) ->
             all.launched().forEach(vm -> current.add(CurrentOperation.of(storage, vm))));
     StatusReport servers = serverReport(now, current, crashes);
-    BlockedRunDiagnoser blocked = new BlockedRunDiagnoser(operations.blocked(), servers.servers());
+    BlockedOperationDiagnoser blocked =
+        new BlockedOperationDiagnoser(operations.blocked(), servers.servers());
     PoolDiagnoser pools = PoolDiagnoser.of(servers.servers(), host);
     List<Problem> ofSources =
         new ArrayList<>(known.map(MovedSourceDiagnoser::diagnose).orElse(List.of()));
@@ -158,7 +159,8 @@ public final class StatusCollector {
         view -> ofSources.addAll(new VmDiagnoser(view, vms, schedules, now).diagnose()));
     for (Problem problem :
         BucketDiagnoser.diagnose(volumes, known.map(CatalogView::volumes).orElse(Map.of()), now))
-      ofSources.add(host.isFirst() ? problem : problem.forRemoteHost(host.catalog().addressHost()));
+      ofSources.add(
+          host.isFirst() ? problem : problem.asShownOnOtherHosts(host.catalog().addressHost()));
     Map<Boolean, List<Problem>> byScope =
         ofSources.stream()
             .collect(Collectors.partitioningBy(problem -> problem.subject().volume().isPresent()));
@@ -252,7 +254,7 @@ public final class StatusCollector {
   }
 
   private WakeSignal queryAll(List<Runnable> queries) {
-    return env.forkAll("status", queries);
+    return env.startVirtualThreads("status", queries);
   }
 
   private void queryServer(ServerRecord server) {
@@ -323,7 +325,7 @@ public final class StatusCollector {
 
   private List<Runnable> vmQueries() {
     return known.stream()
-        .filter(view -> view.volumes().values().stream().anyMatch(VmVolumes::isDefinition))
+        .filter(view -> view.volumes().values().stream().anyMatch(VmVolumes::isDefinitionVolume))
         .flatMap(view -> view.servers(Role.STORAGE).stream().map(ServerRecord::name))
         .<Runnable>map(storage ->
             () ->
@@ -334,7 +336,7 @@ public final class StatusCollector {
 
   private void readCatalog() {
     try {
-      CatalogView view = rpc.catalog();
+      CatalogView view = rpc.fetchCatalog();
       recordReply(() -> known = Optional.of(view));
       List<ScheduleRecord> all = new CatalogScheduleStore(rpc).all();
       recordReply(() -> {
@@ -394,7 +396,7 @@ public final class StatusCollector {
             .map(view -> ProtocolVersion.groupVersion(view.servers()))
             .orElse(ProtocolVersion.VERSION_MAX),
         hosts.infoOf(host.catalog().name()).simulated(),
-        TrashEntry.listFrom(volumes),
+        TrashEntry.listFromReplies(volumes),
         BucketStatus.fromReplies(volumes),
         newCopies(),
         List.of());
@@ -445,7 +447,7 @@ public final class StatusCollector {
             .flatMap(Reply.ServerInfo::disk)
             .map(disk -> ServerDiskUsage.of(server.name(), server.role(), disk)),
         known
-            .flatMap(view -> view.server(server.name()))
+            .flatMap(view -> view.findServer(server.name()))
             .map(ServerRecord::labels)
             .orElseGet(server::labels),
         answer.flatMap(Reply.ServerInfo::catalog).filter(catalog -> catalog.other().isPresent()),

@@ -66,7 +66,7 @@ public record StatusReport(
             serverProblems.stream(),
             volumes.stream()
                 .flatMap(volume -> volume.problems().stream())
-                .filter(problem -> !problem.isCausedByServer()))
+                .filter(problem -> !problem.isDueToUnreachableServer()))
         .forEach(problem -> all.putIfAbsent(problem.id(), problem));
     return List.copyOf(all.values());
   }
@@ -104,7 +104,7 @@ public record StatusReport(
 
   /** Whether the catalog has several voters, so that it can do without one of them. */
   boolean isCatalogReplicated() {
-    return catalog.filter(CatalogStatus::isReplicated).isPresent();
+    return catalog.filter(CatalogStatus::hasMultipleVoters).isPresent();
   }
 
   /**
@@ -274,7 +274,7 @@ public record StatusReport(
     /** Computed from the other fields. */
     @JsonProperty
     public ProtectionLevel protection() {
-      PipelineStatus.ArchiveStage archive = hops.archive(primary);
+      PipelineStatus.ArchiveStage archive = hops.archiveStage(primary);
       if (archive.state() != ProcessState.UP) return ProtectionLevel.UNKNOWN;
       if (newestRestorable.isEmpty()) return ProtectionLevel.NONE;
       if (state.equals(RETIRED)) return ProtectionLevel.RETIRED;

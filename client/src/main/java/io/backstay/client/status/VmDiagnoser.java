@@ -51,7 +51,8 @@ record VmDiagnoser(
             if (volumes.filter(own -> own.storageServer().equals(storage)).isPresent())
               problems.addAll(diagnoseVm(storage, vm, volumes.get()));
             else if (volumes
-                .filter(own -> view.hostOf(own.storageServer()).equals(view.hostOf(storage)))
+                .filter(own ->
+                    view.hostOfServer(own.storageServer()).equals(view.hostOfServer(storage)))
                 .isEmpty()) unprotected.add(vm);
           }
           if (!unprotected.isEmpty()) problems.add(unprotectedProblem(storage, unprotected, known));
@@ -63,10 +64,11 @@ record VmDiagnoser(
     return new Problem(
         Problem.Kind.LIBVIRT_UNREACHABLE,
         Problem.Subject.server(storage),
-        "the VMs on %s cannot be listed or backed up: %s".formatted(view.hostOf(storage), error),
+        "the VMs on %s cannot be listed or backed up: %s"
+            .formatted(view.hostOfServer(storage), error),
         Remedy.manual(
             "check libvirt on %s: systemctl status libvirtd; virsh list --all"
-                .formatted(view.hostOf(storage))));
+                .formatted(view.hostOfServer(storage))));
   }
 
   private Problem unprotectedProblem(
@@ -76,21 +78,23 @@ record VmDiagnoser(
             .map(vm ->
                 known.containsKey(vm.prefix())
                     ? "%s (a duplicate of the VM on %s; do not start both)"
-                        .formatted(vm.name(), view.hostOf(known.get(vm.prefix()).storageServer()))
+                        .formatted(
+                            vm.name(), view.hostOfServer(known.get(vm.prefix()).storageServer()))
                     : vm.name())
             .toList();
     return new Problem(
         Problem.Kind.VM_UNPROTECTED,
         Problem.Subject.server(storage),
         "these VMs on %s are not backed up: %s"
-            .formatted(view.hostOf(storage), Names.summarize(names)),
+            .formatted(view.hostOfServer(storage), Names.formatFirstFew(names)),
         Remedy.manual(
             "to back them up: backstay vm add --all --host %1$s --schedule 1d. To leave one out: backstay vm remove %2$s --host %1$s"
-                .formatted(view.hostOf(storage), vms.getFirst().name())));
+                .formatted(view.hostOfServer(storage), vms.getFirst().name())));
   }
 
   private List<Problem> diagnoseVm(String storage, VmInfo vm, VmVolumes volumes) {
-    Problem.Subject subject = Problem.Subject.volumeAt(volumes.definition().volume(), storage);
+    Problem.Subject subject =
+        Problem.Subject.volumeOnServer(volumes.definition().volume(), storage);
     return Stream.of(
             checkIncomplete(subject, vm, volumes),
             vm.scratch()
@@ -162,7 +166,7 @@ record VmDiagnoser(
             "VM %s did not boot in its restore drill on %s at %s%s"
                 .formatted(
                     vm.name(),
-                    view.hostOf(last.getKey()),
+                    view.hostOfServer(last.getKey()),
                     last.getValue().time().truncatedTo(ChronoUnit.SECONDS),
                     last.getValue()
                         .screenshot()

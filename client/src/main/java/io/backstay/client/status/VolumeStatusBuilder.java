@@ -29,7 +29,7 @@ record VolumeStatusBuilder(VolumeRecord record, VolumeReplies replies, List<Prob
     Optional<Reply.VolumeInfo> source = info(record.storage());
     Optional<Reply.LogInfo> log = source.flatMap(Reply.VolumeInfo::log);
     PipelineStatus pipelineStatus = hops(log);
-    PipelineStatus.ArchiveStage primary = pipelineStatus.archive(record.primary());
+    PipelineStatus.ArchiveStage primary = pipelineStatus.archiveStage(record.primary());
     return new StatusReport.Volume(
         record.volume(),
         record.kind(),
@@ -119,7 +119,7 @@ record VolumeStatusBuilder(VolumeRecord record, VolumeReplies replies, List<Prob
       String server, List<PipelineStatus.ProxyStage> proxies) {
     Optional<Point> newest = info(server).flatMap(Reply.VolumeInfo::newestPoint);
     Optional<Reply.ChainInfo> chain = info(server).flatMap(Reply.VolumeInfo::chain);
-    Optional<Instant> upToDateAt = info(server).flatMap(OverdueChecker::upToDateAt);
+    Optional<Instant> upToDateAt = info(server).flatMap(OverdueChecker::newestRestorableTime);
     List<PipelineStatus.ArchiveDelivery> waiting =
         proxies.stream()
             .flatMap(proxy -> proxy.spool().stream())
@@ -140,7 +140,7 @@ record VolumeStatusBuilder(VolumeRecord record, VolumeReplies replies, List<Prob
         chain.map(PipelineStatus.DiffChainStatus::of),
         archive(server).flatMap(Reply.ArchiveVolumeInfo::storedBytes),
         fedBy(server),
-        replies.overdueChecker().schedulesFeeding(record, server).stream()
+        replies.overdueChecker().schedulesAddingPoints(record, server).stream()
             .filter(schedule -> !schedule.paused())
             .map(schedule -> OverdueChecker.describeRecurrence(schedule.when()))
             .findFirst()
@@ -159,7 +159,7 @@ record VolumeStatusBuilder(VolumeRecord record, VolumeReplies replies, List<Prob
     boolean isReplica = record.replicas().contains(server);
     if (!isReplica && record.shipping().isPresent()) feeding.add("the log");
     if (isReplica && record.kind() == VolumeKind.PLAIN) feeding.add("each backup");
-    for (ScheduleRecord schedule : replies.overdueChecker().schedulesFeeding(record, server))
+    for (ScheduleRecord schedule : replies.overdueChecker().schedulesAddingPoints(record, server))
       feeding.add(
           "schedule %s, %s"
               .formatted(

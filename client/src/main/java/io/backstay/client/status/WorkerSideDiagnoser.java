@@ -29,7 +29,8 @@ public final class WorkerSideDiagnoser implements GroupDiagnoser {
 
   @Override
   public List<Problem> diagnose() throws IOException, InterruptedException {
-    ServerRecord catalog = servers.catalog().membership().firstHostNode().orElseThrow();
+    ServerRecord catalog =
+        servers.fetchCatalog().membership().catalogNodeOnFirstHost().orElseThrow();
     HostProfile host =
         new HostProfile(
             group,
@@ -47,7 +48,7 @@ public final class WorkerSideDiagnoser implements GroupDiagnoser {
     return report.problems();
   }
 
-  private record EmptyHostProbe(HostProfile host) implements HostProbe {
+  private record EmptyHostProbe(HostProfile hostProfile) implements HostProbe {
     @Override
     public HostInspection inspect(Instant now) {
       return HostInspection.empty(Map.of());

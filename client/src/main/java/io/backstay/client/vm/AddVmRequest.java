@@ -77,7 +77,7 @@ public record AddVmRequest(
       throws BackstayException, IOException, InterruptedException {
 
     new RunClient(connection).requireCanStartRuns();
-    CatalogView view = connection.servers().catalog();
+    CatalogView view = connection.serverRpc().fetchCatalog();
     requireArchives(view, archives);
     GroupVmInventory vmInventory =
         GroupVmInventory.query(connection, view, GroupVmInventory.storages(view, host));
@@ -90,7 +90,7 @@ public record AddVmRequest(
     String name = selected.map(hostedVm -> hostedVm.vm().prefix()).orElse(POLICY_OF_ALL);
     String selection = Names.VM + (selected.isPresent() ? name : "*");
     Optional<BackupPolicySpec> wanted = policy.map(create -> create.apply(name, selection));
-    if (wanted.isPresent()) requireCopies(connection.servers(), view, wanted.get().copies());
+    if (wanted.isPresent()) requireCopies(connection.serverRpc(), view, wanted.get().copies());
 
     List<String> warnings = new ArrayList<>();
     var include =
@@ -103,7 +103,7 @@ public record AddVmRequest(
             scratchBytesMax);
     for (String storage : storages)
       warnings.addAll(
-          connection.servers().query(storage, include, Reply.VmIncluded.class).warnings());
+          connection.serverRpc().query(storage, include, Reply.VmIncluded.class).warnings());
     GroupVmInventory after = addVolumes(connection, runAwaiter, selection, storages);
     Result result = buildResult(after, storages, selection, warnings);
     result.warnings().forEach(warn);
@@ -136,7 +136,7 @@ public record AddVmRequest(
   private static void requireArchives(CatalogView view, List<String> archives)
       throws BackstayException {
     for (String archive : archives)
-      if (view.server(archive).filter(server -> server.role() == Role.ARCHIVE).isEmpty())
+      if (view.findServer(archive).filter(server -> server.role() == Role.ARCHIVE).isEmpty())
         throw ErrorCode.UNKNOWN_SERVER
             .exception("there is no archive named " + archive)
             .next("to see all servers: backstay server list");
@@ -152,7 +152,7 @@ public record AddVmRequest(
           .found(
               (vmInventory.all().isEmpty()
                       ? VmClient.NONE
-                      : Names.summarize(
+                      : Names.formatFirstFew(
                           vmInventory.all().stream().map(vm -> vm.vm().name()).toList()))
                   + vmInventory.describeUnknownHosts())
           .next("see: backstay vm list");
@@ -184,7 +184,7 @@ public record AddVmRequest(
       ClientConnection connection, RunAwaiter runAwaiter, String selection, List<String> storages)
       throws BackstayException, IOException, InterruptedException {
     for (int round = 0; ; round++) {
-      CatalogView view = connection.servers().catalog();
+      CatalogView view = connection.serverRpc().fetchCatalog();
       GroupVmInventory vmInventory =
           GroupVmInventory.query(connection, view, view.servers(Role.STORAGE));
       requireListed(vmInventory, storages);
@@ -193,7 +193,7 @@ public record AddVmRequest(
               .nextChanges(Names.selectorPattern(selection).asMatchPredicate());
       if (round == ROUNDS || changes.isEmpty()) return vmInventory;
       for (VmVolumeReconciler.VolumeChange change : changes)
-        runAwaiter.follow(new RunClient(connection).start(VmChangeInputs.of(change)));
+        runAwaiter.follow(new RunClient(connection).start(VmChangeInputs.toRunInput(change)));
     }
   }
 

@@ -40,8 +40,8 @@ record GroupVmInventory(
     List<String> names = storages.stream().map(ServerRecord::name).toList();
     Map<String, Reply.Vms> replies =
         connection
-            .servers()
-            .queryAll(
+            .serverRpc()
+            .queryAllSkippingFailures(
                 names, new VmCommand.ListVms(true), Reply.Vms.class, connection.env(), TIMEOUT);
     Map<String, String> errors = new TreeMap<>();
     for (String name : names)
@@ -71,7 +71,7 @@ record GroupVmInventory(
         .exception("'%s' is not a host with a storage server".formatted(on.get()))
         .found(
             "such hosts: "
-                + Names.summarize(all.stream().map(ServerRecord::host).distinct().toList()))
+                + Names.formatFirstFew(all.stream().map(ServerRecord::host).distinct().toList()))
         .next("to add one: backstay host invite NAME --storages 1");
   }
 
@@ -80,7 +80,7 @@ record GroupVmInventory(
     Map<String, VmVolumes> known = volumes();
     Map<List<String>, HostedVm> all = new LinkedHashMap<>();
     replies.forEach((name, listed) -> {
-      ServerRecord storage = view.server(name).orElseThrow();
+      ServerRecord storage = view.findServer(name).orElseThrow();
       for (VmInfo vm : listed.vms())
         all.merge(
             List.of(storage.host(), vm.uuid()),
@@ -107,7 +107,7 @@ record GroupVmInventory(
   }
 
   String host(String server) {
-    return view.hostOf(server);
+    return view.hostOfServer(server);
   }
 
   /** Whether the VM's own host confirms that the VM is off, or is not there. */

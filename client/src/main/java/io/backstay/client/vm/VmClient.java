@@ -89,7 +89,7 @@ public final class VmClient {
   /** The VMs of all hosts, and those that exist only as backups. */
   public PartialResult<List<VmSummary>> list(Optional<String> on)
       throws BackstayException, IOException, InterruptedException {
-    CatalogView view = connection.servers().catalog();
+    CatalogView view = connection.serverRpc().fetchCatalog();
     List<ServerRecord> storages = GroupVmInventory.storages(view, on);
     GroupVmInventory vmInventory = GroupVmInventory.query(connection, view, storages);
     Map<String, StatusReport.NewestPoint> newest = newest();
@@ -204,9 +204,9 @@ public final class VmClient {
    *
    * @param vm name or UUID; empty to stop adding the VMs that are defined later
    */
-  public ExcludeResult exclude(Optional<String> vm, Optional<String> on)
+  public ExcludeResult excludeFromBackup(Optional<String> vm, Optional<String> on)
       throws BackstayException, IOException, InterruptedException {
-    CatalogView view = connection.servers().catalog();
+    CatalogView view = connection.serverRpc().fetchCatalog();
     GroupVmInventory vmInventory =
         GroupVmInventory.query(connection, view, GroupVmInventory.storages(view, on));
     List<String> storages;
@@ -223,7 +223,9 @@ public final class VmClient {
       uuid = Optional.of(hostedVm.vm().uuid());
     }
     for (String storage : storages)
-      connection.servers().send(storage, new VmCommand.ExcludeVm(uuid, vm.orElse("")));
+      connection
+          .serverRpc()
+          .callExpectingSuccess(storage, new VmCommand.ExcludeVm(uuid, vm.orElse("")));
     return new ExcludeResult(vm, storages.stream().map(vmInventory::host).toList());
   }
 
@@ -245,7 +247,7 @@ public final class VmClient {
   public VmDrillWorkflow.Input drillInput(
       String vm, Optional<String> on, String directory, String timeout)
       throws BackstayException, IOException, InterruptedException {
-    CatalogView view = connection.servers().catalog();
+    CatalogView view = connection.serverRpc().fetchCatalog();
     GroupVmInventory vmInventory =
         GroupVmInventory.query(connection, view, view.servers(Role.STORAGE));
     VmVolumes volumes =

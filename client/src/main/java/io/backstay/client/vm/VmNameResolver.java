@@ -95,7 +95,7 @@ final class VmNameResolver {
             .found(
                 candidates.isEmpty()
                     ? "no virtual machine has been added"
-                    : Names.summarize(candidates))
+                    : Names.formatFirstFew(candidates))
             .next("specify the UUID instead of the name; see: backstay vm list"));
   }
 
@@ -120,7 +120,7 @@ final class VmNameResolver {
       if (lost.equals(Optional.of(inventory.host(archive)))) continue;
       try {
         ChosenPoint newest =
-            new PointBrowser(connection.servers(), archive, record.volume())
+            new PointBrowser(connection.serverRpc(), archive, record.volume())
                 .resolvePoint(new PointSelector(null, null, null, null).toQuery(record));
         var point =
             new LocatedPoint(

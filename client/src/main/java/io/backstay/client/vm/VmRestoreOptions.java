@@ -51,7 +51,7 @@ public record VmRestoreOptions(
     Optional<String> format,
     Map<String, String> devices) {
   public VmRestoreOptions {
-    newName.ifPresent(name -> Names.requireValidNew("VM", name));
+    newName.ifPresent(name -> Names.requireValidUnquarantined("VM", name));
     if (newName.isPresent() && inPlace)
       throw new IllegalArgumentException("use either --as or --in-place");
     if (newName.isEmpty() && !inPlace && on.isEmpty())
@@ -78,7 +78,7 @@ public record VmRestoreOptions(
 
   PreparedRestore prepare(ClientConnection connection)
       throws BackstayException, IOException, InterruptedException {
-    CatalogView view = connection.servers().catalog();
+    CatalogView view = connection.serverRpc().fetchCatalog();
     GroupVmInventory.storages(view, on);
     List<ServerRecord> living =
         view.servers(Role.STORAGE).stream()
@@ -89,7 +89,7 @@ public record VmRestoreOptions(
     String home = vmInventory.host(volumes.storageServer());
     ServerRecord storage = storage(vmInventory, volumes);
     VmRestoreRequest original = newRequest(volumes, storage, newName);
-    String copyName = Names.shorten(volumes.prefix() + "-copy", Names.CHARACTERS_MAX);
+    String copyName = Names.shortenWithChecksum(volumes.prefix() + "-copy", Names.CHARACTERS_MAX);
     VmRestoreRequest copy = newRequest(volumes, storage, Optional.of(copyName));
     boolean mayBeCopy = newName.isEmpty() && !inPlace && lostHost.isEmpty();
     new RunClient(connection).requireCanStartRuns();
@@ -106,7 +106,7 @@ public record VmRestoreOptions(
             running.get(), storage.host(), Optional.empty(), Optional.empty(), Optional.empty());
     }
     if (lostHost
-        .filter(host -> !host.equals(home) && view.server(volumes.storageServer()).isPresent())
+        .filter(host -> !host.equals(home) && view.findServer(volumes.storageServer()).isPresent())
         .isPresent())
       throw ErrorCode.BAD_INPUT
           .exception("%s is on %s, not on %s".formatted(vm, home, lostHost.get()))
@@ -126,7 +126,7 @@ public record VmRestoreOptions(
                     Optional.of(storage.name())));
     VmRestorePreview preview =
         connection
-            .servers()
+            .serverRpc()
             .query(
                 storage.name(),
                 new VmCommand.PreviewVmRestore(request, access),
@@ -146,7 +146,7 @@ public record VmRestoreOptions(
     String host = on.map(vmInventory::host).orElse(home);
     Optional<ServerRecord> storage =
         host.equals(home)
-            ? vmInventory.view().server(volumes.storageServer())
+            ? vmInventory.view().findServer(volumes.storageServer())
             : Optional.of(
                 GroupVmInventory.storages(vmInventory.view(), Optional.of(host)).getFirst());
     if (storage.isPresent() && vmInventory.replies().containsKey(storage.get().name()))
@@ -184,7 +184,7 @@ public record VmRestoreOptions(
   private static Optional<RestoreVmWorkflow.Input> open(
       ClientConnection connection, VmRestoreRequest request) throws IOException {
     return connection
-        .runs()
+        .temporalRunClient()
         .findOpen(new RestoreVmWorkflow.Input(request, null).workflowId())
         .flatMap(TemporalRunClient.ActiveRun::input)
         .filter(RestoreVmWorkflow.Input.class::isInstance)
@@ -213,10 +213,10 @@ public record VmRestoreOptions(
 
   private static boolean isGranted(ClientConnection connection, String id)
       throws BackstayException, IOException, InterruptedException {
-    Optional<TemporalRunClient.ActiveRun> open = connection.runs().findOpen(id);
+    Optional<TemporalRunClient.ActiveRun> open = connection.temporalRunClient().findOpen(id);
     return open.isPresent()
         && connection
-            .servers()
+            .serverRpc()
             .query(
                 ServerRpc.CATALOG,
                 new Command.FindGrant(open.get().originalRunId()),

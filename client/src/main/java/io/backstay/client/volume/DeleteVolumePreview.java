@@ -73,7 +73,7 @@ public record DeleteVolumePreview(
     List<PointCount> points = new ArrayList<>();
     for (String archive : record.allArchives())
       points.add(new PointCount(archive, count(new PointBrowser(servers, archive, volume))));
-    for (ServerRecord other : servers.catalog().servers(Role.ARCHIVE)) {
+    for (ServerRecord other : servers.fetchCatalog().servers(Role.ARCHIVE)) {
       if (record.allArchives().contains(other.name())) continue;
       // This archive is no longer assigned to the volume, but still has a copy of it.
       Optional<Integer> left = count(new PointBrowser(servers, other.name(), volume));

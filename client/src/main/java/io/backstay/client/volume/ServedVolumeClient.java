@@ -56,20 +56,20 @@ public final class ServedVolumeClient {
   }
 
   /** Makes the server create the block device that has been configured on its host. */
-  public void attach() throws BackstayException, IOException, InterruptedException {
+  public void attachBlockDevice() throws BackstayException, IOException, InterruptedException {
     send(new Command.AttachVolume(volume));
   }
 
-  /** The NBD clients that {@link #stop} would disconnect, and the users of the device. */
-  public NbdOutageImpact stopImpact() {
+  /** The NBD clients that {@link #stopServing} would disconnect, and the users of the device. */
+  public NbdOutageImpact previewStopImpact() {
     return NbdOutageImpact.of(info, NbdOutageImpact.OutageKind.STOP);
   }
 
-  public ServingState stop() throws BackstayException, IOException, InterruptedException {
+  public ServingState stopServing() throws BackstayException, IOException, InterruptedException {
     return ServingState.of(send(new Command.StopVolume(volume)));
   }
 
-  public ServingState start() throws BackstayException, IOException, InterruptedException {
+  public ServingState startServing() throws BackstayException, IOException, InterruptedException {
     return ServingState.of(send(new Command.StartVolume(volume)));
   }
 
@@ -80,7 +80,8 @@ public final class ServedVolumeClient {
   }
 
   /** Resumes serving the volume, accepting the loss of its newest writes. */
-  public ServingState acceptLoss() throws BackstayException, IOException, InterruptedException {
+  public ServingState acceptLossAndResume()
+      throws BackstayException, IOException, InterruptedException {
     return ServingState.of(send(new Command.AcceptLoss(volume)));
   }
 

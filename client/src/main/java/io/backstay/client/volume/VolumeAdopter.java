@@ -48,7 +48,7 @@ final class VolumeAdopter {
             .max()
             .orElse(0);
     VolumeRecord newest = newest(servers, found.servers());
-    servers.send(ServerRpc.CATALOG, new AdoptVolume(newest, epoch));
+    servers.callExpectingSuccess(ServerRpc.CATALOG, new AdoptVolume(newest, epoch));
     return new VolumeClient.AdoptResult(
         volume, newest.storage(), newest.allArchives(), found.servers());
   }
@@ -73,7 +73,7 @@ final class VolumeAdopter {
           servers.query(server, new FindVolumeRecord(volume), Reply.SignedRecord.class);
       records.add(Cbor.decodeVolumeRecord(signed.record()));
     }
-    GroupHistory own = servers.catalog().version().history();
+    GroupHistory own = servers.fetchCatalog().version().history();
     return records.stream()
         .max(
             Comparator.comparing((VolumeRecord record) -> isOf(own, record))

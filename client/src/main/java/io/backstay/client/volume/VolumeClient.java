@@ -54,14 +54,14 @@ public final class VolumeClient {
 
   public VolumeClient(ClientConnection connection, StatusClient status) {
     this.connection = connection;
-    this.servers = connection.servers();
+    this.servers = connection.serverRpc();
     this.status = status;
     this.runs = new RunClient(connection);
   }
 
   /** The catalog's records of all volumes, by name. No other server is asked. */
   public Map<String, VolumeRecord> catalogRecords() throws IOException, InterruptedException {
-    return servers.catalog().volumes();
+    return servers.fetchCatalog().volumes();
   }
 
   /** The catalog's record of one volume. */
@@ -95,10 +95,10 @@ public final class VolumeClient {
   private static Optional<PointBrowser.NewestPoints> newest(
       ServerRpc servers, VolumeRecord record, StatusReport.Volume volume)
       throws IOException, InterruptedException, BackstayException {
-    if (volume.hops().archive(volume.primary()).state() != StatusReport.ProcessState.UP)
+    if (volume.hops().archiveStage(volume.primary()).state() != StatusReport.ProcessState.UP)
       return Optional.empty();
     try {
-      return Optional.of(PointBrowser.of(servers, record, null).newestWithCount(POINTS_MAX));
+      return Optional.of(PointBrowser.forVolume(servers, record, null).newestWithCount(POINTS_MAX));
     } catch (UnreachableException e) {
       return Optional.empty();
     }
@@ -136,7 +136,7 @@ public final class VolumeClient {
       result.added.add(add.run.await());
       added.accept(result.added.getLast().result());
     } catch (BackstayException e) {
-      if (e.error().code() == ErrorCode.ALREADY_EXISTS && exists(add.input, servers.catalog()))
+      if (e.error().code() == ErrorCode.ALREADY_EXISTS && exists(add.input, servers.fetchCatalog()))
         result.existing.add(add.input.volume());
       else result.failed.add(new AddFailure(add.input.volume(), CommandError.of(e.error())));
     }
@@ -154,11 +154,11 @@ public final class VolumeClient {
     HostPath hostPath = HostPath.parse("device", input.device());
     return hostPath.path().equals(record.device())
         && (hostPath.host().isEmpty()
-            || hostPath.host().equals(view.server(record.storage()).map(ServerRecord::host)));
+            || hostPath.host().equals(view.findServer(record.storage()).map(ServerRecord::host)));
   }
 
   /** Re-adds a volume to the catalog, using other servers' records. Those servers are unchanged. */
-  public AdoptResult adopt(String volume)
+  public AdoptResult adoptIntoCatalog(String volume)
       throws BackstayException, IOException, InterruptedException {
     return new VolumeAdopter(servers, volume).adopt();
   }
@@ -190,10 +190,10 @@ public final class VolumeClient {
   private static List<String> places(ServerRpc servers, VolumeRecord record)
       throws IOException, InterruptedException {
     if (record.retired().isPresent()) return List.of();
-    String host = servers.catalog().server(record.storage()).orElseThrow().host();
+    String host = servers.fetchCatalog().findServer(record.storage()).orElseThrow().host();
     return Stream.concat(
             Stream.of(record.device()), record.log().stream().map(WriteLogConfig::path))
-        .map(path -> PathPermission.hostPath(host, path))
+        .map(path -> PathPermission.formatHostPath(host, path))
         .toList();
   }
 

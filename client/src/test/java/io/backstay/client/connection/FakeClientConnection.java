@@ -7,7 +7,7 @@ import io.backstay.wire.UnreachableException;
 import io.backstay.worker.TemporalRunClient;
 
 /** A connection to in-memory servers, without Temporal and without a key. */
-public record FakeClientConnection(ServerRpc servers) implements ClientConnection {
+public record FakeClientConnection(ServerRpc serverRpc) implements ClientConnection {
   @Override
   public String groupId() {
     return "g";
@@ -19,7 +19,7 @@ public record FakeClientConnection(ServerRpc servers) implements ClientConnectio
   }
 
   @Override
-  public TemporalRunClient runs() throws UnreachableException {
+  public TemporalRunClient temporalRunClient() throws UnreachableException {
     throw new UnreachableException("no Temporal", null);
   }
 

@@ -50,7 +50,7 @@ class VolumeLookupTest {
       }
 
       @Override
-      public CatalogView catalog() {
+      public CatalogView fetchCatalog() {
         return view;
       }
     };

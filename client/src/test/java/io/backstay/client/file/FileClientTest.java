@@ -74,7 +74,7 @@ class FileClientTest {
     }
 
     @Override
-    public CatalogView catalog() {
+    public CatalogView fetchCatalog() {
       throw new UnsupportedOperationException();
     }
 
@@ -172,7 +172,7 @@ class FileClientTest {
 
   @Test
   void nothingIsDownloadedFromAFileSystemThatNeededARepair() {
-    send(new Message.FilesFound(List.of(), Optional.of("0"), FileEntry.directory("etc"), true));
+    send(new Message.FilesFound(List.of(), Optional.of("0"), FileEntry.forDirectory("etc"), true));
     send(END);
 
     assertThatThrownBy(this::download).hasMessageContaining("the file system is damaged");

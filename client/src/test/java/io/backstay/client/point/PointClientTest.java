@@ -34,8 +34,8 @@ class PointClientTest {
     }
 
     @Override
-    public CatalogView catalog() {
-      return servers.catalog();
+    public CatalogView fetchCatalog() {
+      return servers.fetchCatalog();
     }
   }
 
@@ -43,7 +43,7 @@ class PointClientTest {
   void protect() {
     servers.addArchive("a1");
     servers.protectLogged("log0", 10);
-    servers.protect(servers.catalog().volumes().get("log0").withAddedArchive("a1"));
+    servers.protect(servers.fetchCatalog().volumes().get("log0").withAddedArchive("a1"));
   }
 
   @Test
@@ -71,14 +71,14 @@ class PointClientTest {
 
   @Test
   void anotherArchiveAnswersOnlyIfThePrimaryIsUnreachableAndNoneIsNamed() throws Exception {
-    assertThat(client.browseReachable("log0", null).archive()).isEqualTo("a0");
+    assertThat(client.browseReachableArchive("log0", null).archive()).isEqualTo("a0");
     assertThat(client.recentCoverage().volumes()).isEqualTo(Map.of("log0", "a0"));
 
     servers.stop("a0");
 
-    assertThat(client.browseReachable("log0", null).archive()).isEqualTo("a1");
+    assertThat(client.browseReachableArchive("log0", null).archive()).isEqualTo("a1");
     assertThat(client.recentCoverage().volumes()).isEqualTo(Map.of("log0", "a1"));
-    assertThatThrownBy(() -> client.browseReachable("log0", "a0").newestWithCount(1))
+    assertThatThrownBy(() -> client.browseReachableArchive("log0", "a0").newestWithCount(1))
         .isInstanceOf(UnreachableException.class);
   }
 }

@@ -27,7 +27,7 @@ class AutoApproverTest {
           private boolean hasFailed;
 
           @Override
-          public Optional<RecoverWorkflow.ApprovalRequest> pendingRequest(String volume) {
+          public Optional<RecoverWorkflow.ApprovalRequest> findPendingApproval(String volume) {
             return isAnswered ? Optional.empty() : Optional.of(APPROVAL_REQUEST);
           }
 

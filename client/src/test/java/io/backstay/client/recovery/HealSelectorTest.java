@@ -19,39 +19,42 @@ class HealSelectorTest {
   void eachCopyWithKnownDamageIsHealedOnce() {
     List<Problem> problems =
         List.of(healable("vol0", "a1"), healable("vol0", "a1"), healable("other", "a0"));
-    assertThat(HealSelector.select(volumeOn("a0", "a1"), problems))
+    assertThat(HealSelector.selectCopiesToHeal(volumeOn("a0", "a1"), problems))
         .containsExactly(new HealWorkflow.Input("vol0", "a1", null));
   }
 
   @Test
   void withoutFindingsThePrimaryCopyIsSearched() {
-    assertThat(HealSelector.select(volumeOn("a0", "a1"), List.of())).containsExactly(PRIMARY);
+    assertThat(HealSelector.selectCopiesToHeal(volumeOn("a0", "a1"), List.of()))
+        .containsExactly(PRIMARY);
   }
 
   @Test
   void noSearchDelaysTheReplacementOfAnUnreachableCopy() {
     assertThat(
-            HealSelector.select(
+            HealSelector.selectCopiesToHeal(
                 volumeOn("a0", "a1"), List.of(problem(Problem.Kind.ARCHIVE_UNREACHABLE))))
         .isEmpty();
   }
 
   @Test
   void aSingleCopyIsSelectedOnlyIfItIsDamaged() {
-    assertThat(HealSelector.select(volumeOn("a0"), List.of())).isEmpty();
-    assertThat(HealSelector.select(volumeOn("a0"), List.of(problem(Problem.Kind.ARCHIVE_DAMAGED))))
+    assertThat(HealSelector.selectCopiesToHeal(volumeOn("a0"), List.of())).isEmpty();
+    assertThat(
+            HealSelector.selectCopiesToHeal(
+                volumeOn("a0"), List.of(problem(Problem.Kind.ARCHIVE_DAMAGED))))
         .containsExactly(PRIMARY);
   }
 
   private static Problem problem(Problem.Kind kind) {
     return new Problem(
-        kind, Problem.Subject.volumeAt("vol0", "a0"), "evidence", Remedy.manual("check a0"));
+        kind, Problem.Subject.volumeOnServer("vol0", "a0"), "evidence", Remedy.manual("check a0"));
   }
 
   private static Problem healable(String volume, String archive) {
     return new Problem(
         Problem.Kind.ARCHIVE_DAMAGED,
-        Problem.Subject.volumeAt(volume, archive),
+        Problem.Subject.volumeOnServer(volume, archive),
         "evidence",
         Remedy.lossless(
             RemedyKind.REPLICATE,

@@ -45,7 +45,8 @@ class LostRunIT {
   private StartResult lost;
 
   /** A connection whose Temporal does not know the run. */
-  private record EmptyTemporalConnection(ServerRpc servers, TemporalRunClient runs, Env env)
+  private record EmptyTemporalConnection(
+      ServerRpc serverRpc, TemporalRunClient temporalRunClient, Env env)
       implements ClientConnection {
     @Override
     public String groupId() {
@@ -69,13 +70,13 @@ class LostRunIT {
     temporal = TestServer.createPortBoundServer(port);
     access = TemporalClientConfig.unauthenticated("127.0.0.1:" + port);
     servers.protect("vol0", 1);
-    try (TemporalRunClient first = TemporalRunClient.connect(access, "first", "g", Env.system())) {
+    try (TemporalRunClient first = TemporalRunClient.create(access, "first", "g", Env.system())) {
       lost = first.start(INPUT);
       first.recordInCatalog(lost.run(), servers);
     }
     connection =
         new EmptyTemporalConnection(
-            servers, TemporalRunClient.connect(access, EMPTY, "g", Env.system()), time);
+            servers, TemporalRunClient.create(access, EMPTY, "g", Env.system()), time);
   }
 
   private static int freePort() throws IOException {
@@ -86,7 +87,7 @@ class LostRunIT {
 
   @AfterEach
   void close() {
-    connection.runs().close();
+    connection.temporalRunClient().close();
     temporal.close();
   }
 
@@ -120,7 +121,7 @@ class LostRunIT {
 
   @Test
   void aRunThatTheCatalogDoesNotListEitherIsOver() throws Exception {
-    servers.send(ServerRpc.CATALOG, new Command.RemoveRun(lost.run().runId()));
+    servers.callExpectingSuccess(ServerRpc.CATALOG, new Command.RemoveRun(lost.run().runId()));
 
     assertThatThrownBy(waiting()::await).hasMessageContaining("its outcome is unknown");
     assertThatThrownBy(() -> new RunClient(connection).cancel(INPUT.workflowId(), _ -> {}))

@@ -87,7 +87,7 @@ class RunWaitReasonTest {
           }
 
           @Override
-          public CatalogView catalog() {
+          public CatalogView fetchCatalog() {
             throw new AssertionError("not needed");
           }
         };
@@ -96,7 +96,7 @@ class RunWaitReasonTest {
             ApplicationFailure.class,
             () ->
                 new ActivityRpcClient(frozen, Env.system())
-                    .callRaw(server, new Command.ListVolumes()));
+                    .callAllowingErrorReply(server, new Command.ListVolumes()));
     assertThat(Thread.interrupted()).isTrue();
     return failure;
   }

@@ -48,7 +48,7 @@ class ServerSetTest {
         }
 
         @Override
-        public CatalogView catalog() {
+        public CatalogView fetchCatalog() {
           throw new AssertionError("an old copy is not good enough");
         }
       };

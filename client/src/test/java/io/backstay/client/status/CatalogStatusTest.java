@@ -175,11 +175,11 @@ class CatalogStatusTest {
       addNode(number);
       answers.put("c" + number, new NodeReplyBuilder());
     }
-    assertThat(status().isSettled(Set.of("c4"))).isFalse();
+    assertThat(status().isMembershipSettled(Set.of("c4"))).isFalse();
     spares.add("c4");
-    assertThat(status().isSettled(Set.of("c4"))).isTrue();
+    assertThat(status().isMembershipSettled(Set.of("c4"))).isTrue();
     spares.add("c3");
-    assertThat(status().isSettled(Set.of("c3"))).isFalse();
+    assertThat(status().isMembershipSettled(Set.of("c3"))).isFalse();
   }
 
   @Test

@@ -48,7 +48,7 @@ class OperationCollectorTest {
     }
 
     @Override
-    public CatalogView catalog() {
+    public CatalogView fetchCatalog() {
       throw new AssertionError("not asked");
     }
   }

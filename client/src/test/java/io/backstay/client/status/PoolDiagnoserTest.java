@@ -150,7 +150,10 @@ class PoolDiagnoserTest {
 
   private static Problem at(Kind kind, String server, RemedyStep step) {
     return new Problem(
-        kind, Subject.volumeAt("vol0", server), "found", Remedy.lossless(RemedyKind.RESTART, step));
+        kind,
+        Subject.volumeOnServer("vol0", server),
+        "found",
+        Remedy.lossless(RemedyKind.RESTART, step));
   }
 
   @Test
@@ -167,7 +170,9 @@ class PoolDiagnoserTest {
     assertThat(found)
         .extracting(Problem::id)
         .containsExactly("pool-unavailable/vol0/a0", "diffs-rejected/vol0/a1");
-    assertThat(found.getFirst().isCausedByServer()).as("doctor shows it only once").isTrue();
+    assertThat(found.getFirst().isDueToUnreachableServer())
+        .as("doctor shows it only once")
+        .isTrue();
   }
 
   @Test
@@ -207,7 +212,9 @@ class PoolDiagnoserTest {
     List<Problem> found =
         problems(pool(State.DEGRADED, "HHHHHH", -1, 0, DIFF)).refine(VOL0, List.of(damaged));
     assertThat(summarise(found)).isEqualTo("CRITICAL pool-files-lost: backup full vol0");
-    assertThat(found.getFirst().isCopyProblem()).as("a recovery of the volume handles it").isTrue();
+    assertThat(found.getFirst().isFixedByVolumeRecovery())
+        .as("a recovery of the volume handles it")
+        .isTrue();
   }
 
   @Test

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.diagnosis.CopyCondition;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.RemedyContext;
-import io.backstay.diagnosis.VolumeDiagnosis;
+import io.backstay.diagnosis.VolumeDiagnoser;
 import io.backstay.diagnosis.VolumeEvidence;
 import io.backstay.fake.RecordFixtures;
 import io.backstay.model.Point;
@@ -164,7 +164,7 @@ class VolumeStatusBuilderTest {
     VolumeEvidence evidence =
         new VolumeEvidence("c0", CopyCondition.HEALTHY, record, replies, last, NOW);
     List<Problem> problems =
-        new VolumeDiagnosis(evidence, RemedyContext.UNKNOWN)
+        new VolumeDiagnoser(evidence, RemedyContext.UNKNOWN)
             .problems(OverdueChecker.NONE, PlacementPolicy.NONE);
     return new VolumeStatusBuilder(
             record,
@@ -184,9 +184,9 @@ class VolumeStatusBuilderTest {
 
   @Test
   void aVolumesDiskUsageIsReportedByItsArchive() throws Exception {
-    assertThat(view().hops().archive("a0").storedBytes()).contains(4096L);
+    assertThat(view().hops().archiveStage("a0").storedBytes()).contains(4096L);
     replies.remove("a0");
-    assertThat(view().hops().archive("a0").storedBytes()).isEmpty();
+    assertThat(view().hops().archiveStage("a0").storedBytes()).isEmpty();
   }
 
   /** That the storage and the proxy have sent everything proves nothing about the archive. */
@@ -197,8 +197,9 @@ class VolumeStatusBuilderTest {
     assertThat(volume.ageSeconds()).isEmpty();
     assertThat(volume.newestRestorable()).isEmpty();
     assertThat(volume.unknownSince()).contains(ago(500));
-    assertThat(volume.hops().archive("a0").state()).isEqualTo(StatusReport.ProcessState.UNKNOWN);
-    assertThat(volume.hops().archive("a1").ageSeconds()).contains(4L);
+    assertThat(volume.hops().archiveStage("a0").state())
+        .isEqualTo(StatusReport.ProcessState.UNKNOWN);
+    assertThat(volume.hops().archiveStage("a1").ageSeconds()).contains(4L);
     assertThat(volume.errors())
         .containsExactly("a0 does not answer since 2026-11-21T02:51:40Z; run: backstay up");
   }
@@ -217,8 +218,8 @@ class VolumeStatusBuilderTest {
         new Reply.DeliveryInfo(
             "a1", 4, 4096, Optional.of(ago(70)), Optional.of(ago(65)), Optional.of("refused")));
     StatusReport.Volume volume = view();
-    assertThat(volume.hops().archive("a1").behindDiffs()).isEqualTo(4);
-    assertThat(volume.hops().archive("a0").behindDiffs()).isZero();
+    assertThat(volume.hops().archiveStage("a1").behindDiffs()).isEqualTo(4);
+    assertThat(volume.hops().archiveStage("a0").behindDiffs()).isZero();
     assertThat(volume.errors())
         .containsExactly(
             "diffs waiting for a1: 4 (4.0 KiB), the oldest since 2026-11-21T02:58:50Z: refused; run: backstay kick vol0");

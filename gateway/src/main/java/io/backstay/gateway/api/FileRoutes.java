@@ -22,7 +22,7 @@ final class FileRoutes {
   static final List<Route> ALL =
       List.of(
           pointRoute(
-                  Route.get(
+                  Route.httpGet(
                       "/volumes/{volume}/files",
                       RequiredAccess.FILES,
                       "The entries of a directory in a point",
@@ -30,7 +30,7 @@ final class FileRoutes {
                       FileRoutes::list))
               .withOptionalParameter("path", "a directory or file; default: the root directory"),
           pointRoute(
-                  Route.get(
+                  Route.httpGet(
                       "/volumes/{volume}/versions",
                       RequiredAccess.FILES,
                       "A file in a few earlier points, newest first",
@@ -137,7 +137,7 @@ final class FileRoutes {
       throws BackstayException, IOException, InterruptedException {
     call.sendJson(
         files(call)
-            .versions(point(call), partition(call), call.textParameter("path").orElseThrow())
+            .listVersions(point(call), partition(call), call.textParameter("path").orElseThrow())
             .stream()
             .map(version ->
                 new FileVersion(
@@ -157,14 +157,14 @@ final class FileRoutes {
   }
 
   private static FileClient files(ApiCall call) {
-    return call.client().files().withToken(call.verifiedToken().signed());
+    return call.groupClient().files().withToken(call.verifiedToken().signed());
   }
 
   private static LocatedPoint point(ApiCall call)
       throws BackstayException, IOException, InterruptedException {
     PointSelector selector =
         new PointSelector(call.longParameter("gid").orElse(null), null, null, null);
-    return call.client()
+    return call.groupClient()
         .points()
         .resolve(call.volume(), selector, call.textParameter("archive").orElse(null));
   }

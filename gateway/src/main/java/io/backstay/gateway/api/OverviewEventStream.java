@@ -47,7 +47,7 @@ public final class OverviewEventStream {
   static Overview visibleOverview(SurveyPoller.Result survey, AccessToken token) {
     return token.coversAllVolumes()
         ? survey.overview()
-        : survey.overview().filter(token::coversVolume);
+        : survey.overview().filterVolumes(token::coversVolume);
   }
 
   void streamUpdates() throws BackstayException, IOException, InterruptedException {
@@ -58,7 +58,7 @@ public final class OverviewEventStream {
         Optional<Overview> sent = Optional.empty();
         for (long checked = call.env().nanoTime(); ; survey = call.surveyPoller().latest()) {
           if (call.env().nanoTime() - checked > RECHECK_INTERVAL.toNanos()) {
-            call.reauthorise(AccessToken.Right.SEE);
+            call.requireStillAuthorised(AccessToken.Right.SEE);
             checked = call.env().nanoTime();
           }
           Overview overview = visibleOverview(survey, call.accessToken());
@@ -66,7 +66,7 @@ public final class OverviewEventStream {
               out,
               sent.isEmpty() ? "overview" : "change",
               VolumeNameRedactor.redact(
-                  updateBetween(sent, overview, call.surveyPoller().age(survey)),
+                  updateBetween(sent, overview, call.surveyPoller().resultAge(survey)),
                   call.accessToken(),
                   survey));
           sent = Optional.of(overview);

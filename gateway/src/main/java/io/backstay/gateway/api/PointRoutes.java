@@ -21,7 +21,7 @@ final class PointRoutes {
 
   static final List<Route> ALL =
       List.of(
-          Route.get(
+          Route.httpGet(
                   "/volumes/{volume}/timeline",
                   RequiredAccess.SEE,
                   "A summary of the restore points in a span of time, with gaps, locks, proofs and labels",
@@ -34,7 +34,7 @@ final class PointRoutes {
               .withOptionalParameter(
                   "steps", "the maximum number of steps, up to " + Timeline.STEPS_MAX)
               .withOptionalParameter("archive", ARCHIVE),
-          Route.get(
+          Route.httpGet(
                   "/volumes/{volume}/points",
                   RequiredAccess.SEE,
                   "The same as 'backstay point list', one page at a time",
@@ -49,7 +49,7 @@ final class PointRoutes {
                   "the number of points, up to %d; by default %d"
                       .formatted(ListPoints.POINTS_MAX, POINTS_DEFAULT))
               .withOptionalParameter("archive", ARCHIVE),
-          Route.get(
+          Route.httpGet(
                   "/volumes/{volume}/point",
                   RequiredAccess.SEE,
                   "The point that a restore would use, and its neighbours; by default the newest",
@@ -62,14 +62,16 @@ final class PointRoutes {
               .withOptionalParameter("label", "a label, as for --label")
               .withOptionalParameter(
                   "archive", "the archive to ask; by default the one that a restore would use"),
-          Route.get(
+          Route.httpGet(
                   "/history",
                   RequiredAccess.SEE,
                   "An outline of each volume's last 48 hours; up to a minute old",
                   "api-history",
                   call ->
                       call.sendJson(
-                          call.surveyPoller().history().filter(call.accessToken()::coversVolume)))
+                          call.surveyPoller()
+                              .recentPointCoverage()
+                              .filterVolumes(call.accessToken()::coversVolume)))
               .withScopedTokensAllowed());
 
   private PointRoutes() {}
@@ -92,7 +94,7 @@ final class PointRoutes {
     int limit = count(call, "limit", ListPoints.POINTS_MAX).orElse(POINTS_DEFAULT);
     long before = call.longParameter("before").orElse(Long.MAX_VALUE);
     Optional<Long> after = call.longParameter("after");
-    PointBrowser archive = points(call).browseReachable(call.volume(), archive(call));
+    PointBrowser archive = points(call).browseReachableArchive(call.volume(), archive(call));
     call.sendJson(
         after.isEmpty()
             ? archive.listBefore(before, limit)

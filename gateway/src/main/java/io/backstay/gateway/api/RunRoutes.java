@@ -22,7 +22,7 @@ public final class RunRoutes {
 
   static final List<Route> ALL =
       List.of(
-          Route.get(
+          Route.httpGet(
                   "/runs",
                   RequiredAccess.SEE,
                   "The same as 'backstay run list'",
@@ -32,7 +32,7 @@ public final class RunRoutes {
               .withOptionalParameter("open", "true for only the runs in progress")
               .withOptionalParameter("limit", "maximum number of runs, up to 1000; default: 100")
               .withScopedTokensAllowed(),
-          Route.get(
+          Route.httpGet(
                   "/run",
                   RequiredAccess.SEE,
                   "Like 'backstay run show', with speed and remaining time",
@@ -41,7 +41,7 @@ public final class RunRoutes {
               .withRequiredParameter("id", "the workflow id")
               .withOptionalParameter("runId", "default: the latest run with this workflow id")
               .withScopedTokensAllowed(),
-          Route.get(
+          Route.httpGet(
                   "/schedules",
                   RequiredAccess.SEE,
                   "The same as 'backstay schedule list'",
@@ -77,7 +77,7 @@ public final class RunRoutes {
     var wanted = new Command.ListRuns(call.textParameter("volume"), open.equals("true"), limit);
     if (wanted.volume().isPresent()) call.accessToken().requireCoversVolume(wanted.volume().get());
     if (call.accessToken().coversAllVolumes()) {
-      call.sendPartial(workers(call).listRuns(wanted));
+      call.sendPartialResult(workers(call).listRuns(wanted));
       return;
     }
     RunAccessFilter visible = accessFilter(call);
@@ -85,7 +85,7 @@ public final class RunRoutes {
         workers(call)
             .listRuns(
                 new Command.ListRuns(wanted.volume(), wanted.open(), Command.ListRuns.LIMIT_MAX));
-    call.sendPartial(
+    call.sendPartialResult(
         new PartialResult<>(
             all.value().stream()
                 .filter(run -> visible.covers(run.type(), run.volume()))
@@ -120,13 +120,13 @@ public final class RunRoutes {
 
   private static void schedules(ApiCall call)
       throws BackstayException, IOException, InterruptedException {
-    var all = workers(call).schedules();
+    var all = workers(call).listSchedules();
     if (call.accessToken().coversAllVolumes()) {
-      call.sendPartial(all);
+      call.sendPartialResult(all);
       return;
     }
     RunAccessFilter visible = accessFilter(call);
-    call.sendPartial(
+    call.sendPartialResult(
         new PartialResult<>(
             all.value().stream().flatMap(schedule -> visible.restrict(schedule).stream()).toList(),
             all.missing()));
@@ -142,12 +142,13 @@ public final class RunRoutes {
   }
 
   private static WorkerClient workers(ApiCall call) {
-    return new WorkerClient(call.client().connection());
+    return new WorkerClient(call.groupClient().connection());
   }
 
   private static RunAccessFilter accessFilter(ApiCall call)
       throws IOException, InterruptedException {
     return new RunAccessFilter(
-        call.accessToken(), call.client().connection().servers().catalog().volumes().keySet());
+        call.accessToken(),
+        call.groupClient().connection().serverRpc().fetchCatalog().volumes().keySet());
   }
 }

@@ -23,7 +23,7 @@ public final class SessionRoutes {
                   "api-session",
                   SessionRoutes::signIn)
               .withBody("api-sign-in"),
-          Route.get(
+          Route.httpGet(
                   "/session",
                   RequiredAccess.ANY_TOKEN,
                   "Describe the caller's token",
@@ -58,11 +58,13 @@ public final class SessionRoutes {
     TokenCodec.BearerToken token =
         call.authenticator().redeemLink(call.readBody(SignInRequest.class).link());
     call.sendJson(
-        session(call, call.authenticator().verify(token).claims(), Optional.of(token.encode())));
+        session(
+            call, call.authenticator().verifyToken(token).claims(), Optional.of(token.encode())));
   }
 
   private static SessionInfo session(ApiCall call, AccessToken claims, Optional<String> token) {
-    return new SessionInfo(token, call.client().connection().groupId(), claims, call.env().now());
+    return new SessionInfo(
+        token, call.groupClient().connection().groupId(), claims, call.env().now());
   }
 
   private static void signOut(ApiCall call) throws InterruptedException {

@@ -17,7 +17,7 @@ import java.util.Optional;
 final class StatusRoutes {
   static final List<Route> ALL =
       List.of(
-          Route.get(
+          Route.httpGet(
                   "/overview",
                   RequiredAccess.SEE,
                   "Whether everything can be restored, up to when, and what to do",
@@ -28,70 +28,71 @@ final class StatusRoutes {
                           OverviewEventStream.visibleOverview(
                               call.surveyPoller().latest(), call.accessToken())))
               .withScopedTokensAllowed(),
-          Route.get(
+          Route.httpGet(
                   "/events",
                   RequiredAccess.SEE,
                   "The overview, followed by its changes, as server-sent events",
                   "text/event-stream",
                   call -> new OverviewEventStream(call).streamUpdates())
               .withScopedTokensAllowed(),
-          Route.get(
+          Route.httpGet(
               "/status",
               RequiredAccess.SEE,
               "The same as 'backstay status'",
               "status",
               call -> call.sendJson(report(call))),
-          Route.get(
+          Route.httpGet(
               "/doctor",
               RequiredAccess.SEE,
               "The same as 'backstay doctor'",
               "doctor",
               call ->
                   call.sendJson(
-                      Diagnosis.of(report(call), call.client().connection().firstCatalogNodeName())
+                      Diagnosis.of(
+                              report(call), call.groupClient().connection().firstCatalogNodeName())
                           .toReport(Optional.empty()))),
-          Route.get(
+          Route.httpGet(
                   "/health",
                   RequiredAccess.SEE,
                   "The same as 'backstay check', with status 503 unless it is OK or WARNING",
                   "check",
                   StatusRoutes::health)
               .withOptionalParameter("deep", "true, if called as /health outside the API"),
-          Route.get(
+          Route.httpGet(
                   "/volumes",
                   RequiredAccess.SEE,
                   "The same as 'backstay volume list'",
                   "volume-list",
                   call -> sendRedacted(call, volumes(call)))
               .withScopedTokensAllowed(),
-          Route.get(
+          Route.httpGet(
               "/volumes/{volume}",
               RequiredAccess.SEE,
               "The state of one volume, and the path of its data",
               "volume",
               call -> sendRedacted(call, volume(call))),
-          Route.get(
+          Route.httpGet(
               "/servers",
               RequiredAccess.SEE,
               "The same as 'backstay server list'",
               "server-list",
-              call -> call.sendJson(StatusClient.servers(withVolumes(call)))),
-          Route.get(
+              call -> call.sendJson(StatusClient.summarizeServers(withVolumes(call)))),
+          Route.httpGet(
               "/hosts",
               RequiredAccess.SEE,
               "The same as 'backstay host list'",
               "host-list",
               call ->
                   call.sendJson(
-                      StatusClient.hosts(
+                      StatusClient.summarizeHosts(
                           report(call).servers(),
-                          call.client().connection().firstCatalogNodeName()))),
-          Route.get(
+                          call.groupClient().connection().firstCatalogNodeName()))),
+          Route.httpGet(
               "/policies",
               RequiredAccess.SEE,
               "The same as 'backstay policy list'",
               "policy-list",
-              call -> call.sendJson(call.client().schedules().policies())));
+              call -> call.sendJson(call.groupClient().schedules().listBackupPolicies())));
 
   private StatusRoutes() {}
 
@@ -108,7 +109,7 @@ final class StatusRoutes {
   private static StatusReport withVolumes(ApiCall call)
       throws BackstayException, InterruptedException {
     return StatusClient.requireVolumeList(
-        report(call), call.client().connection().firstCatalogNodeName());
+        report(call), call.groupClient().connection().firstCatalogNodeName());
   }
 
   private static void health(ApiCall call)

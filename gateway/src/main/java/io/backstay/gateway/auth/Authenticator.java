@@ -150,7 +150,7 @@ public final class Authenticator implements AutoCloseable {
    * @throws BackstayException {@code not-authorised}, {@code busy}; {@code unreachable} if this
    *     gateway has never seen the catalog
    */
-  public VerifiedToken verify(TokenCodec.BearerToken token) throws BackstayException {
+  public VerifiedToken verifyToken(TokenCodec.BearerToken token) throws BackstayException {
     return throttle.runThrottledUnlessKnown(token, () -> holderOf(token));
   }
 
@@ -213,14 +213,15 @@ public final class Authenticator implements AutoCloseable {
   /** Waits briefly for the catalog, and returns the code of its refusal, if any. */
   private Optional<ErrorCode> deliver(Command command) throws InterruptedException {
     AtomicReference<Optional<ErrorCode>> refused = new AtomicReference<>(Optional.empty());
-    env.forkAll("tell the catalog", List.of(() -> refused.set(send(command)))).await(CATALOG_WAIT);
+    env.startVirtualThreads("tell the catalog", List.of(() -> refused.set(send(command))))
+        .await(CATALOG_WAIT);
     return refused.get();
   }
 
   private Optional<ErrorCode> send(Command command) {
     try {
       Optional<ErrorCode> refused =
-          connection.servers().call(ServerRpc.CATALOG, command) instanceof Reply.Refused no
+          connection.serverRpc().call(ServerRpc.CATALOG, command) instanceof Reply.Refused no
               ? Optional.of(no.error().code())
               : Optional.empty();
       if (refused.filter(code -> code.retryAdvice() == ErrorCode.RetryAdvice.RETRY).isEmpty())

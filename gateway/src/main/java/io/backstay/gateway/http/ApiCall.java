@@ -56,7 +56,7 @@ public final class ApiCall {
     this.caller = caller;
   }
 
-  public GroupClient client() {
+  public GroupClient groupClient() {
     return context.client();
   }
 
@@ -87,9 +87,9 @@ public final class ApiCall {
    *
    * @throws BackstayException {@code not-authorised}
    */
-  public void reauthorise(AccessToken.Right right) throws BackstayException {
+  public void requireStillAuthorised(AccessToken.Right right) throws BackstayException {
     authenticator()
-        .verify(caller.orElseThrow().token())
+        .verifyToken(caller.orElseThrow().token())
         .claims()
         .requireCoversVolume(right, env().now());
   }
@@ -157,7 +157,7 @@ public final class ApiCall {
   }
 
   /** Like {@link #sendJson(Object)}; names the servers that did not answer in a header. */
-  public void sendPartial(PartialResult<?> result) throws IOException {
+  public void sendPartialResult(PartialResult<?> result) throws IOException {
     if (!result.missing().isEmpty())
       writer.setHeader("Backstay-Missing", String.join(", ", result.missing().keySet()));
     sendJson(result.value());

@@ -21,13 +21,13 @@ final class OriginValidator {
     this.hosts =
         Set.copyOf(
             List.of(
-                ServerRecord.hostOf(address.listen()),
-                ServerRecord.hostOf(origin.replaceFirst("^https?://", ""))));
+                ServerRecord.hostOfAddress(address.listen()),
+                ServerRecord.hostOfAddress(origin.replaceFirst("^https?://", ""))));
   }
 
   /** Defeats DNS rebinding. Any port is accepted, so that an SSH tunnel works. */
   void requireKnownHost(Request request) {
-    String host = ServerRecord.hostOf(authority(request));
+    String host = ServerRecord.hostOfAddress(authority(request));
     if (hosts.contains(host) || ConsoleEndpoint.isLoopback(host)) return;
     throw new HttpStatusException(
         HttpStatus.MISDIRECTED_REQUEST_421,

@@ -75,7 +75,7 @@ public record Route(
         method, path, access, summary, result, List.of(), Optional.empty(), false, handler);
   }
 
-  public static Route get(
+  public static Route httpGet(
       String path, RequiredAccess access, String summary, String result, Handler handler) {
     return of("GET", path, access, summary, result, handler);
   }

@@ -84,7 +84,7 @@ final class Router extends Handler.Abstract {
       int status =
           e instanceof HttpStatusException rejection
               ? rejection.status()
-              : status(ErrorCode.of(commandError.code()));
+              : status(ErrorCode.fromExternalName(commandError.code()));
       if (e instanceof RuntimeException && status == HttpStatus.INTERNAL_SERVER_ERROR_500)
         LOG.error("a request failed", e);
       if (writer.isCommitted()) throw new IOException(commandError.message(), e);
@@ -173,7 +173,7 @@ final class Router extends Handler.Abstract {
           "get one with 'backstay group token add', and send it in the header 'Authorization: Bearer TOKEN'");
     try {
       TokenCodec.BearerToken token = TokenCodec.BearerToken.parse(text.get());
-      return new ApiCall.Caller(token, context.authenticator().verify(token));
+      return new ApiCall.Caller(token, context.authenticator().verifyToken(token));
     } catch (BackstayException e) {
       if (e.error().code() != ErrorCode.NOT_AUTHORISED) throw e;
       throw new HttpStatusException(HttpStatus.UNAUTHORIZED_401, e.error());

@@ -82,7 +82,7 @@ public final class WebServer implements AutoCloseable {
         https.isPresent()
             ? new ServerConnector(server, 1, 1, https.get().connectionFactory(), http)
             : new ServerConnector(server, 1, 1, http);
-    connector.setHost(ServerRecord.hostOf(address.listen()));
+    connector.setHost(ServerRecord.hostOfAddress(address.listen()));
     connector.setPort(Integer.parseInt(address.listen().replaceFirst(".*:", "")));
     connector.setIdleTimeout(STALL_MAX.toMillis());
     connector.setAcceptQueueSize(ACCEPT_QUEUE);

@@ -37,7 +37,7 @@ final class FailFastServerRpc implements ServerRpc {
   }
 
   @Override
-  public CatalogView catalog() throws IOException, InterruptedException {
-    return cachedCatalog.isPresent() ? cachedCatalog.get() : servers.catalog();
+  public CatalogView fetchCatalog() throws IOException, InterruptedException {
+    return cachedCatalog.isPresent() ? cachedCatalog.get() : servers.fetchCatalog();
   }
 }

@@ -29,7 +29,7 @@ public final class GatewayGroupConnection implements ClientConnection, ServerRpc
 
   private final String groupId;
   private final String catalogAddress;
-  private final ServerRpc servers;
+  private final ServerRpc serverRpc;
   private final Env env;
 
   /** The callers that wait for the current read of the catalog; empty if none is in progress. */
@@ -37,10 +37,11 @@ public final class GatewayGroupConnection implements ClientConnection, ServerRpc
 
   private volatile Optional<CatalogView> cachedCatalog = Optional.empty();
 
-  public GatewayGroupConnection(String groupId, String catalogAddress, ServerRpc servers, Env env) {
+  public GatewayGroupConnection(
+      String groupId, String catalogAddress, ServerRpc serverRpc, Env env) {
     this.groupId = groupId;
     this.catalogAddress = catalogAddress;
-    this.servers = servers;
+    this.serverRpc = serverRpc;
     this.env = env;
   }
 
@@ -50,12 +51,12 @@ public final class GatewayGroupConnection implements ClientConnection, ServerRpc
   }
 
   /** Returns when the catalog or its copy has been read, or after a short time. */
-  public void awaitFirstView() throws InterruptedException {
+  public void awaitFirstCatalogView() throws InterruptedException {
     refresh();
   }
 
   @Override
-  public CatalogView catalog() throws UnreachableException, InterruptedException {
+  public CatalogView fetchCatalog() throws UnreachableException, InterruptedException {
     boolean isAnswered = refresh();
     CatalogView view =
         cachedCatalog.orElseThrow(() ->
@@ -68,7 +69,7 @@ public final class GatewayGroupConnection implements ClientConnection, ServerRpc
   private boolean refresh() throws InterruptedException {
     WakeSignal answered = env.newSignal();
     synchronized (waiting) {
-      if (waiting.isEmpty()) env.fork("read the catalog", this::read);
+      if (waiting.isEmpty()) env.startVirtualThread("read the catalog", this::read);
       waiting.add(answered);
     }
     return answered.await(CATALOG_WAIT);
@@ -76,7 +77,7 @@ public final class GatewayGroupConnection implements ClientConnection, ServerRpc
 
   private void read() {
     try {
-      cachedCatalog = Optional.of(servers.catalog());
+      cachedCatalog = Optional.of(serverRpc.fetchCatalog());
     } catch (IOException e) {
       cachedCatalog = cachedCatalog.map(CatalogView::asCachedCopy);
     } catch (InterruptedException e) {
@@ -92,19 +93,19 @@ public final class GatewayGroupConnection implements ClientConnection, ServerRpc
   /** The first host's node, or a stand-in until the catalog has answered once. */
   ServerRecord catalogServer() {
     return cachedCatalog
-        .flatMap(view -> view.membership().firstHostNode())
+        .flatMap(view -> view.membership().catalogNodeOnFirstHost())
         .orElseGet(() -> new ServerRecord("catalog", Role.CATALOG, "unknown", catalogAddress, ""));
   }
 
   @Override
   public Reply call(String server, Command command) throws IOException, InterruptedException {
-    return servers.call(server, command);
+    return serverRpc.call(server, command);
   }
 
   @Override
   public Channel openChannel(String server)
       throws BackstayException, IOException, InterruptedException {
-    return servers.openChannel(server);
+    return serverRpc.openChannel(server);
   }
 
   @Override
@@ -118,12 +119,12 @@ public final class GatewayGroupConnection implements ClientConnection, ServerRpc
   }
 
   @Override
-  public ServerRpc servers() {
+  public ServerRpc serverRpc() {
     return this;
   }
 
   @Override
-  public TemporalRunClient runs() throws UnreachableException {
+  public TemporalRunClient temporalRunClient() throws UnreachableException {
     throw new UnreachableException("a gateway has no access to Temporal", null);
   }
 

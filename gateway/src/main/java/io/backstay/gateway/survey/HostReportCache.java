@@ -70,7 +70,7 @@ public final class HostReportCache implements HostProbe {
   }
 
   @Override
-  public HostProfile host() {
+  public HostProfile hostProfile() {
     return new HostProfile(
         connection.groupId(),
         "",

@@ -74,7 +74,7 @@ public final class SurveyPoller implements AutoCloseable {
         .register(metrics);
     Gauge.builder(
             "backstay.console.survey.age",
-            () -> latest.map(result -> age(result).toMillis() / 1000.0).orElse(Double.NaN))
+            () -> latest.map(result -> resultAge(result).toMillis() / 1000.0).orElse(Double.NaN))
         .description("age of the group's state that this gateway shows")
         .baseUnit("seconds")
         .register(metrics);
@@ -133,7 +133,7 @@ public final class SurveyPoller implements AutoCloseable {
         if (latest.isEmpty()) subscription.await(FIRST_WAIT);
       }
     return latest
-        .filter(result -> age(result).compareTo(AGE_MAX) <= 0)
+        .filter(result -> resultAge(result).compareTo(AGE_MAX) <= 0)
         .orElseThrow(() ->
             ErrorCode.UNREACHABLE
                 .exception("this gateway does not know the current state of the group")
@@ -141,7 +141,7 @@ public final class SurveyPoller implements AutoCloseable {
   }
 
   /** The last 48 hours of all volumes, as of a minute ago at most. */
-  public RecentPointCoverage history() throws IOException, InterruptedException {
+  public RecentPointCoverage recentPointCoverage() throws IOException, InterruptedException {
     return histories.get();
   }
 
@@ -165,10 +165,10 @@ public final class SurveyPoller implements AutoCloseable {
                             .isCatalogUnreachable(client.connection().firstCatalogNodeName()))
                     .isPresent())
             .map(CatalogView::asCachedCopy);
-    return new FailFastServerRpc(client.connection().servers(), copy, unreachable);
+    return new FailFastServerRpc(client.connection().serverRpc(), copy, unreachable);
   }
 
-  public Duration age(Result result) {
+  public Duration resultAge(Result result) {
     return Duration.ofNanos(env.nanoTime() - result.nanos());
   }
 

@@ -119,7 +119,7 @@ public final class AttachmentRegistry {
           Thread.currentThread().interrupt();
         }
       });
-    env.forkAll("unmount", tasks).await(timeout);
+    env.startVirtualThreads("unmount", tasks).await(timeout);
   }
 
   /** Fails all waiting requests. The servers must be stopped, or they would create new devices. */
@@ -142,7 +142,7 @@ public final class AttachmentRegistry {
    */
   private Path directory(String storage) {
     try {
-      return Path.of(ServerConfig.read(layout.configFile(storage)).directory());
+      return Path.of(ServerConfig.read(layout.serverConfigFile(storage)).directory());
     } catch (IOException e) {
       return layout.serverDirectory(storage);
     }

@@ -47,10 +47,11 @@ final class AttachmentStore {
     return Files.exists(file(volume));
   }
 
-  Optional<Attachment> find(String volume) throws IOException {
+  Optional<AttachmentSpec> find(String volume) throws IOException {
     try {
       return Optional.of(
-          Cbor.jsonMapper().readValue(AtomicFiles.read(file(volume)), Attachment.class));
+          Cbor.jsonMapper()
+              .readValue(AtomicFiles.readUntrusted(file(volume)), AttachmentSpec.class));
     } catch (NoSuchFileException e) {
       return Optional.empty();
     } catch (IOException e) {
@@ -60,7 +61,7 @@ final class AttachmentStore {
   }
 
   /** Durable on return. */
-  void put(Attachment attachment) throws IOException {
+  void put(AttachmentSpec attachment) throws IOException {
     FileDirectory.openOrCreate(directory())
         .writeAtomically(
             attachment.volume() + SUFFIX, Cbor.jsonMapper().writeValueAsBytes(attachment));

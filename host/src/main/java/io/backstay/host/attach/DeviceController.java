@@ -88,7 +88,7 @@ public final class DeviceController implements DeviceAttacher {
                   endpoint,
                   () -> generations.getOrDefault(volume, 0L),
                   env);
-          env.fork("device of " + volume, () -> watch(volume, reconciler));
+          env.startVirtualThread("device of " + volume, () -> watch(volume, reconciler));
           return reconciler;
         });
   }
@@ -97,7 +97,7 @@ public final class DeviceController implements DeviceAttacher {
     try {
       do {
         env.sleep(CHECK_INTERVAL);
-        refresh(volume);
+        reconnectAndResize(volume);
       } while (!stopped
           && reconcilers.computeIfPresent(volume, (_, kept) -> isDetached(kept) ? null : kept)
               == reconciler);
@@ -137,12 +137,13 @@ public final class DeviceController implements DeviceAttacher {
   }
 
   @Override
-  public void refresh(String volume) {
+  public void reconnectAndResize(String volume) {
     DeviceReconciler reconciler = reconcilers.get(volume);
     if (reconciler == null || stopped) return;
     try {
       // Mounting reads from the device, so it must not hold up the thread that reconnects it.
-      if (reconciler.reconcile()) env.fork("mount " + volume, () -> mount(volume, reconciler));
+      if (reconciler.reconcile())
+        env.startVirtualThread("mount " + volume, () -> mount(volume, reconciler));
     } catch (BackstayException | IOException | RuntimeException e) {
       reconciler.recordFailure(e);
     } catch (InterruptedException e) {
@@ -153,7 +154,7 @@ public final class DeviceController implements DeviceAttacher {
   /** Only a new device is mounted, so that an administrator can unmount a volume for repairs. */
   private void mount(String volume, DeviceReconciler reconciler) {
     try {
-      Optional<Attachment> attachment = store.find(volume);
+      Optional<AttachmentSpec> attachment = store.find(volume);
       Optional<AttachedDevice> device = devices.find(volume);
       if (attachment.isPresent() && device.isPresent())
         mounts.mount(attachment.get(), device.get().disk());
@@ -174,15 +175,15 @@ public final class DeviceController implements DeviceAttacher {
   }
 
   @Override
-  public void disconnect(String volume) throws IOException, InterruptedException {
+  public void removeDeviceKeepConfig(String volume) throws IOException, InterruptedException {
     if (reconcilers.containsKey(volume)) devices.destroy(volume);
   }
 
   @Override
-  public void remove(String volume) throws IOException, InterruptedException {
+  public void removeDeviceAndConfig(String volume) throws IOException, InterruptedException {
     if (store.contains(volume)) mounts.uninstallUnits(volume);
     store.remove(volume);
-    disconnect(volume);
+    removeDeviceKeepConfig(volume);
   }
 
   @Override

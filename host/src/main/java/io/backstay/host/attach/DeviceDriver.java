@@ -14,17 +14,17 @@ sealed interface DeviceDriver permits KernelNbdDriver, FuseDriver {
   /**
    * @param socket the server's socket for devices
    */
-  KernelDisk create(DeviceLabel id, Path socket) throws IOException, InterruptedException;
+  KernelDisk createDevice(DeviceLabel id, Path socket) throws IOException, InterruptedException;
 
   /**
    * Reconnects and enlarges the device as necessary.
    *
    * @return false if the device has failed for good
    */
-  boolean reconcile(
+  boolean reconnectAndResize(
       AttachedDevice device, UnixSocketPublisher.DeviceExport export, UnixSocketPublisher endpoint)
       throws IOException, InterruptedException;
 
   /** Fails all requests, and frees the device once it is closed. Needs no server. */
-  void destroy(AttachedDevice device) throws IOException, InterruptedException;
+  void destroyDevice(AttachedDevice device) throws IOException, InterruptedException;
 }

@@ -82,7 +82,7 @@ final class DeviceReconciler {
   }
 
   private void dropOrphanedConnection(Optional<AttachedDevice> device) {
-    if (device.isEmpty()) endpoint.disconnectDevice(volume, "the device was detached");
+    if (device.isEmpty()) endpoint.forceDeviceReconnect(volume, "the device was detached");
   }
 
   /** Remembers why {@link #reconcile} failed, for {@link #status}. */
@@ -108,7 +108,7 @@ final class DeviceReconciler {
   private boolean maintainDevice(AttachedDevice device, UnixSocketPublisher.DeviceExport export)
       throws IOException, InterruptedException {
     boolean hasSameContent = device.id().contentId().equals(export.contentId().value());
-    if (hasSameContent && devices.driverOf(device).reconcile(device, export, endpoint)) {
+    if (hasSameContent && devices.driverOf(device).reconnectAndResize(device, export, endpoint)) {
       devices.createLink(device);
       return true;
     }
@@ -126,7 +126,7 @@ final class DeviceReconciler {
     devices.requireFreeName(volume);
     String serial = "%016x".formatted(env.random().nextLong());
     DeviceLabel id = new DeviceLabel(devices.owner(), volume, export.contentId().value(), serial);
-    AttachedDevice device = new AttachedDevice(devices.chooseDriver().create(id, socket), id);
+    AttachedDevice device = new AttachedDevice(devices.chooseDriver().createDevice(id, socket), id);
     if (!store.contains(volume)) { // It was detached in the meantime.
       devices.destroy(device);
       return false;
@@ -170,7 +170,7 @@ final class DeviceReconciler {
     try {
       return examine(users);
     } catch (IOException e) {
-      String path = Attachment.deviceLink(volume).toString();
+      String path = AttachmentSpec.deviceLink(volume).toString();
       return new AttachmentStatus(
           path,
           AttachmentStatus.State.MISSING,
@@ -185,8 +185,8 @@ final class DeviceReconciler {
 
   private AttachmentStatus examine(DeviceUseScanner users) throws IOException {
     Optional<KernelDisk> disk = devices.find(volume).map(AttachedDevice::disk);
-    Optional<String> mountPoint = store.find(volume).flatMap(Attachment::mountPoint);
-    List<String> usedBy = disk.isPresent() ? users.usersOf(disk.get()) : List.of();
+    Optional<String> mountPoint = store.find(volume).flatMap(AttachmentSpec::mountPoint);
+    List<String> usedBy = disk.isPresent() ? users.describeUsesOf(disk.get()) : List.of();
     long waitSeconds = usedBy.isEmpty() ? 0 : stalledSeconds();
     AttachmentStatus.State state;
     if (disk.isEmpty()) state = AttachmentStatus.State.MISSING;
@@ -198,7 +198,7 @@ final class DeviceReconciler {
     if (state == AttachmentStatus.State.READY) mountFailure = Optional.empty();
     String reason = failure.or(() -> mountFailure).map(": "::concat).orElse("");
     return new AttachmentStatus(
-        Attachment.deviceLink(volume).toString(),
+        AttachmentSpec.deviceLink(volume).toString(),
         state,
         disk.map(found -> found.path().toString()),
         disk.map(
@@ -211,7 +211,7 @@ final class DeviceReconciler {
 
   private Optional<String> problem(
       AttachmentStatus.State state, Optional<String> mountPoint, DeviceUseScanner users) {
-    Path link = Attachment.deviceLink(volume);
+    Path link = AttachmentSpec.deviceLink(volume);
     return switch (state) {
       case READY -> Optional.empty();
       case MISSING -> Optional.of(link + " does not exist");

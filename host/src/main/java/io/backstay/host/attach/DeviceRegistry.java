@@ -63,8 +63,8 @@ final class DeviceRegistry {
    */
   DeviceDriver chooseDriver() throws BackstayException, IOException, InterruptedException {
     requireRoot();
-    if (NbdNetlink.ifAvailable().isEmpty()) programRunner.succeeds("modprobe", "nbd");
-    Optional<NbdNetlink> kernel = NbdNetlink.ifAvailable();
+    if (NbdNetlink.openIfAvailable().isEmpty()) programRunner.succeeds("modprobe", "nbd");
+    Optional<NbdNetlink> kernel = NbdNetlink.openIfAvailable();
     if (kernel.isPresent()) return new KernelNbdDriver(kernel.get());
     FuseDriver fallback = new FuseDriver(programRunner);
     if (fallback.missingPrerequisites().isEmpty()) return fallback;
@@ -91,14 +91,14 @@ final class DeviceRegistry {
   DeviceDriver driverOf(AttachedDevice device) throws IOException {
     if (device.disk().isLoop()) return new FuseDriver(programRunner);
     return new KernelNbdDriver(
-        NbdNetlink.ifAvailable()
+        NbdNetlink.openIfAvailable()
             .orElseThrow(() -> new IOException("the NBD driver is unavailable")));
   }
 
   /** This server's devices, except for those that are only waiting to be closed. */
   List<AttachedDevice> all() throws IOException {
     List<AttachedDevice> devices = new ArrayList<>();
-    for (KernelDisk disk : KernelDisk.all())
+    for (KernelDisk disk : KernelDisk.listAll())
       deviceOf(disk).filter(device -> device.id().owner().equals(owner)).ifPresent(devices::add);
     return devices;
   }
@@ -120,7 +120,7 @@ final class DeviceRegistry {
 
   private static Optional<KernelDisk> linkTarget(String volume) throws IOException {
     try {
-      Path target = Files.readSymbolicLink(Attachment.deviceLink(volume));
+      Path target = Files.readSymbolicLink(AttachmentSpec.deviceLink(volume));
       return Optional.of(new KernelDisk(target.getFileName().toString()));
     } catch (NoSuchFileException e) {
       return Optional.empty();
@@ -141,7 +141,7 @@ final class DeviceRegistry {
         linkedDevice(volume).filter(device -> !device.id().owner().equals(owner));
     if (other.isEmpty()) return;
     throw ErrorCode.IN_USE
-        .exception(Attachment.deviceLink(volume) + " already exists")
+        .exception(AttachmentSpec.deviceLink(volume) + " already exists")
         .found(
             "it is %s, a volume of another group on this host".formatted(other.get().disk().path()))
         .next("detach that volume, or give this one a different name");
@@ -153,7 +153,7 @@ final class DeviceRegistry {
     String wanted = "BACKSTAY_VOLUME=" + volume + "\n";
     boolean isLinked = linkTarget(volume).equals(Optional.of(device.disk()));
     if (isLinked && read(device.disk().name()).equals(wanted)) return;
-    Path link = Attachment.deviceLink(volume);
+    Path link = AttachmentSpec.deviceLink(volume);
     Path temporary = link.resolveSibling("." + volume);
     createPublic(link.getParent());
     Files.deleteIfExists(temporary);
@@ -171,8 +171,8 @@ final class DeviceRegistry {
     String volume = device.id().volume();
     if (device.exists()) write(device.disk().name(), tombstone(device.id()));
     if (linkTarget(volume).equals(Optional.of(device.disk())))
-      Files.deleteIfExists(Attachment.deviceLink(volume));
-    driverOf(device).destroy(device);
+      Files.deleteIfExists(AttachmentSpec.deviceLink(volume));
+    driverOf(device).destroyDevice(device);
     notifyUdev(device.disk());
   }
 
@@ -232,6 +232,6 @@ final class DeviceRegistry {
       Files.writeString(UDEV_RULES, RULES);
       programRunner.run("udevadm", "control", "--reload");
     }
-    disk.writeAttribute("uevent", "change");
+    disk.writeSysfsAttribute("uevent", "change");
   }
 }

@@ -46,7 +46,8 @@ final class FuseDriver implements DeviceDriver {
   }
 
   @Override
-  public KernelDisk create(DeviceLabel id, Path socket) throws IOException, InterruptedException {
+  public KernelDisk createDevice(DeviceLabel id, Path socket)
+      throws IOException, InterruptedException {
     Files.createDirectories(
         DIRECTORY,
         PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
@@ -67,7 +68,7 @@ final class FuseDriver implements DeviceDriver {
 
   private List<String> daemonCommand(DeviceLabel id, Path socket) {
     return List.of(
-        programRunner.path(DAEMON),
+        programRunner.resolveExecutable(DAEMON),
         "--daemonize",
         "--pidfile=" + pidFile(id),
         "--chardev=socket,id=monitor,server=on,wait=off,path=" + monitor(id),
@@ -82,14 +83,14 @@ final class FuseDriver implements DeviceDriver {
   }
 
   @Override
-  public boolean reconcile(
+  public boolean reconnectAndResize(
       AttachedDevice device, UnixSocketPublisher.DeviceExport export, UnixSocketPublisher endpoint)
       throws IOException, InterruptedException {
     DeviceLabel id = device.id();
     if (daemon(id).isEmpty()) return false;
     if (device.disk().sizeBytes() >= export.sizeBytes()) return true;
     // The daemon learns the size only when it connects, and connects only for a request.
-    endpoint.disconnectDevice(id.volume(), "the volume has grown");
+    endpoint.forceDeviceReconnect(id.volume(), "the volume has grown");
     programRunner.run("dd", "if=" + file(id), "of=/dev/null", "iflag=direct", "bs=4096", "count=1");
     resizeFile(id, export.sizeBytes());
     // The loop driver uses the size that the kernel has cached.
@@ -122,7 +123,7 @@ final class FuseDriver implements DeviceDriver {
 
   /** Stops the daemon first, because closing the loop device could wait for a dead server. */
   @Override
-  public void destroy(AttachedDevice device) throws IOException, InterruptedException {
+  public void destroyDevice(AttachedDevice device) throws IOException, InterruptedException {
     daemon(device.id()).ifPresent(ProcessHandle::destroyForcibly);
     if (device.exists()) programRunner.run("losetup", "--detach", device.disk().path().toString());
     stopDaemon(device.id());

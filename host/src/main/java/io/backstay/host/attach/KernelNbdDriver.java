@@ -27,13 +27,13 @@ final class KernelNbdDriver implements DeviceDriver {
   }
 
   @Override
-  public KernelDisk create(DeviceLabel id, Path socket) throws IOException {
+  public KernelDisk createDevice(DeviceLabel id, Path socket) throws IOException {
     try (NativeSocket connection = NativeSocket.connect(socket)) {
       NegotiatedExport export = NegotiatedExport.negotiate(connection, id.exportName());
       KernelDisk disk =
-          netlink.connect(
+          netlink.connectDevice(
               id.encode(), connection, export.sizeBytes(), export.flags(), RECONNECT_TIMEOUT);
-      disk.writeAttribute("queue/io_timeout", Long.toString(RESEND_AFTER.toMillis()));
+      disk.writeSysfsAttribute("queue/io_timeout", Long.toString(RESEND_AFTER.toMillis()));
       return disk;
     }
   }
@@ -43,22 +43,22 @@ final class KernelNbdDriver implements DeviceDriver {
    * it. The export then still has no connection, and the next call offers another.
    */
   @Override
-  public boolean reconcile(
+  public boolean reconnectAndResize(
       AttachedDevice device, UnixSocketPublisher.DeviceExport export, UnixSocketPublisher endpoint)
       throws IOException {
     if (!export.isConnected()) {
       try (NativeSocket connection = NativeSocket.connect(endpoint.ensureDeviceSocket())) {
         NegotiatedExport.negotiate(connection, device.id().exportName());
-        return netlink.reconnect(device.disk(), device.id().encode(), connection);
+        return netlink.reconnectDevice(device.disk(), device.id().encode(), connection);
       }
     }
     if (device.disk().sizeBytes() < export.sizeBytes())
-      netlink.resize(device.disk(), device.id().encode(), export.sizeBytes());
+      netlink.resizeDevice(device.disk(), device.id().encode(), export.sizeBytes());
     return true;
   }
 
   @Override
-  public void destroy(AttachedDevice device) throws IOException {
-    if (device.exists()) netlink.disconnect(device.disk());
+  public void destroyDevice(AttachedDevice device) throws IOException {
+    if (device.exists()) netlink.disconnectDevice(device.disk());
   }
 }

@@ -79,16 +79,17 @@ public final class LocalAttachment {
    *
    * @param requested without a mount point, an earlier one is kept
    */
-  public void attach(Attachment requested, AttachAction attachAction)
+  public void attach(AttachmentSpec requested, AttachAction attachAction)
       throws BackstayException, IOException, InterruptedException {
     DeviceRegistry.requireRoot();
     requireAttachable();
-    Optional<Attachment> before = store.find(volume);
+    Optional<AttachmentSpec> before = store.find(volume);
     boolean existed = exists();
-    Attachment wanted = requested.mountPoint().isPresent() ? requested : before.orElse(requested);
+    AttachmentSpec wanted =
+        requested.mountPoint().isPresent() ? requested : before.orElse(requested);
     if (requested.mountPoint().isPresent()) requireMountPoint(requested, before);
     try {
-      if (before.isEmpty()) store.put(Attachment.withoutMount(volume));
+      if (before.isEmpty()) store.put(AttachmentSpec.withoutMount(volume));
       attachAction.attach();
       KernelDisk disk = disk().orElseThrow(() -> new IOException("the device has disappeared"));
       if (wanted.mountPoint().isPresent()) requireFileSystem();
@@ -108,7 +109,7 @@ public final class LocalAttachment {
     }
   }
 
-  private void requireMountPoint(Attachment requested, Optional<Attachment> before)
+  private void requireMountPoint(AttachmentSpec requested, Optional<AttachmentSpec> before)
       throws BackstayException, IOException, InterruptedException {
     Path point = Path.of(requested.mountPoint().orElseThrow());
     Optional<Path> mounted = managedMountPoint();
@@ -123,7 +124,7 @@ public final class LocalAttachment {
     if (users.isMountPoint(point)) throw MountService.occupiedError(point);
     for (String other : store.volumes())
       if (!other.equals(volume)
-          && store.find(other).flatMap(Attachment::mountPoint).equals(requested.mountPoint()))
+          && store.find(other).flatMap(AttachmentSpec::mountPoint).equals(requested.mountPoint()))
         throw unusableError(point, "it is the mount point of volume " + other);
     if (programRunner.succeeds("findmnt", "--fstab", "--mountpoint", point.toString()))
       throw unusableError(point, "/etc/fstab mounts another file system there");
@@ -144,7 +145,7 @@ public final class LocalAttachment {
   }
 
   private void requireFileSystem() throws BackstayException, InterruptedException, IOException {
-    String link = Attachment.deviceLink(volume).toString();
+    String link = AttachmentSpec.deviceLink(volume).toString();
     programRunner.requireInstalled("util-linux", "blkid");
     if (programRunner.succeeds(
         "blkid", "--probe", "--usages", "filesystem", "--match-token", "USAGE=filesystem", link))
@@ -170,7 +171,7 @@ public final class LocalAttachment {
     if (disk.isEmpty()) return Optional.empty();
     return store
         .find(volume)
-        .flatMap(Attachment::mountPoint)
+        .flatMap(AttachmentSpec::mountPoint)
         .map(Path::of)
         .filter(new DeviceUseScanner().mountPoints(disk.get())::contains);
   }
@@ -188,16 +189,16 @@ public final class LocalAttachment {
     Optional<Path> mounted = managedMountPoint();
     if (mounted.isPresent()) mounts.unmount(mounted.get());
     long deadline = env.nanoTime() + RELEASE_TIMEOUT.toNanos();
-    List<String> users = new DeviceUseScanner().usersOf(disk.get());
+    List<String> users = new DeviceUseScanner().describeUsesOf(disk.get());
     while (!users.isEmpty() && env.nanoTime() - deadline < 0) {
       env.sleep(POLL_INTERVAL);
-      users = new DeviceUseScanner().usersOf(disk.get());
+      users = new DeviceUseScanner().describeUsesOf(disk.get());
     }
     if (users.isEmpty()) return;
     if (mounted.isPresent()) remount();
     throw ErrorCode.IN_USE
         .exception(volume + " is in use")
-        .attempted("release " + Attachment.deviceLink(volume))
+        .attempted("release " + AttachmentSpec.deviceLink(volume))
         .found("it is " + String.join(" and ", users))
         .next(
             "unmount it and stop its users. To fail their requests instead, run: backstay volume detach %s --force"
@@ -206,7 +207,7 @@ public final class LocalAttachment {
 
   /** Mounts the device again after {@link #unmountAndRequireUnused}, if it exists. */
   public void remount() throws BackstayException, IOException, InterruptedException {
-    Optional<Attachment> attachment = store.find(volume);
+    Optional<AttachmentSpec> attachment = store.find(volume);
     Optional<KernelDisk> disk = disk();
     if (attachment.isPresent() && disk.isPresent()) mounts.mount(attachment.get(), disk.get());
   }
@@ -224,7 +225,7 @@ public final class LocalAttachment {
     Optional<Path> mounted = managedMountPoint();
     store.remove(volume);
     WakeSignal done = env.newSignal();
-    env.fork("watch " + storage, () -> killUnless(done, ifFrozen));
+    env.startVirtualThread("watch " + storage, () -> killUnless(done, ifFrozen));
     try {
       devices.destroy(volume);
     } finally {

@@ -34,13 +34,13 @@ final class MountService {
    */
   static MountService of(Path server, ProgramRunner programRunner) {
     return new MountService(
-        GroupLayout.ofServer(server.toString())
+        GroupLayout.findByServerDirectory(server.toString())
             .flatMap(layout -> SystemdUnitInstaller.of(layout, programRunner)),
         programRunner);
   }
 
   /** Installs the systemd units that mount the volume at boot. Does nothing without systemd. */
-  void installUnits(Attachment attachment)
+  void installUnits(AttachmentSpec attachment)
       throws BackstayException, IOException, InterruptedException {
     if (units.isPresent()) units.get().install(attachment);
   }
@@ -50,7 +50,7 @@ final class MountService {
   }
 
   /** Does nothing if the attachment has no mount point, or if the disk is mounted there. */
-  void mount(Attachment attachment, KernelDisk disk)
+  void mount(AttachmentSpec attachment, KernelDisk disk)
       throws BackstayException, IOException, InterruptedException {
     if (attachment.mountPoint().isEmpty()) return;
     Path point = Path.of(attachment.mountPoint().get());
@@ -65,7 +65,7 @@ final class MountService {
             "-o",
             "X-mount.mkdir," + attachment.mountOptions(),
             "--source",
-            Attachment.deviceLink(attachment.volume()).toString(),
+            AttachmentSpec.deviceLink(attachment.volume()).toString(),
             "--target",
             point.toString());
     } catch (IOException e) {
@@ -89,11 +89,12 @@ final class MountService {
     try {
       programRunner.run("umount", point.toString());
     } catch (IOException e) {
-      List<String> processes = new DeviceUseScanner().processesUsing(point);
+      List<String> processes = new DeviceUseScanner().processesUsingDirectory(point);
       throw ErrorCode.IN_USE
           .exception(point + " is in use")
           .attempted("unmount " + point)
-          .found(processes.isEmpty() ? e.getMessage() : "used by " + Names.summarize(processes))
+          .found(
+              processes.isEmpty() ? e.getMessage() : "used by " + Names.formatFirstFew(processes))
           .next("stop the programs that use it, then repeat the command");
     }
   }

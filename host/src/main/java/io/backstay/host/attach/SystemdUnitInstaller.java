@@ -72,7 +72,8 @@ final class SystemdUnitInstaller {
         : Optional.empty();
   }
 
-  void install(Attachment attachment) throws BackstayException, IOException, InterruptedException {
+  void install(AttachmentSpec attachment)
+      throws BackstayException, IOException, InterruptedException {
     String volume = attachment.volume();
     if (attachment.mountPoint().isPresent()) {
       String point = attachment.mountPoint().get();
@@ -86,7 +87,8 @@ final class SystemdUnitInstaller {
       write(
           unit,
           volume,
-          MOUNT.formatted(volume, SERVICE, LIBVIRT, Attachment.deviceLink(volume), point, options));
+          MOUNT.formatted(
+              volume, SERVICE, LIBVIRT, AttachmentSpec.deviceLink(volume), point, options));
       addWantsLink(unit);
     }
     Path device = deviceUnit(volume);
@@ -151,7 +153,8 @@ final class SystemdUnitInstaller {
 
   private static boolean belongsTo(String volume, Path unit) throws IOException {
     return Files.isRegularFile(unit, LinkOption.NOFOLLOW_LINKS)
-        && new String(AtomicFiles.read(unit), StandardCharsets.UTF_8).startsWith(marker(volume));
+        && new String(AtomicFiles.readUntrusted(unit), StandardCharsets.UTF_8)
+            .startsWith(marker(volume));
   }
 
   private static void addWantsLink(Path unit) throws IOException {
@@ -160,7 +163,7 @@ final class SystemdUnitInstaller {
   }
 
   private Path deviceUnit(String volume) throws IOException, InterruptedException {
-    return DIRECTORY.resolve(name(Attachment.deviceLink(volume), "device"));
+    return DIRECTORY.resolve(name(AttachmentSpec.deviceLink(volume), "device"));
   }
 
   private static Path dropIn(Path unit) {

@@ -177,7 +177,7 @@ public final class BucketAdmin {
   }
 
   private CatalogView currentCatalog() throws BackstayException, IOException, InterruptedException {
-    CatalogView view = servers.catalog();
+    CatalogView view = servers.fetchCatalog();
     if (!view.isCopy()) return view;
     throw ErrorCode.UNREACHABLE
         .exception("the catalog cannot be reached")
@@ -185,8 +185,8 @@ public final class BucketAdmin {
   }
 
   private void requireFree(AddRequest request, CatalogView view) throws BackstayException {
-    Names.requireValidNew("bucket", request.name());
-    if (view.server(request.name()).isPresent())
+    Names.requireValidUnquarantined("bucket", request.name());
+    if (view.findServer(request.name()).isPresent())
       throw ErrorCode.ALREADY_EXISTS
           .exception("a server is named %s already".formatted(request.name()))
           .next("choose another name for the bucket");
@@ -234,7 +234,7 @@ public final class BucketAdmin {
    *
    * @return the archives that could not be told, with the reasons
    */
-  public Map<String, String> resume(String name)
+  public Map<String, String> resumeWrites(String name)
       throws BackstayException, IOException, InterruptedException {
     CatalogView view = currentCatalog();
     BucketSettings settings =
@@ -269,7 +269,7 @@ public final class BucketAdmin {
                     all.isEmpty()
                         ? "no buckets"
                         : "buckets "
-                            + Names.summarize(all.stream().map(BucketSettings::name).toList()))
+                            + Names.formatFirstFew(all.stream().map(BucketSettings::name).toList()))
                 .next("to add one: backstay bucket add --help"));
   }
 
@@ -283,15 +283,16 @@ public final class BucketAdmin {
     Optional<KitKey> key = KitKey.read(layout.directory()).filter(KitKey::hasPassphrase);
     if (!files.hasBuckets() || key.isEmpty()) return Map.of();
     // The archives upload their own, fresher copy of the catalog beside the kit.
-    RecoveryKit kit = RecoveryKit.of(layout.directory(), env.now()).withoutCatalog();
+    RecoveryKit kit =
+        RecoveryKit.fromGroupDirectory(layout.directory(), env.now()).withoutCatalog();
     List<BucketSettings> all = BucketSettingsStore.readFromKit(kit);
     Bytes encrypted = Bytes.of(kit.encrypt(key.get(), env.random()));
     Map<String, String> missed = new TreeMap<>();
-    for (String archive : BucketResolver.allArchiveNames(servers.catalog())) {
+    for (String archive : BucketResolver.allArchiveNames(servers.fetchCatalog())) {
       List<BucketSettings> own =
           all.stream().filter(settings -> settings.isUsedBy(archive)).toList();
       try {
-        servers.send(
+        servers.callExpectingSuccess(
             archive, new BucketCommand.ConfigureBuckets(own, encrypted, kit.digest(key.get())));
       } catch (IOException | BackstayException e) {
         LOG.warn("{} did not get the settings of its buckets: {}", archive, e.getMessage());

@@ -161,8 +161,8 @@ public final class StandaloneBucket implements Closeable {
   /** Empty if the object is damaged, or was encrypted with another key. */
   private static Optional<CatalogCopy> catalog(EncryptedBucket from, ObjectStore.Entry entry)
       throws IOException {
-    return BucketException.unlessDamaged(() -> from.read(entry.object()))
-        .flatMap(bytes -> CatalogCopy.read(bytes, entry.object().name()));
+    return BucketException.readOrEmptyIfDamaged(() -> from.read(entry.object()))
+        .flatMap(bytes -> CatalogCopy.decodeIfValid(bytes, entry.object().name()));
   }
 
   /**
@@ -171,7 +171,7 @@ public final class StandaloneBucket implements Closeable {
    */
   public OpenedKit kit() throws BackstayException, IOException {
     Optional<CatalogCopy> best = Optional.empty();
-    for (ObjectStore.Entry entry : newestFirst(bucket.store(), EncryptedBucket.CATALOGS)) {
+    for (ObjectStore.Entry entry : newestFirst(bucket.objectStore(), EncryptedBucket.CATALOGS)) {
       List<CatalogCopy> copies =
           Stream.concat(best.stream(), catalog(bucket, entry).stream()).toList();
       best =
@@ -199,15 +199,15 @@ public final class StandaloneBucket implements Closeable {
    *
    * @param volume empty for all volumes
    */
-  public PointIndex.Listing points(Optional<String> volume)
+  public PointIndex.Listing listPoints(Optional<String> volume)
       throws BackstayException, IOException, InterruptedException {
     PointIndex index = new PointIndex(bucket);
     List<StoredPoint> points = new ArrayList<>();
     List<PointIndex.UnusableRecord> unusable = new ArrayList<>();
     for (String pseudonym :
         volume.isPresent()
-            ? Set.of(bucket.key().pseudonym(volume.get()))
-            : index.volumePseudonyms()) {
+            ? Set.of(bucket.key().pseudonymizeName(volume.get()))
+            : index.listVolumePseudonyms()) {
       PointIndex.Listing listing = index.list(pseudonym, this::isTrusted);
       points.addAll(listing.points());
       unusable.addAll(listing.unusable());
@@ -224,10 +224,10 @@ public final class StandaloneBucket implements Closeable {
    * upload did not finish, or its record was deleted; the bucket cannot tell which. This lists all
    * of the volume's pieces.
    *
-   * @param listing all {@link #points} of the volume
+   * @param listing all {@link #listPoints} of the volume
    * @return when the store received the newest such data
    */
-  public Optional<Instant> unrecordedUploadAfter(StoredPoint point, PointIndex.Listing listing)
+  public Optional<Instant> findUnrecordedUploadAfter(StoredPoint point, PointIndex.Listing listing)
       throws IOException {
     Set<String> recorded =
         listing.points().stream()
@@ -236,7 +236,7 @@ public final class StandaloneBucket implements Closeable {
             .collect(Collectors.toSet());
     AtomicReference<Instant> newest = new AtomicReference<>(Instant.MIN);
     bucket
-        .store()
+        .objectStore()
         .list(
             EncryptedBucket.PIECES + point.record().series().volume() + "/",
             entry -> {
@@ -254,23 +254,26 @@ public final class StandaloneBucket implements Closeable {
    * Writes a point to a new sparse file. The file gets its name only when it is complete and
    * durable, so a failure never leaves wrong bytes under that name.
    */
-  public void restore(
+  public void restorePointToFile(
       StoredPoint point, Path file, TransferListener transfer, long bytesPerSecondMax)
       throws BackstayException, IOException, InterruptedException {
     Path target = file.toAbsolutePath();
-    String partial = "backstay-%s.partial".formatted(bucket.key().pseudonym(target.toString()));
+    String partial =
+        "backstay-%s.partial".formatted(bucket.key().pseudonymizeName(target.toString()));
     var memory = new PieceBufferPool(BufferPool::allocateAligned);
     try (PathHandle parent = PathHandle.createDirectories(target.getParent())) {
-      FileDirectory directory = FileDirectory.openOrCreate(parent.path());
+      FileDirectory directory = FileDirectory.openOrCreate(parent.descriptorPath());
       try {
         try (BlockDevice device = directory.createDevice(partial, point.point().sizeBytes())) {
           new PointDownloader(bucket, memory, transfer, bytesPerSecondMax)
               .restore(point, device, 0);
         }
-        Files.move(parent.path().resolve(partial), parent.path().resolve(target.getFileName()));
+        Files.move(
+            parent.descriptorPath().resolve(partial),
+            parent.descriptorPath().resolve(target.getFileName()));
         parent.sync();
       } finally {
-        parent.delete(partial);
+        parent.deleteChild(partial);
       }
     }
   }
@@ -281,12 +284,12 @@ public final class StandaloneBucket implements Closeable {
    * @return false if some objects are still locked
    */
   public boolean deleteSeries(String volume, String series) throws IOException {
-    SeriesName name = new SeriesName(bucket.key().pseudonym(volume), series);
+    SeriesName name = new SeriesName(bucket.key().pseudonymizeName(volume), series);
     return bucket.deleteAll(name.recordPrefix()) && bucket.deleteAll(name.piecePrefix());
   }
 
   @Override
   public void close() {
-    bucket.store().close();
+    bucket.objectStore().close();
   }
 }

@@ -96,7 +96,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
           Optional.of(
               new RemoteServerClient(
                   group.group(),
-                  group.firstHostNode().address(),
+                  group.firstHostCatalogNode().address(),
                   dialer.get(),
                   GroupConnection::read,
                   FileDirectory.openOrCreate(layout.operatorDirectory()),
@@ -136,7 +136,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
       throws IOException, InterruptedException {
     serverRpc(group);
     try (Channel channel = dialer.orElseThrow().dial(server.name(), server.address())) {
-      return channel.certificate().orElseThrow();
+      return channel.peerCertificate().orElseThrow();
     }
   }
 
@@ -146,8 +146,9 @@ public final class GroupConnection implements GroupController.Connector, Closeab
     serverRpc(group);
     RemoteServerClient asked = serverRpc.orElseThrow();
     try {
-      boolean answers = !asked.catalog().isCopy();
-      boolean isOther = asked.catalogInfo().filter(info -> info.other().isPresent()).isPresent();
+      boolean answers = !asked.fetchCatalog().isCopy();
+      boolean isOther =
+          asked.catalogCopyStatus().filter(info -> info.other().isPresent()).isPresent();
       return answers || isOther ? Optional.of(asked.catalogAddress()) : Optional.empty();
     } catch (UnreachableException e) {
       return Optional.empty();
@@ -174,21 +175,21 @@ public final class GroupConnection implements GroupController.Connector, Closeab
 
     @Override
     public String firstCatalogNodeName() {
-      return file.firstHostNode().name();
+      return file.firstHostCatalogNode().name();
     }
 
     @Override
-    public ServerRpc servers() {
+    public ServerRpc serverRpc() {
       return this;
     }
 
     @Override
     public boolean isCatalogReplicated() {
-      return membership().isReplicated();
+      return membership().isCatalogReplicated();
     }
 
     @Override
-    public TemporalRunClient runs() throws UnreachableException {
+    public TemporalRunClient temporalRunClient() throws UnreachableException {
       return GroupConnection.this.runClient(afterMove());
     }
 
@@ -236,8 +237,8 @@ public final class GroupConnection implements GroupController.Connector, Closeab
     }
 
     @Override
-    public CatalogView catalog() throws IOException, InterruptedException {
-      return GroupConnection.this.serverRpc(file).catalog();
+    public CatalogView fetchCatalog() throws IOException, InterruptedException {
+      return GroupConnection.this.serverRpc(file).fetchCatalog();
     }
   }
 
@@ -245,8 +246,8 @@ public final class GroupConnection implements GroupController.Connector, Closeab
     if (operatorCredentials().exist()) return;
     throw new UnreachableException(
         "this host has no operator key; run the command on host "
-            + group.firstHostNode().addressHost(),
-        new NoOperatorKeyException(group.firstHostNode().addressHost()));
+            + group.firstHostCatalogNode().addressHost(),
+        new NoOperatorKeyException(group.firstHostCatalogNode().addressHost()));
   }
 
   /**
@@ -275,7 +276,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
       requireListener(place.address());
       runClient.put(
           place.address(),
-          TemporalRunClient.connect(
+          TemporalRunClient.create(
               operatorCredentials().temporalClientConfig(layout, found),
               place.namespace(),
               group.group(),
@@ -296,7 +297,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
               || group.isFirstHost() && ActiveHostStatus.read(layout, group).active().isEmpty();
       if (isFixed) return group;
       ServerRpc asked = serverRpc(group);
-      if (!hasLocated) asked.catalog();
+      if (!hasLocated) asked.fetchCatalog();
       hasLocated = true;
       return group.with(
           group
@@ -319,7 +320,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
       throws BackstayException, UnreachableException {
     requireListener(address);
     try (TemporalRunClient asking =
-        TemporalRunClient.connect(
+        TemporalRunClient.create(
             TemporalClientConfig.unauthenticated(address), namespace, "", env)) {
       asking.requireOwnNamespace();
     }
@@ -354,7 +355,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
   }
 
   public OperatorCredentials operatorCredentials() {
-    return OperatorCredentials.of(layout);
+    return OperatorCredentials.ofFirstHostOperator(layout);
   }
 
   @Override

@@ -97,7 +97,8 @@ public final class HostReporter {
     for (String gateway : gateways)
       if (!sending.containsKey(gateway) || !sending.get(gateway).isAlive())
         sending.put(
-            gateway, env.fork("report to " + gateway, () -> send(servers, gateway, command)));
+            gateway,
+            env.startVirtualThread("report to " + gateway, () -> send(servers, gateway, command)));
   }
 
   /** A damaged group file is itself worth reporting. */
@@ -127,7 +128,7 @@ public final class HostReporter {
 
   private void send(ServerRpc servers, String gateway, Command report) {
     try {
-      servers.send(gateway, report);
+      servers.callExpectingSuccess(gateway, report);
       if (missed.remove(gateway)) LOG.info("{} receives this host's reports", gateway);
     } catch (IOException | BackstayException e) {
       if (missed.add(gateway))

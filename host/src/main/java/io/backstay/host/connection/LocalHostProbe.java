@@ -39,13 +39,13 @@ public final class LocalHostProbe implements HostProbe {
   }
 
   @Override
-  public HostProfile host() {
+  public HostProfile hostProfile() {
     GroupFile.TemporalEndpoint place = group.temporal();
     return new HostProfile(
         group.group(),
         layout.directory().toString(),
         group.isFirstHost(),
-        group.firstHostNode(),
+        group.firstHostCatalogNode(),
         group.servers(),
         new HostProfile.TemporalEndpoint(
             place.address(),

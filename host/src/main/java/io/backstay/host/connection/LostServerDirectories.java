@@ -28,8 +28,10 @@ public final class LostServerDirectories {
 
   public static LostServerDirectories find(GroupLayout layout, GroupFile group) throws IOException {
     LostServerDirectories lost =
-        new LostServerDirectories(group.localCatalogNode().orElseGet(group::firstHostNode).name());
-    Optional<CatalogLossHandler.Loss> files = new CatalogLossHandler(layout, group).detectLoss();
+        new LostServerDirectories(
+            group.localCatalogNode().orElseGet(group::firstHostCatalogNode).name());
+    Optional<CatalogLossHandler.Loss> files =
+        new CatalogLossHandler(layout, group).detectLossIfStopped();
     if (files.isPresent()) {
       boolean isUnsupported = files.get().hasUnsupportedFormat();
       boolean isRemote =
@@ -43,7 +45,7 @@ public final class LostServerDirectories {
       if (lost.missingDirectories.containsKey(server.name())
           || !ServerDirectoryCheck.appliesTo(server.role())) continue;
       ServerDirectoryCheck directory = new ServerDirectoryCheck(layout, server.name());
-      Optional<ErrorInfo> reason = directory.check();
+      Optional<ErrorInfo> reason = directory.findStartupError();
       if (reason.isEmpty()) continue;
       boolean isRemote =
           reason.get().code() == ErrorCode.ALREADY_RUNNING
@@ -65,13 +67,13 @@ public final class LostServerDirectories {
    */
   private static boolean isSwapped(GroupLayout layout, GroupFile group, String server)
       throws IOException {
-    Optional<String> owner = new ServerDirectoryCheck(layout, server).otherOwner();
+    Optional<String> owner = new ServerDirectoryCheck(layout, server).findOtherOwningServer();
     if (owner.isEmpty()) return false;
     boolean isOfGroup =
         group.servers().stream().anyMatch(other -> other.name().equals(owner.get()));
     return !isOfGroup
         || owner.get().equals(server)
-        || new ServerDirectoryCheck(layout, owner.get()).check().isPresent();
+        || new ServerDirectoryCheck(layout, owner.get()).findStartupError().isPresent();
   }
 
   /** The servers whose files are gone, not just on an unmounted disk. */

@@ -35,7 +35,7 @@ public final class FailureInjector {
   }
 
   /** Blocks until the server may start serving. A later simulated stop terminates the process. */
-  public void start() throws IOException, InterruptedException {
+  public void startAndWaitOutOutage() throws IOException, InterruptedException {
     while (true) {
       reload();
       if (!isActive(SimulatedFailure.Kind.SERVER)) break;
@@ -86,7 +86,7 @@ public final class FailureInjector {
   }
 
   /** The disk that holds the server's directory, subject to simulated failures. */
-  public FailingDisk disk(Path directory) {
+  public FailingDisk failingDisk(Path directory) {
     return new FailingDisk(directory, () -> isActive(SimulatedFailure.Kind.DISK));
   }
 

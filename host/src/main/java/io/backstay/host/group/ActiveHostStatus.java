@@ -27,7 +27,8 @@ public record ActiveHostStatus(GroupFile group, Optional<ActiveHost> active) {
           group,
           file.isPresent()
               ? Optional.of(
-                  Cbor.jsonMapper().readValue(AtomicFiles.read(file.get()), ActiveHost.class))
+                  Cbor.jsonMapper()
+                      .readValue(AtomicFiles.readUntrusted(file.get()), ActiveHost.class))
               : Optional.empty());
     } catch (JsonProcessingException e) {
       return new ActiveHostStatus(

@@ -77,11 +77,12 @@ public final class CatalogCopyFinder {
   }
 
   /** Like {@link #newest()}, among the copies that a node of the catalog has signed. */
-  public Optional<StoredCopy> newestVerified() throws IOException {
-    return newestVerified(SignatureVerifier.load(group, layout.caDirectory().resolve("ca.crt")));
+  public Optional<StoredCopy> findNewestVerified() throws IOException {
+    return findNewestVerified(
+        SignatureVerifier.load(group, layout.caDirectory().resolve("ca.crt")));
   }
 
-  public Optional<StoredCopy> newestVerified(SignatureVerifier signatureVerifier)
+  public Optional<StoredCopy> findNewestVerified(SignatureVerifier signatureVerifier)
       throws IOException {
     List<StoredCopy> all = all();
     List<CatalogCopy> verified =
@@ -98,7 +99,7 @@ public final class CatalogCopyFinder {
     Optional<CatalogNodeList> nodes = Optional.empty();
     for (CatalogCopy copy : copies) {
       try {
-        nodes = signatureVerifier.newerNodeList(nodes, copy.records().nodes());
+        nodes = signatureVerifier.newestVerifiedNodeList(nodes, copy.records().nodes());
       } catch (BackstayException e) {
         // The check below rejects this copy, or disregards its list.
       }

@@ -49,7 +49,7 @@ public final class CertificateExpiryCheck {
           .exception("this host's certificates have expired")
           .attempted("start the servers on %s".formatted(group.host()))
           .found("the certificate for %s expired at %s".formatted(server.name(), end))
-          .next(HostProfile.rejoinInstructions(group.firstHostNode(), group.host()));
+          .next(HostProfile.rejoinInstructions(group.firstHostCatalogNode(), group.host()));
     }
   }
 

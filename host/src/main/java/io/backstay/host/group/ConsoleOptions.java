@@ -89,7 +89,7 @@ public record ConsoleOptions(
     boolean isOwn =
         current.stream().anyMatch(address -> GroupFile.parsePort(address.listen()) == port);
     try (ServerSocket socket = new ServerSocket()) {
-      InetAddress host = InetAddress.getByName(ServerRecord.hostOf(web.listen()));
+      InetAddress host = InetAddress.getByName(ServerRecord.hostOfAddress(web.listen()));
       if (host.isAnyLocalAddress() && web.url().isEmpty())
         throw invalidOptionError(
             "browsers cannot open " + web.origin(),

@@ -64,7 +64,7 @@ public final class CrashLog {
   private static Optional<CrashSeries> read(Path file) {
     try {
       return Optional.ofNullable(
-          Cbor.jsonMapper().readValue(AtomicFiles.read(file), CrashSeries.class));
+          Cbor.jsonMapper().readValue(AtomicFiles.readUntrusted(file), CrashSeries.class));
     } catch (IOException e) {
       return Optional.empty();
     }

@@ -87,7 +87,7 @@ final class GatewaySystemUser {
             HOME,
             copies.directory(),
             copies.caDirectory(),
-            copies.configFile(gateway).getParent(),
+            copies.serverConfigFile(gateway).getParent(),
             copies.serversDirectory(),
             logs.getParent())) share(entered, ServerSystemUser.ENTERED);
     share(copies.certificatesDirectory(), ServerSystemUser.SHARED);
@@ -98,7 +98,8 @@ final class GatewaySystemUser {
       Path operators = original.resolve(OperatorKeyStore.FILE);
       Files.createDirectory(directory);
       if (Files.exists(operators))
-        AtomicFiles.replace(directory.resolve(OperatorKeyStore.FILE), AtomicFiles.read(operators));
+        AtomicFiles.replace(
+            directory.resolve(OperatorKeyStore.FILE), AtomicFiles.readUntrusted(operators));
       remove(original);
       Files.createSymbolicLink(original, directory);
     }
@@ -116,31 +117,33 @@ final class GatewaySystemUser {
     Path key = layout.certificatesDirectory().resolve(gateway + ".key");
     importRenewed(copyOf(certificate), certificate, ca);
     ObjectNode config =
-        (ObjectNode) Cbor.jsonMapper().readTree(Files.readAllBytes(layout.configFile(gateway)));
+        (ObjectNode)
+            Cbor.jsonMapper().readTree(Files.readAllBytes(layout.serverConfigFile(gateway)));
     config.put("directory", copies.serverDirectory(gateway).toString());
     config.put("caFile", write(copyOf(ca), Files.readAllBytes(ca)));
-    config.put("certificateFile", write(copyOf(certificate), AtomicFiles.read(certificate)));
-    config.put("keyFile", write(copyOf(key), AtomicFiles.read(key)));
+    config.put(
+        "certificateFile", write(copyOf(certificate), AtomicFiles.readUntrusted(certificate)));
+    config.put("keyFile", write(copyOf(key), AtomicFiles.readUntrusted(key)));
     // The administrator's TLS key is usually readable only by root.
     if (config.path("web").path("tls") instanceof ObjectNode tls)
       for (String field : List.of("certificateFile", "keyFile")) {
         Path copy =
             copies
-                .configFile(gateway)
+                .serverConfigFile(gateway)
                 .resolveSibling("%s-console-%s.pem".formatted(gateway, field.replace("File", "")));
         Path original = Path.of(tls.path(field).asText());
         // If the file is gone, the gateway reports that itself.
         if (Files.isReadable(original)) tls.put(field, write(copy, Files.readAllBytes(original)));
       }
     write(
-        copies.configFile(gateway),
+        copies.serverConfigFile(gateway),
         Cbor.jsonMapper().writerWithDefaultPrettyPrinter().writeValueAsBytes(config));
   }
 
   /** On a joined host, the gateway itself receives its renewed certificate. */
   private static void importRenewed(Path copy, Path original, Path ca) throws IOException {
     byte[] renewed = content(copy);
-    if (renewed.length == 0 || Arrays.equals(renewed, AtomicFiles.read(original))) return;
+    if (renewed.length == 0 || Arrays.equals(renewed, AtomicFiles.readUntrusted(original))) return;
     try {
       CertificateFiles.installRenewed(original, ca, renewed);
     } catch (BackstayException | IOException e) {

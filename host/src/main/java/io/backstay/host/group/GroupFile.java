@@ -162,7 +162,7 @@ public record GroupFile(
   }
 
   /** The first host's catalog node, which may be on this host or another. */
-  public ServerRecord firstHostNode() {
+  public ServerRecord firstHostCatalogNode() {
     return hosts
         .flatMap(HostNetworkConfig::catalog)
         .orElseGet(() -> servers(Role.CATALOG).getFirst());
@@ -382,7 +382,7 @@ public record GroupFile(
   }
 
   /** Prefixes an absolute path with this host, as HOST:/PATH, if the group has several hosts. */
-  public String qualifyPath(String path) {
+  public String qualifyPathWithHost(String path) {
     return path.startsWith("/") && hosts().isPresent() ? host() + ":" + path : path;
   }
 }

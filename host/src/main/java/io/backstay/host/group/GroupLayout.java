@@ -68,12 +68,12 @@ public record GroupLayout(Path directory) {
     return operatorDirectory().resolve("buckets");
   }
 
-  public Path configFile(String server) {
+  public Path serverConfigFile(String server) {
     return directory.resolve("configs").resolve(server + ".json");
   }
 
   /** The group that contains this server directory, if the path has the standard layout. */
-  public static Optional<GroupLayout> ofServer(String serverDirectory) {
+  public static Optional<GroupLayout> findByServerDirectory(String serverDirectory) {
     return Optional.ofNullable(Path.of(serverDirectory).toAbsolutePath().getParent())
         .map(Path::getParent)
         .map(GroupLayout::new);

@@ -19,10 +19,11 @@ public final class GroupRelocationCheck {
   /** Why the group must not be started here; empty if it may be started. */
   public static Optional<ErrorInfo> check(GroupLayout layout) throws IOException {
     if (!layout.exists()) return Optional.empty();
-    Path config = layout.configFile(GroupFile.read(layout).servers().getFirst().name());
+    Path config = layout.serverConfigFile(GroupFile.read(layout).servers().getFirst().name());
     if (!Files.exists(config)) return Optional.empty();
     JsonNode server = Cbor.jsonMapper().readTree(Files.readAllBytes(config));
-    GroupLayout original = GroupLayout.ofServer(server.path("directory").asText()).orElseThrow();
+    GroupLayout original =
+        GroupLayout.findByServerDirectory(server.path("directory").asText()).orElseThrow();
     Path made = original.directory();
     Path here = layout.directory();
     if (made.equals(here) || Files.exists(made) && Files.isSameFile(made, here))

@@ -55,7 +55,7 @@ public final class GroupSetup implements Closeable {
     this.free = free;
   }
 
-  public GroupFile create(GroupOptions options) throws IOException, BackstayException {
+  public GroupFile createOrUpdateFiles(GroupOptions options) throws IOException, BackstayException {
     PoolCreator pools = planPools(options);
     layout.createDirectories();
     GroupFile group = layout.exists() ? existing(options) : choose(options);
@@ -76,7 +76,7 @@ public final class GroupSetup implements Closeable {
    */
   public <T> T createWithTemporal(GroupOptions options, TemporalStarter<T> temporal)
       throws IOException, BackstayException {
-    GroupFile group = create(options);
+    GroupFile group = createOrUpdateFiles(options);
     GroupFile.TemporalEndpoint place = group.temporal();
     group
         .with(new GroupFile.TemporalEndpoint(place.address(), "", place.namespace(), false, true))
@@ -90,7 +90,7 @@ public final class GroupSetup implements Closeable {
   }
 
   /** Refuses console options that cannot work. Changes nothing. */
-  public void validateConsole(GroupOptions options) throws IOException, BackstayException {
+  public void validateConsoleOptions(GroupOptions options) throws IOException, BackstayException {
     if (options.console().isEmpty()) return;
     if (!layout.exists()) {
       int gateways = options.initialServerCounts().getOrDefault(Role.GATEWAY, 0);
@@ -121,7 +121,7 @@ public final class GroupSetup implements Closeable {
         isTest ? mounts.withFakeDisks() : mounts);
   }
 
-  /** Whether {@link #create} would add servers to an existing group. */
+  /** Whether {@link #createOrUpdateFiles} would add servers to an existing group. */
   public boolean wouldAddServers(GroupOptions options) throws IOException, BackstayException {
     return layout.exists() && !missingServers(GroupFile.read(layout), options).isEmpty();
   }
@@ -135,7 +135,7 @@ public final class GroupSetup implements Closeable {
     throw ErrorCode.WRONG_STATE
         .exception("this host joined another host's group")
         .attempted("change the servers in " + layoutOf(group))
-        .found("the catalog is at " + group.firstHostNode().address())
+        .found("the catalog is at " + group.firstHostCatalogNode().address())
         .next(
             "on the catalog's host, run: backstay host invite %s --archives N; then join again from this host"
                 .formatted(group.host()));
@@ -145,7 +145,7 @@ public final class GroupSetup implements Closeable {
     return "group %s on %s".formatted(group.group(), group.host());
   }
 
-  /** Whether {@link #create} would change the addresses of existing servers. */
+  /** Whether {@link #createOrUpdateFiles} would change the addresses of existing servers. */
   public boolean wouldChangeAddresses(GroupOptions options) throws IOException {
     return layout.exists() && changesAddresses(GroupFile.read(layout), options);
   }
@@ -197,7 +197,7 @@ public final class GroupSetup implements Closeable {
   private String[] certificateHosts(GroupFile group, String server) throws IOException {
     return Stream.concat(
             group.hosts().map(HostNetworkConfig::address).stream(),
-            NbdAddress.of(layout, server).map(NbdAddress::host).stream())
+            NbdAddress.readFromStorageConfig(layout, server).map(NbdAddress::host).stream())
         .distinct()
         .toArray(String[]::new);
   }
@@ -300,12 +300,12 @@ public final class GroupSetup implements Closeable {
 
   private void readdress(GroupFile moved) throws IOException {
     for (ServerRecord server : moved.servers()) {
-      Path file = layout.configFile(server.name());
+      Path file = layout.serverConfigFile(server.name());
       if (!Files.exists(file)) continue;
       ObjectNode config = (ObjectNode) Cbor.jsonMapper().readTree(Files.readAllBytes(file));
       config.put("host", moved.host());
       config.put("listen", moved.hosts().orElseThrow().listenAddress(server.address()));
-      config.put("catalog", moved.firstHostNode().address());
+      config.put("catalog", moved.firstHostCatalogNode().address());
       AtomicFiles.replace(
           file, Cbor.jsonMapper().writerWithDefaultPrettyPrinter().writeValueAsBytes(config));
     }
@@ -447,7 +447,7 @@ public final class GroupSetup implements Closeable {
       CertificateAuthority authority, String name, Role role, Path directory, String... hosts)
       throws IOException {
     Path tls = directory.resolve(name + ".crt");
-    if (authority.isUsableCertificate(tls)) authority.renewIfDue(tls, hosts);
+    if (authority.isUsableCertificate(tls)) authority.renewFileIfDue(tls, hosts);
     else authority.issue(name, role, directory, hosts);
   }
 
@@ -457,14 +457,14 @@ public final class GroupSetup implements Closeable {
     issueCertificate(authority, name, role, directory, hosts);
     if (role != Role.CATALOG && role != Role.OPERATOR) return;
     Path signing = directory.resolve(name + "-signing.crt");
-    if (authority.isUsableCertificate(signing)) authority.renewIfDue(signing);
-    else authority.issueSigning(name, role, directory);
+    if (authority.isUsableCertificate(signing)) authority.renewFileIfDue(signing);
+    else authority.issueSigningKeyAndCert(name, role, directory);
   }
 
   private void writeConfig(
       GroupFile group, ServerRecord server, Path caFile, Optional<ServerConfig.PoolDisks> pool)
       throws IOException {
-    Path file = layout.configFile(server.name());
+    Path file = layout.serverConfigFile(server.name());
     Optional<ServerConfig.Temporal> temporal =
         server.role() == Role.WORKER ? Optional.of(temporal(group)) : Optional.empty();
     Optional<ConsoleEndpoint> web = Optional.ofNullable(group.consoles().get(server.name()));
@@ -484,7 +484,7 @@ public final class GroupSetup implements Closeable {
                 .map(hosts -> hosts.listenAddress(server.address()))
                 .orElse(server.address()),
             Optional.of(server.metricsAddress()),
-            group.firstHostNode().address(),
+            group.firstHostCatalogNode().address(),
             layout.serverDirectory(server.name()).toString(),
             layout.certificatesDirectory().resolve(server.name() + ".crt").toString(),
             layout.certificatesDirectory().resolve(server.name() + ".key").toString(),

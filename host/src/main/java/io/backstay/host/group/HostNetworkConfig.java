@@ -50,7 +50,7 @@ public record HostNetworkConfig(
    */
   static HostNetworkConfig forFirstHost(String address, String listen, int invitationPort)
       throws BackstayException {
-    requireUsable(address, listen);
+    requireUsableAddress(address, listen);
     return new HostNetworkConfig(address, listen, invitationPort, Set.of(), Optional.empty());
   }
 
@@ -68,7 +68,7 @@ public record HostNetworkConfig(
   }
 
   /** The announced address must work locally, because this host's servers also use it. */
-  public static void requireUsable(String address, String listen) throws BackstayException {
+  public static void requireUsableAddress(String address, String listen) throws BackstayException {
     requireValidName(address);
     ErrorInfo error =
         ErrorInfo.of(

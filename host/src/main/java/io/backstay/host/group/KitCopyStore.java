@@ -58,7 +58,7 @@ public final class KitCopyStore {
     try {
       Optional<KitKey> key = KitKey.read(layout.directory());
       if (key.isEmpty() && files(layout).isEmpty()) {
-        key = Optional.of(KitKey.withoutPassphrase(env.random()));
+        key = Optional.of(KitKey.generateRandom(env.random()));
         key.get().write(layout.directory());
       }
       // Without the key, leave the kits unchanged: somebody may still know their passphrase.
@@ -76,12 +76,12 @@ public final class KitCopyStore {
   private boolean update(KitKey key) throws IOException {
     if (!new GroupFilesChecker(layout).brokenFiles().isEmpty())
       return false; // Do not overwrite the copies with broken files.
-    RecoveryKit newest = RecoveryKit.of(layout.directory(), env.now());
+    RecoveryKit newest = RecoveryKit.fromGroupDirectory(layout.directory(), env.now());
     boolean hasChanged = last.filter(newest::hasSameFiles).isEmpty();
     last = Optional.of(newest);
     for (Path copy : directories()) {
       if (Files.exists(copy)) {
-        byte[] former = AtomicFiles.read(copy);
+        byte[] former = AtomicFiles.readUntrusted(copy);
         if (isSame(former, key, newest)) continue;
         // Keep a kit that does not match the stored key: somebody may know its passphrase.
         if (!RecoveryKit.isEncryptedWith(key, former))
@@ -130,7 +130,7 @@ public final class KitCopyStore {
       Path directory = layout.serverDirectory(archive.name());
       boolean exists =
           Files.isDirectory(directory)
-              && new ServerDirectoryCheck(layout, archive.name()).check().isEmpty();
+              && new ServerDirectoryCheck(layout, archive.name()).findStartupError().isEmpty();
       if (exists) places.add(directory.resolve(FILE));
     }
     return places;
@@ -152,7 +152,7 @@ public final class KitCopyStore {
   /** The content of the existing kits that a passphrase protects, newest first. */
   public static List<byte[]> readProtectedKits(GroupLayout layout) throws IOException {
     List<byte[]> kits = new ArrayList<>();
-    for (Path file : files(layout)) kits.add(AtomicFiles.read(file));
+    for (Path file : files(layout)) kits.add(AtomicFiles.readUntrusted(file));
     return kits.stream().filter(RecoveryKit::hasPassphrase).toList();
   }
 
@@ -163,7 +163,7 @@ public final class KitCopyStore {
     List<RecoveryKit> kits = new ArrayList<>();
     for (Path file : files(layout)) {
       try {
-        kits.add(RecoveryKit.decrypt(AtomicFiles.read(file), key.get()));
+        kits.add(RecoveryKit.decrypt(AtomicFiles.readUntrusted(file), key.get()));
       } catch (BackstayException e) {
         LOG.debug("{} is not used: {}", file, e.error().message());
       }

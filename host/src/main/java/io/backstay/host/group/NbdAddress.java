@@ -25,8 +25,9 @@ public record NbdAddress(HostPort address) {
    *
    * @return empty if the storage listens on Unix sockets only, or is not on this host
    */
-  public static Optional<NbdAddress> of(GroupLayout layout, String storage) throws IOException {
-    Path file = layout.configFile(storage);
+  public static Optional<NbdAddress> readFromStorageConfig(GroupLayout layout, String storage)
+      throws IOException {
+    Path file = layout.serverConfigFile(storage);
     if (!Files.exists(file)) return Optional.empty();
     ServerConfig config = ServerConfig.read(file);
     if (config.nbdListen().isEmpty()) return Optional.empty();
@@ -51,7 +52,7 @@ public record NbdAddress(HostPort address) {
   static Optional<String> shortHostName() throws IOException {
     String name = localHostName().replaceFirst("\\..*", "");
     try {
-      return Optional.of(Names.requireValidNew("host", name));
+      return Optional.of(Names.requireValidUnquarantined("host", name));
     } catch (IllegalArgumentException e) {
       return Optional.empty();
     }

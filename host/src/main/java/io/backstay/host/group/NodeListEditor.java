@@ -41,7 +41,7 @@ public final class NodeListEditor {
   }
 
   public SignedContent sign(CatalogNodeList list) throws IOException {
-    return OperatorCredentials.of(layout).signing().load().sign(Cbor.write(list));
+    return OperatorCredentials.ofFirstHostOperator(layout).signing().load().sign(Cbor.write(list));
   }
 
   /** Reads the membership from the leader, never from a copy. */
@@ -61,18 +61,21 @@ public final class NodeListEditor {
       throws BackstayException, IOException, InterruptedException {
     Membership now = readMembership(servers);
     if (now.active().isEmpty())
-      servers.send(
+      servers.callExpectingSuccess(
           ServerRpc.CATALOG,
           new Command.SetActiveHost(
               new ActiveHost(localNode().name(), 0, group.temporal().externalAddress())));
     CatalogNodeList present =
-        now.list().isPresent() ? now.list().get() : CatalogNodeList.of(group.group(), localNode());
+        now.list().isPresent()
+            ? now.list().get()
+            : CatalogNodeList.singleNode(group.group(), localNode());
     CatalogNodeList next = change.apply(present);
     boolean isSame =
         next.nodes().equals(present.nodes())
             && next.voters() == present.voters()
             && next.authority().equals(present.authority());
-    if (!isSame) servers.send(ServerRpc.CATALOG, new Command.ChangeNodes(sign(next)));
+    if (!isSame)
+      servers.callExpectingSuccess(ServerRpc.CATALOG, new Command.ChangeNodes(sign(next)));
   }
 
   /**

@@ -96,7 +96,7 @@ public record OperatorCredentials(
 
   /** An operator on a host other than the first, with their own certificate name. */
   public static OperatorCredentials ofRemoteOperator(GroupLayout layout) throws IOException {
-    OperatorCredentials files = of(layout);
+    OperatorCredentials files = ofFirstHostOperator(layout);
     try {
       String name =
           PeerUri.peer(Pem.parseCertificate(Files.readAllBytes(files.certificate), "operator"))
@@ -107,7 +107,7 @@ public record OperatorCredentials(
     }
   }
 
-  public static OperatorCredentials of(GroupLayout layout) {
+  public static OperatorCredentials ofFirstHostOperator(GroupLayout layout) {
     Path directory = layout.operatorDirectory();
     return new OperatorCredentials(
         NAME,
@@ -120,6 +120,6 @@ public record OperatorCredentials(
 
   /** This host's identity for Temporal: the operator, or the worker of a joined host. */
   public static OperatorCredentials forTemporalClient(GroupLayout layout, GroupFile group) {
-    return group.isFirstHost() ? of(layout) : ofWorker(layout, group);
+    return group.isFirstHost() ? ofFirstHostOperator(layout) : ofWorker(layout, group);
   }
 }

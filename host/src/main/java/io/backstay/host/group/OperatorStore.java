@@ -41,21 +41,22 @@ public final class OperatorStore {
             ? Cbor.read(signed.get().content().toArray(), OperatorList.class)
             : new OperatorList(group, 0, new TreeMap<>(), new TreeSet<>());
     // The first host's keys may be new, because lost keys are regenerated.
-    List<String> own = keys(OperatorCredentials.of(layout));
+    List<String> own = readKeyHashes(OperatorCredentials.ofFirstHostOperator(layout));
     return known.keys().containsAll(own)
         ? known
         : known.withOperator(OperatorCredentials.NAME, own);
   }
 
   /** Signs the updated list with this host's operator key. */
-  public SignedContent write(OperatorList next) throws IOException {
-    SignedContent signed = OperatorCredentials.of(layout).signing().load().sign(Cbor.write(next));
+  public SignedContent signAndWrite(OperatorList next) throws IOException {
+    SignedContent signed =
+        OperatorCredentials.ofFirstHostOperator(layout).signing().load().sign(Cbor.write(next));
     AtomicFiles.replace(file(), Cbor.write(signed));
     return signed;
   }
 
   /** The keys for TLS and for signatures. */
-  public static List<String> keys(OperatorCredentials files) throws IOException {
+  public static List<String> readKeyHashes(OperatorCredentials files) throws IOException {
     List<String> keys = new ArrayList<>();
     for (Path file : List.of(files.certificate(), files.signing().certificate()))
       keys.add(PeerUri.keyHash(CertificateFiles.readCertificate(file)));

@@ -81,13 +81,13 @@ public final class PoolCreator {
   }
 
   private boolean isNew(String archive) {
-    return !Files.exists(layout.configFile(archive))
+    return !Files.exists(layout.serverConfigFile(archive))
         && !Files.exists(layout.serverDirectory(archive).resolve(Role.ARCHIVE.externalName()));
   }
 
   private Optional<ServerConfig.PoolDisks> existing(String archive) throws IOException {
-    return Files.exists(layout.configFile(archive))
-        ? ServerConfig.read(layout.configFile(archive)).pool()
+    return Files.exists(layout.serverConfigFile(archive))
+        ? ServerConfig.read(layout.serverConfigFile(archive)).pool()
         : Optional.empty();
   }
 
@@ -125,14 +125,15 @@ public final class PoolCreator {
           .attempted(attempted)
           .found("only " + String.join(", ", pool.paths()))
           .next("give more disks, or a smaller code, such as --erasure-code 2+1");
-    IsalErasureCode.of(pool.scheme());
+    IsalErasureCode.load(pool.scheme());
     List<String> all = pools.values().stream().flatMap(disks -> disks.paths().stream()).toList();
     try {
       for (String path : pool.paths()) {
         if (Collections.frequency(all, path) > 1)
           throw new UnusablePathException(path + " is given twice");
         // An interrupted attempt may have begun this pool. Pool.create recognises it.
-        if (!layout.exists() || mounts.open(path).isEmpty()) mounts.requireBlank(path, all);
+        if (!layout.exists() || mounts.openPoolDirectory(path).isEmpty())
+          mounts.requireBlank(path, all);
       }
     } catch (UnusablePathException e) {
       throw ErrorCode.UNUSABLE_PATH
@@ -146,7 +147,8 @@ public final class PoolCreator {
   /** Can be repeated. */
   public void create(GroupFile group, Env env) throws IOException, BackstayException {
     for (var pool : pools.entrySet())
-      Pool.create(Pool.Definition.of(pool.getValue(), group.group(), pool.getKey()), mounts, env);
+      Pool.createOnBlankDisks(
+          Pool.Definition.of(pool.getValue(), group.group(), pool.getKey()), mounts, env);
   }
 
   Optional<ServerConfig.PoolDisks> configFor(String server) {

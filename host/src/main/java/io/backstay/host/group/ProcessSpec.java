@@ -82,13 +82,13 @@ public record ProcessSpec(String name, List<String> command) {
   public static List<String> identifyingArguments(GroupLayout layout, String name) {
     return switch (name) {
       case SUPERVISOR -> List.of("server", "supervise", "--dir", layout.directory().toString());
-      case TEMPORAL -> List.of("serve", layout.configFile(TEMPORAL).toString());
+      case TEMPORAL -> List.of("serve", layout.serverConfigFile(TEMPORAL).toString());
       default ->
           List.of(
               "server",
               "run",
               "--config",
-              new GatewaySystemUser(layout).layoutFor(name).configFile(name).toString());
+              new GatewaySystemUser(layout).layoutFor(name).serverConfigFile(name).toString());
     };
   }
 }

@@ -27,7 +27,7 @@ public final class ReceivedInvitationFile {
   public static String consume(GroupLayout layout, GroupFile group) throws IOException {
     Path file = file(layout, group).orElseThrow(() -> new IOException("no invitation was offered"));
     try {
-      return new String(AtomicFiles.read(file), StandardCharsets.UTF_8);
+      return new String(AtomicFiles.readUntrusted(file), StandardCharsets.UTF_8);
     } finally {
       Files.deleteIfExists(file);
     }

@@ -60,7 +60,7 @@ public record RemovalsSinceKit(
       GroupLayout layout, GroupFile group, SignatureVerifier signatureVerifier) throws IOException {
     Optional<CatalogCopy> copy =
         new CatalogCopyFinder(layout, group.group())
-            .newestVerified(signatureVerifier)
+            .findNewestVerified(signatureVerifier)
             .map(CatalogCopyFinder.StoredCopy::copy);
     return Stream.of(copy, ofCatalog(layout, group))
         .flatMap(Optional::stream)
@@ -69,11 +69,12 @@ public record RemovalsSinceKit(
 
   private static Optional<CatalogCopy> ofCatalog(GroupLayout layout, GroupFile group)
       throws IOException {
-    Path own = layout.catalogDirectory(group.firstHostNode().name());
+    Path own = layout.catalogDirectory(group.firstHostCatalogNode().name());
     if (!Files.isDirectory(own)) return Optional.empty();
     Instant written = Files.getLastModifiedTime(own).toInstant();
     try {
-      return CatalogService.readCopy(FileDirectory.openOrCreate(own), group.group(), written);
+      return CatalogService.readDirectoryAsCopy(
+          FileDirectory.openOrCreate(own), group.group(), written);
     } catch (IOException e) {
       return Optional.empty(); // 'up' reports the damage
     }

@@ -73,7 +73,7 @@ public final class ServerDirectoryCheck {
       String name, String uuid, String path, boolean mounted, Optional<Integer> format) {}
 
   public ServerDirectoryCheck(GroupLayout layout, String server) {
-    this(server, layout.serverDirectory(server), layout.configFile(server));
+    this(server, layout.serverDirectory(server), layout.serverConfigFile(server));
   }
 
   /**
@@ -95,7 +95,7 @@ public final class ServerDirectoryCheck {
   }
 
   /** Why the server must not be started; empty if it may be started. Changes nothing. */
-  public Optional<ErrorInfo> check() throws IOException {
+  public Optional<ErrorInfo> findStartupError() throws IOException {
     Optional<ErrorInfo> unsupported = checkFormat();
     if (unsupported.isPresent()) return unsupported;
     Path copy = directory.resolve(HeartbeatSender.COPY);
@@ -152,7 +152,7 @@ public final class ServerDirectoryCheck {
             ErrorCode.ALREADY_RUNNING,
             "%s is a copy of a server that is running on another host".formatted(server))
         .attempted("start " + server)
-        .found(new String(AtomicFiles.read(reason), StandardCharsets.UTF_8))
+        .found(new String(AtomicFiles.readUntrusted(reason), StandardCharsets.UTF_8))
         .next(
             "move %s elsewhere, then join this host to the group as a new host. Keep the moved directory: it may contain the only copy of data written here. To use this host instead of the other one, shut down the other host permanently, then run: rm %s && backstay up"
                 .formatted(directory, reason));
@@ -178,7 +178,7 @@ public final class ServerDirectoryCheck {
   }
 
   /** The server that owns the files; empty if that is this server or is not known. */
-  public Optional<String> otherOwner() throws IOException {
+  public Optional<String> findOtherOwningServer() throws IOException {
     Optional<Identity> found = read(inside);
     return belongsToOtherServer(read(outside), found)
         ? found.map(Identity::name)
@@ -199,8 +199,8 @@ public final class ServerDirectoryCheck {
    *
    * @throws BackstayException {@code corrupt} if this is not the server's original directory
    */
-  public void claim() throws IOException, BackstayException {
-    Optional<ErrorInfo> wrong = check();
+  public void verifyOrAssignIdentity() throws IOException, BackstayException {
+    Optional<ErrorInfo> wrong = findStartupError();
     if (wrong.isPresent()) throw new BackstayException(wrong.get());
     Files.createDirectories(directory);
     Optional<Identity> found = read(inside);
@@ -308,7 +308,7 @@ public final class ServerDirectoryCheck {
     if (!Files.exists(file)) return Optional.empty();
     try {
       return Optional.ofNullable(
-              Cbor.jsonMapper().readValue(AtomicFiles.read(file), Identity.class))
+              Cbor.jsonMapper().readValue(AtomicFiles.readUntrusted(file), Identity.class))
           .filter(value -> value.uuid() != null);
     } catch (JsonProcessingException e) {
       LOG.warn("{} is damaged: {}", file, e.getOriginalMessage());

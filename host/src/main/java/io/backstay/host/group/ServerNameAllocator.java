@@ -48,7 +48,7 @@ public final class ServerNameAllocator {
     for (Role role : ROLES) {
       List<String> names = names(role);
       // A host that has become the first one may rely on the other hosts' servers.
-      boolean isRemote = role.storesVolumes() && !namesOfRole(role, taken).isEmpty();
+      boolean isRemote = role.holdsVolumeData() && !namesOfRole(role, taken).isEmpty();
       int least = role == Role.GATEWAY || isRemote ? 0 : 1;
       int number = requested.getOrDefault(role, Math.max(least, names.size()));
       if (number < names.size()) throw tooManyError(role, number, names);

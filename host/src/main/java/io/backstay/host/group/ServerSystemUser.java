@@ -77,7 +77,7 @@ public final class ServerSystemUser {
     return group;
   }
 
-  public static ServerSystemUser of(GroupLayout layout, GroupFile group) throws IOException {
+  public static ServerSystemUser detect(GroupLayout layout, GroupFile group) throws IOException {
     Set<String> servers = new TreeSet<>();
     ServerSystemUser user = new ServerSystemUser(layout, group, servers);
     boolean isOfPackage = HOME.equals(layout.directory().getParent()) && !group.test();
@@ -94,7 +94,7 @@ public final class ServerSystemUser {
   }
 
   /** The unprivileged user that may run this server; empty if there is none. */
-  public static Optional<String> of(GroupLayout layout, String server) {
+  public static Optional<String> detect(GroupLayout layout, String server) {
     if (new GatewaySystemUser(layout).runsServer(server))
       return Optional.of(GatewaySystemUser.NAME);
     return Files.isDirectory(layout.serverLogDirectory(server))
@@ -202,7 +202,7 @@ public final class ServerSystemUser {
    * process's files to that user, because an earlier run, or a root command such as a recovery, may
    * have left files with a different owner.
    */
-  public List<String> startCommand(ProcessSpec processSpec) throws IOException {
+  public List<String> prepareStartCommand(ProcessSpec processSpec) throws IOException {
     String name = processSpec.name();
     boolean isOwned = servers.contains(name);
     if (isOwned && isGateway(name)) {
@@ -226,7 +226,7 @@ public final class ServerSystemUser {
     chown(isOwned ? NAME : ROOT, files);
     if (!isOwned) return processSpec.command();
     for (String ending : List.of(".json", ".identity")) {
-      Path file = layout.configFile(name).resolveSibling(name + ending);
+      Path file = layout.serverConfigFile(name).resolveSibling(name + ending);
       if (Files.exists(file)) setGroupAndMode(file, READ_BY_GROUP);
     }
     return commandAsUser(name, processSpec.command());
@@ -251,8 +251,8 @@ public final class ServerSystemUser {
   }
 
   /** Passes renewed certificates on to a gateway that cannot read the originals. */
-  public void refreshCertificates(String gateway) throws IOException {
-    if (servers.contains(gateway) && Files.exists(layout.configFile(gateway)))
+  public void copyCertificatesToGateway(String gateway) throws IOException {
+    if (servers.contains(gateway) && Files.exists(layout.serverConfigFile(gateway)))
       new GatewaySystemUser(layout).refreshCopiedFiles(gateway);
   }
 
@@ -264,7 +264,7 @@ public final class ServerSystemUser {
     Files.createDirectories(layout.serverDirectory(name));
     try {
       if (ServerDirectoryCheck.appliesTo(server.get().role()))
-        new ServerDirectoryCheck(layout, name).claim();
+        new ServerDirectoryCheck(layout, name).verifyOrAssignIdentity();
     } catch (BackstayException e) {
       throw new IOException(e.error().toString(), e);
     }
@@ -327,7 +327,7 @@ public final class ServerSystemUser {
   /** Reads the gateway's configuration, because 'up' may have changed the console's address. */
   private boolean needsLowPort(String server) throws IOException {
     if (!isGateway(server)) return server.equals(ProcessSpec.TEMPORAL);
-    return ServerConfig.read(layout.configFile(server))
+    return ServerConfig.read(layout.serverConfigFile(server))
         .web()
         .filter(web -> GroupFile.parsePort(web.listen()) < FIRST_OPEN_PORT)
         .isPresent();

@@ -68,7 +68,7 @@ public final class SharedHostPaths {
   /** The directories of the group, if this server belongs to one that {@code up} created. */
   public static List<String> groupDirectories(ServerConfig config) {
     Optional<GroupLayout> group =
-        GroupLayout.ofServer(config.directory()).filter(GroupLayout::exists);
+        GroupLayout.findByServerDirectory(config.directory()).filter(GroupLayout::exists);
     if (group.isEmpty()) return List.of();
     GroupLayout layout = group.get();
     return Stream.of(

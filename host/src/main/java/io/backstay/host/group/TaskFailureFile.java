@@ -36,7 +36,8 @@ public final class TaskFailureFile {
   /** Empty if the file is missing or unreadable. */
   public List<TaskFailure> failures() {
     try {
-      return List.of(Cbor.jsonMapper().readValue(AtomicFiles.read(file()), TaskFailure[].class));
+      return List.of(
+          Cbor.jsonMapper().readValue(AtomicFiles.readUntrusted(file()), TaskFailure[].class));
     } catch (IOException e) {
       return List.of();
     }

@@ -67,7 +67,7 @@ public final class TemporalServerSetup {
     return new TemporalClientConfig.TlsIdentity(
         layout.certificatesDirectory().resolve(ProcessSpec.TEMPORAL + ".crt"),
         layout.certificatesDirectory().resolve(ProcessSpec.TEMPORAL + ".key"),
-        OperatorCredentials.of(layout).ca());
+        OperatorCredentials.ofFirstHostOperator(layout).ca());
   }
 
   /**
@@ -115,7 +115,7 @@ public final class TemporalServerSetup {
             tlsIdentity.key().toString(),
             members.toString());
     AtomicFiles.replace(
-        layout.configFile(ProcessSpec.TEMPORAL),
+        layout.serverConfigFile(ProcessSpec.TEMPORAL),
         Cbor.jsonMapper().writerWithDefaultPrettyPrinter().writeValueAsBytes(settings));
   }
 
@@ -127,7 +127,7 @@ public final class TemporalServerSetup {
       throws IOException {
     GroupFile.TemporalEndpoint place = group.temporal();
     if (!URI.create(place.uiUrl()).getPath().isEmpty()) return group;
-    String pem = new String(AtomicFiles.read(key), StandardCharsets.US_ASCII);
+    String pem = new String(AtomicFiles.readUntrusted(key), StandardCharsets.US_ASCII);
     String secret = Cbor.hash("web UI " + pem).substring(0, SECRET_DIGITS);
     GroupFile closed =
         group.with(

@@ -79,7 +79,7 @@ public final class CatalogCopyFetcher {
   private static Optional<CatalogCopy> readNextToKit(Path kitFile) throws IOException {
     Path file = kitFile.resolveSibling(CatalogCopy.FILE);
     return Files.isRegularFile(file)
-        ? CatalogCopy.read(Files.readAllBytes(file), file.toString())
+        ? CatalogCopy.decodeIfValid(Files.readAllBytes(file), file.toString())
         : Optional.empty();
   }
 
@@ -143,7 +143,7 @@ public final class CatalogCopyFetcher {
             .filter(server -> server.role() != Role.GATEWAY)
             .map(ServerRecord::name)
             .map(name ->
-                env.fork(
+                env.startVirtualThread(
                     "copy of " + name,
                     () -> copy(servers, name).ifPresent(copy -> copies.put(name, copy))))
             .toList();
@@ -155,7 +155,7 @@ public final class CatalogCopyFetcher {
     try {
       Reply reply = servers.call(server, new Command.ReadCatalogCopy());
       if (reply instanceof Reply.CopyOfCatalog(var file))
-        return CatalogCopy.read(file.toArray(), server);
+        return CatalogCopy.decodeIfValid(file.toArray(), server);
       LOG.info("{} did not return a copy of the catalog: {}", server, reply);
     } catch (IOException e) {
       LOG.info("{} was not reached: {}", server, e.getMessage());

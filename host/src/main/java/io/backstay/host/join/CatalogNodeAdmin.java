@@ -66,7 +66,7 @@ public final class CatalogNodeAdmin {
           .attempted("change the nodes")
           .next(
               "run the command on %s. If that host is lost, first run 'backstay kit restore' on a host with a node"
-                  .formatted(group.firstHostNode().addressHost()));
+                  .formatted(group.firstHostCatalogNode().addressHost()));
     this.servers = local.connection().serverRpc(group);
     this.lists = new NodeListEditor(layout, group);
     this.env = env;
@@ -109,7 +109,7 @@ public final class CatalogNodeAdmin {
     lists.update(
         servers,
         list ->
-            list.nextVersion(
+            list.nextVersionWithNodes(
                 CatalogNodeList.VOTERS,
                 list.authority(),
                 list.nodes().stream()
@@ -120,7 +120,10 @@ public final class CatalogNodeAdmin {
                     .toList()));
     onProgress.accept("waiting for the nodes to catch up");
     await(
-        SETTLE_MAX, attempted, "the nodes have not caught up yet", () -> status().isSettled(named));
+        SETTLE_MAX,
+        attempted,
+        "the nodes have not caught up yet",
+        () -> status().isMembershipSettled(named));
     return status();
   }
 
@@ -171,7 +174,7 @@ public final class CatalogNodeAdmin {
       if (server.software().isPresent() && !server.software().equals(own))
         obstacles.add("%s runs %s".formatted(server.name(), server.software().get()));
       else if (hosts.contains(server.host())
-          && server.role().storesVolumes()
+          && server.role().holdsVolumeData()
           && server.state() != StatusReport.ProcessState.UP)
         obstacles.add("%s on %s does not answer".formatted(server.name(), server.host()));
     }
@@ -196,7 +199,7 @@ public final class CatalogNodeAdmin {
     for (ServerRecord server : known.servers()) {
       if (!server.host().equals(host)) continue;
       if (known.isRetiredNode(server.name()))
-        servers.send(ServerRpc.CATALOG, new Command.RemoveServer(server.name()));
+        servers.callExpectingSuccess(ServerRpc.CATALOG, new Command.RemoveServer(server.name()));
       else there.add(server);
     }
     // An interrupted attempt has already chosen names, which the host may be using.
@@ -218,11 +221,11 @@ public final class CatalogNodeAdmin {
     ServerRecord messenger =
         there.stream()
             .filter(server -> server.role() != Role.GATEWAY)
-            .min(Comparator.comparing(server -> !server.role().storesVolumes()))
+            .min(Comparator.comparing(server -> !server.role().holdsVolumeData()))
             .orElseThrow();
     String line =
         Invitation.issue(layout, group, host, messenger.addressHost(), planned, Map.of(), env);
-    servers.send(messenger.name(), new Command.OfferInvitation(line));
+    servers.callExpectingSuccess(messenger.name(), new Command.OfferInvitation(line));
     onProgress.accept("%s is starting its node".formatted(host));
   }
 
@@ -242,11 +245,11 @@ public final class CatalogNodeAdmin {
       for (String host : hosts) requireRemovable(known, host, attempted);
     List<ServerRecord> staying =
         known.catalogNodes().stream().filter(node -> !leaving.contains(node.name())).toList();
-    if (known.isReplicated()) requireMajority(staying, attempted);
+    if (known.isCatalogReplicated()) requireMajority(staying, attempted);
     lists.update(
         servers,
         list ->
-            list.nextVersion(
+            list.nextVersionWithNodes(
                 staying.size() >= CatalogNodeList.VOTERS ? list.voters() : 1,
                 list.authority(),
                 list.nodes().stream().filter(node -> !leaving.contains(node.name())).toList()));
@@ -255,8 +258,9 @@ public final class CatalogNodeAdmin {
         SETTLE_MAX,
         attempted,
         "the remaining nodes have not taken over yet",
-        () -> status().isSettled(Set.of()));
-    for (String node : leaving) servers.send(ServerRpc.CATALOG, new Command.RemoveServer(node));
+        () -> status().isMembershipSettled(Set.of()));
+    for (String node : leaving)
+      servers.callExpectingSuccess(ServerRpc.CATALOG, new Command.RemoveServer(node));
     for (String host : hosts) Invitation.revoke(layout, host);
     return status();
   }
@@ -290,7 +294,10 @@ public final class CatalogNodeAdmin {
               "first add a node on another host: backstay catalog add HOST; or go back to one node by naming both other hosts");
     CatalogStatus status = status();
     List<String> unreachable =
-        staying.stream().map(ServerRecord::name).filter(node -> !status.isReachable(node)).toList();
+        staying.stream()
+            .map(ServerRecord::name)
+            .filter(node -> !status.isNodeReachable(node))
+            .toList();
     if (staying.size() - unreachable.size() >= Math.min(staying.size(), CatalogNodeList.VOTERS))
       return;
     throw ErrorCode.WRONG_STATE

@@ -108,7 +108,7 @@ public final class CatalogRecovery {
         new TreeMap<>(new CatalogCopyFetcher(env).queryCopies(servers, trusted));
     keepNewestNode(group, copies, others, nodes);
     new CatalogCopyFinder(local.layout(), group.group())
-        .newestVerified()
+        .findNewestVerified()
         .ifPresent(storedCopy -> copies.put(storedCopy.file().toString(), storedCopy.copy()));
     if (options.export().isPresent())
       copies.put(options.export().get().toString(), read(options.export().get(), group));
@@ -153,7 +153,7 @@ public final class CatalogRecovery {
   private static Optional<CatalogView> view(ServerRpc servers)
       throws IOException, InterruptedException {
     try {
-      return Optional.of(servers.catalog());
+      return Optional.of(servers.fetchCatalog());
     } catch (UnreachableException e) {
       return Optional.empty();
     }
@@ -168,7 +168,8 @@ public final class CatalogRecovery {
     CatalogCopy.requireSupportedFormat(content, file.toString());
     List<CatalogCopy> copy =
         CatalogCopyFinder.filterVerified(
-            CatalogCopy.read(content, file.toString()).stream().toList(), authority(group));
+            CatalogCopy.decodeIfValid(content, file.toString()).stream().toList(),
+            authority(group));
     if (!copy.isEmpty()) return copy.getFirst();
     throw ErrorCode.CORRUPT
         .exception("%s is damaged, or is not an export of this group's catalog".formatted(file))
@@ -188,7 +189,7 @@ public final class CatalogRecovery {
       throws IOException {
     record Log(String node, long term, long index) {}
     List<Log> logs = new ArrayList<>();
-    String own = group.firstHostNode().name();
+    String own = group.firstHostCatalogNode().name();
     try {
       Optional<CatalogCopy> copy =
           new CatalogLossHandler(local.layout(), group).exportLocalState(env.now());
@@ -237,7 +238,7 @@ public final class CatalogRecovery {
         .attempted("recover the catalog")
         .next(
             "run the command on %s. If that host is lost, first run this on a surviving host, preferably one with a node: backstay kit restore"
-                .formatted(group.firstHostNode().addressHost()));
+                .formatted(group.firstHostCatalogNode().addressHost()));
   }
 
   private static void requireHosts(Options options, Membership known, GroupFile group)
@@ -306,13 +307,16 @@ public final class CatalogRecovery {
     local.controller().up(GroupOptions.DEFAULT, local.connection(), onProgress);
     // The records of lost nodes stay, so that those can connect and learn that they were replaced.
     for (String node : plan.distrusted())
-      local.connection().serverRpc(group).send(ServerRpc.CATALOG, new Command.RemoveServer(node));
+      local
+          .connection()
+          .serverRpc(group)
+          .callExpectingSuccess(ServerRpc.CATALOG, new Command.RemoveServer(node));
     if (plan.copy().isPresent()) return List.of();
     GroupClient client = local.client(group);
     List<String> adopted = new ArrayList<>();
     for (Problem problem : client.status().report().problems())
       if (problem.kind() == Problem.Kind.VOLUME_UNKNOWN) {
-        client.volumes().adopt(problem.subjectName());
+        client.volumes().adoptIntoCatalog(problem.subjectName());
         adopted.add(problem.subjectName());
       }
     return adopted;

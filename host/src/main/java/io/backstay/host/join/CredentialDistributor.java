@@ -60,10 +60,11 @@ public final class CredentialDistributor {
       kit =
           Optional.of(
               Bytes.of(
-                  RecoveryKit.of(layout.directory(), env.now()).encrypt(key.get(), env.random())));
+                  RecoveryKit.fromGroupDirectory(layout.directory(), env.now())
+                      .encrypt(key.get(), env.random())));
     Optional<SignedContent> operators = new OperatorStore(layout).readSigned();
     ServerRpc servers = connection.serverRpc(group);
-    for (ServerRecord server : servers.catalog().servers()) {
+    for (ServerRecord server : servers.fetchCatalog().servers()) {
       try {
         if (operators.isPresent())
           send(servers, server, new Command.ChangeOperators(operators.get()));
@@ -95,7 +96,7 @@ public final class CredentialDistributor {
       throws IOException, InterruptedException, BackstayException {
     Optional<String> listed =
         servers
-            .catalog()
+            .fetchCatalog()
             .nodes()
             .flatMap(list -> list.node(node.name()))
             .map(CatalogNodeList.Node::temporalKey);
@@ -120,7 +121,7 @@ public final class CredentialDistributor {
 
   private static void send(ServerRpc servers, ServerRecord server, Command command)
       throws IOException, InterruptedException, BackstayException {
-    servers.send(server.name(), command);
+    servers.callExpectingSuccess(server.name(), command);
     LOG.info("{} got its {}", server.name(), command.getClass().getSimpleName());
   }
 }

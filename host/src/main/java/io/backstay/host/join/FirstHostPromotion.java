@@ -63,13 +63,13 @@ public final class FirstHostPromotion {
       throws IOException, InterruptedException, BackstayException {
     GroupFile joined = GroupFile.read(layout);
     Optional<CatalogCopyFinder.StoredCopy> copy =
-        new CatalogCopyFinder(layout, joined.group()).newestVerified();
+        new CatalogCopyFinder(layout, joined.group()).findNewestVerified();
     Membership known =
         copy.isPresent() ? copy.get().copy().records().membership() : Membership.UNKNOWN;
     Optional<ServerRecord> other =
         known
-            .firstHostNode()
-            .or(() -> Optional.of(joined.firstHostNode()))
+            .catalogNodeOnFirstHost()
+            .or(() -> Optional.of(joined.firstHostCatalogNode()))
             .filter(node -> !joined.hasLocalServer(node.name()));
     if (other.isPresent())
       FirstHostTakeover.requireFirstHostLost(joined.withFirstHostNode(other.get()));
@@ -106,15 +106,16 @@ public final class FirstHostPromotion {
     String own = group.localCatalogNode().orElseThrow().name();
     try (GroupConnection connection = new GroupConnection(layout, env)) {
       ServerRpc servers = connection.serverRpc(group);
-      servers.catalog();
+      servers.fetchCatalog();
       new NodeListEditor(layout, group)
           .update(
               servers,
               list ->
                   lost.equals(Optional.of(list.authority())) && list.node(own).isPresent()
-                      ? list.nextVersion(list.voters(), own, list.nodes())
+                      ? list.nextVersionWithNodes(list.voters(), own, list.nodes())
                       : list);
-      ServerRecord first = NodeListEditor.readMembership(servers).firstHostNode().orElseThrow();
+      ServerRecord first =
+          NodeListEditor.readMembership(servers).catalogNodeOnFirstHost().orElseThrow();
       if (first.name().equals(own)) return true;
       throw ErrorCode.WRONG_STATE
           .exception("%s is the first host now".formatted(first.host()))

@@ -87,17 +87,17 @@ public final class FirstHostTakeover {
     for (CatalogCopyFinder.StoredCopy copy :
         new CatalogCopyFinder(layout, joined.group()).newest().stream().toList())
       copy.copy().records().servers().forEach(server -> others.add(server.addressHost()));
-    others.removeAll(List.of(own, joined.firstHostNode().addressHost()));
+    others.removeAll(List.of(own, joined.firstHostCatalogNode().addressHost()));
     int port = lost.hosts().orElseThrow().invitationPort();
     return TakeoverLock.acquire(
-        own, others, port, GroupFile.parsePort(joined.firstHostNode().address()), env);
+        own, others, port, GroupFile.parsePort(joined.firstHostCatalogNode().address()), env);
   }
 
   /** The other lost servers start only when an operator confirms that their files are gone. */
   private void start(GroupController.Connector connection, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     CatalogLossHandler catalog = new CatalogLossHandler(layout, GroupFile.read(layout));
-    if (catalog.detectLoss().isPresent() || catalog.exportLocalState(env.now()).isEmpty())
+    if (catalog.detectLossIfStopped().isPresent() || catalog.exportLocalState(env.now()).isEmpty())
       catalog.beginHistoryFromNewestCopy();
     try {
       processes.up(GroupOptions.DEFAULT, connection, onProgress);
@@ -110,7 +110,8 @@ public final class FirstHostTakeover {
   private int convert(GroupFile joined, GroupFile lost, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     GroupFile here = lost.takenOverBy(joined);
-    onProgress.accept("this host is taking over from " + joined.firstHostNode().addressHost());
+    onProgress.accept(
+        "this host is taking over from " + joined.firstHostCatalogNode().addressHost());
     processes.down(onProgress); // the servers must switch to a different catalog
     List<String> missing =
         kit.files().keySet().stream()
@@ -131,11 +132,11 @@ public final class FirstHostTakeover {
   }
 
   static void requireFirstHostLost(GroupFile joined) throws BackstayException {
-    String catalog = joined.firstHostNode().address();
+    String catalog = joined.firstHostCatalogNode().address();
     if (!GroupConnection.isListening(catalog)) return;
     throw ErrorCode.WRONG_STATE
         .exception("the first host of the group is still running")
-        .attempted("take over from " + joined.firstHostNode().addressHost())
+        .attempted("take over from " + joined.firstHostCatalogNode().addressHost())
         .found("a process is listening at " + catalog)
         .next("to replace that host, shut it down permanently first");
   }
@@ -145,11 +146,11 @@ public final class FirstHostTakeover {
     for (CatalogCopyFinder.StoredCopy copy :
         new CatalogCopyFinder(layout, joined.group()).newest().stream().toList())
       for (ServerRecord node : copy.copy().records().membership().catalogNodes())
-        if (!node.name().equals(joined.firstHostNode().name())
+        if (!node.name().equals(joined.firstHostCatalogNode().name())
             && GroupConnection.isListening(node.address()))
           throw ErrorCode.WRONG_STATE
               .exception("a host with a catalog node is still running")
-              .attempted("take over from " + joined.firstHostNode().addressHost())
+              .attempted("take over from " + joined.firstHostCatalogNode().addressHost())
               .found("%s answers at %s".formatted(node.name(), node.address()))
               .next("ssh %s backstay kit restore".formatted(node.addressHost()));
   }
@@ -157,8 +158,8 @@ public final class FirstHostTakeover {
   private String formerDirectory(GroupFile lost) throws IOException {
     JsonNode catalog =
         Cbor.jsonMapper()
-            .readTree(kit.files().get(CONFIGS + lost.firstHostNode().name() + ".json"));
-    return GroupLayout.ofServer(catalog.path("directory").asText())
+            .readTree(kit.files().get(CONFIGS + lost.firstHostCatalogNode().name() + ".json"));
+    return GroupLayout.findByServerDirectory(catalog.path("directory").asText())
         .orElseThrow()
         .directory()
         .toString();
@@ -179,7 +180,7 @@ public final class FirstHostTakeover {
       HostNetworkConfig hosts = here.hosts().orElseThrow();
       content.put("host", here.host());
       content.put("listen", hosts.listenAddress(server.get().address()));
-      content.put("catalog", here.firstHostNode().address());
+      content.put("catalog", here.firstHostCatalogNode().address());
     }
     AtomicFiles.replace(
         file,

@@ -52,7 +52,7 @@ public record Invitation(
   private static final int SECRET_BYTES = 16;
 
   public Invitation {
-    Names.requireValidNew("host", host);
+    Names.requireValidUnquarantined("host", host);
     Objects.requireNonNull(address, "address");
     servers = new TreeMap<>(servers);
     labels = new TreeMap<>(labels);
@@ -87,7 +87,7 @@ public record Invitation(
     HostNetworkConfig hosts = group.hosts().orElseThrow();
     try {
       String authority =
-          JoinChannel.fingerprint(
+          JoinChannel.certificateFingerprint(
               CertificateAuthority.open(layout.caDirectory(), group.group(), env).certificate());
       return new InvitationCode(
               host,
@@ -124,7 +124,7 @@ public record Invitation(
   }
 
   public static Optional<Invitation> find(GroupLayout layout, String host) throws IOException {
-    Names.requireValidNew("host", host);
+    Names.requireValidUnquarantined("host", host);
     Path file = file(layout, host);
     return Files.exists(file) ? Optional.of(read(file)) : Optional.empty();
   }

@@ -112,7 +112,8 @@ public final class JoinChannel {
     }
   }
 
-  public static String fingerprint(X509Certificate certificate) throws CertificateException {
+  public static String certificateFingerprint(X509Certificate certificate)
+      throws CertificateException {
     return sha256(certificate.getEncoded());
   }
 
@@ -132,7 +133,7 @@ public final class JoinChannel {
     public void checkServerTrusted(X509Certificate[] chain, String type)
         throws CertificateException {
       X509Certificate issuer = chain[chain.length - 1];
-      if (chain.length != 2 || !fingerprint(issuer).equals(authority))
+      if (chain.length != 2 || !certificateFingerprint(issuer).equals(authority))
         throw new CertificateException(
             "the responding host does not belong to the group that issued the invitation");
       try {

@@ -44,7 +44,7 @@ final class JoinListener implements Closeable {
     ((SSLServerSocket) serverSocket).setEnabledProtocols(new String[] {JoinChannel.PROTOCOL});
     serverSocket.setReuseAddress(true);
     serverSocket.bind(new InetSocketAddress(at.host(), at.port()));
-    env.fork("invitations", this::acceptLoop);
+    env.startVirtualThread("invitations", this::acceptLoop);
   }
 
   int port() {
@@ -56,8 +56,8 @@ final class JoinListener implements Closeable {
       try {
         Socket socket = serverSocket.accept();
         addPending(socket);
-        env.fork("invited host", () -> handle(socket));
-        env.fork("silent host", () -> closeAfterTimeout(socket));
+        env.startVirtualThread("invited host", () -> handle(socket));
+        env.startVirtualThread("silent host", () -> closeAfterTimeout(socket));
       } catch (SocketException e) {
         LOG.debug("no longer accepting join requests: {}", e.getMessage());
       } catch (IOException e) {

@@ -15,9 +15,9 @@ import java.util.TreeMap;
 public record JoinRequest(
     String host, String secret, SortedMap<String, JoiningServer> servers, boolean serving) {
   public JoinRequest {
-    Names.requireValidNew("host", host);
+    Names.requireValidUnquarantined("host", host);
     servers = new TreeMap<>(servers);
-    servers.keySet().forEach(name -> Names.requireValidNew("server", name));
+    servers.keySet().forEach(name -> Names.requireValidUnquarantined("server", name));
   }
 
   /**

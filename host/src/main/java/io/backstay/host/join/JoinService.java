@@ -70,7 +70,7 @@ public final class JoinService {
     GroupFile group = GroupFile.read(layout);
     HostNetworkConfig hosts = group.hosts().orElseThrow();
     Path certificates = layout.certificatesDirectory();
-    String catalog = group.firstHostNode().name();
+    String catalog = group.firstHostCatalogNode().name();
     try (JoinListener listener =
         new JoinListener(
             new HostPort(hosts.listen(), hosts.invitationPort()),
@@ -131,7 +131,7 @@ public final class JoinService {
                       PeerUri.keyHash(keys.get(node.name() + SIGNING)),
                       PeerUri.keyHash(keys.get(ProcessSpec.TEMPORAL))));
       // Cache the catalog, so that this host can find its successor after a takeover.
-      connection.serverRpc(group).catalog();
+      connection.serverRpc(group).fetchCatalog();
       invitation.withGracePeriod(env.now()).write(layout);
       LOG.info("{} joined with {}", invitation.host(), keys.keySet());
     }
@@ -177,17 +177,17 @@ public final class JoinService {
   }
 
   private static PublicKey key(String request) throws IOException {
-    return CertificateRequest.publicKey(Base64.getDecoder().decode(request));
+    return CertificateRequest.verifiedPublicKey(Base64.getDecoder().decode(request));
   }
 
   private static X509Certificate certify(
       CertificateAuthority authority, Invitation invitation, String name, PublicKey key)
       throws IOException {
     if (name.equals(ProcessSpec.TEMPORAL))
-      return authority.certify(name, Role.OPERATOR, key, TemporalClientConfig.SERVER_NAME);
+      return authority.certifyTlsKey(name, Role.OPERATOR, key, TemporalClientConfig.SERVER_NAME);
     if (name.endsWith(SIGNING))
       return authority.certifySigningKey(name.substring(0, name.length() - SIGNING.length()), key);
-    return authority.certify(name, invitation.servers().get(name), key, invitation.address());
+    return authority.certifyTlsKey(name, invitation.servers().get(name), key, invitation.address());
   }
 
   /**
@@ -248,15 +248,16 @@ public final class JoinService {
         group.temporal().cluster().isPresent()
             ? Optional.of(Files.readString(layout.temporalClusterCaFile()))
             : Optional.empty(),
-        group.firstHostNode(),
+        group.firstHostCatalogNode(),
         certificates,
         own,
-        connection.serverRpc(group).catalog().servers().stream()
+        connection.serverRpc(group).fetchCatalog().servers().stream()
             .filter(server -> !keys.containsKey(server.name()))
             .toList(),
         Base64.getEncoder()
             .encodeToString(
-                RecoveryKit.of(layout.directory(), env.now()).encrypt(kitKey, env.random())),
+                RecoveryKit.fromGroupDirectory(layout.directory(), env.now())
+                    .encrypt(kitKey, env.random())),
         OperatorKeyStore.toKeyFileLines(new OperatorStore(layout).list(group.group())));
   }
 
@@ -281,7 +282,7 @@ public final class JoinService {
       throws IOException, InterruptedException, BackstayException {
     Reply.CatalogRecords records =
         servers.query(ServerRpc.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class);
-    Optional<ServerRecord> former = records.server(joined.name());
+    Optional<ServerRecord> former = records.findServer(joined.name());
     // A host that is invited again keeps its labels, unless the invitation specifies labels. Its
     // new
     // servers get those of its other servers.
@@ -296,6 +297,6 @@ public final class JoinService {
             .orElse(joined);
     if (former.equals(Optional.of(server))) return;
     long version = records.serverVersions().getOrDefault(server.name(), 0L);
-    servers.send(ServerRpc.CATALOG, new Command.WriteServer(server, version));
+    servers.callExpectingSuccess(ServerRpc.CATALOG, new Command.WriteServer(server, version));
   }
 }

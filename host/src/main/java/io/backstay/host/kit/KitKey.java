@@ -52,7 +52,7 @@ public final class KitKey {
   }
 
   /** A random key, used until somebody chooses a passphrase. */
-  public static KitKey withoutPassphrase(RandomGenerator random) {
+  public static KitKey generateRandom(RandomGenerator random) {
     byte[] secret = new byte[KEY_BYTES];
     random.nextBytes(secret);
     return new KitKey(new byte[SALT_BYTES], secret);

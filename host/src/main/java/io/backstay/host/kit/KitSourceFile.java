@@ -20,7 +20,7 @@ public final class KitSourceFile {
    */
   static byte[] read(Path file) throws IOException {
     return file.toAbsolutePath().getParent().endsWith(SHARED)
-        ? AtomicFiles.read(file)
+        ? AtomicFiles.readUntrusted(file)
         : Files.readAllBytes(file);
   }
 

@@ -76,7 +76,7 @@ public record RecoveryKit(Instant createdAt, SortedMap<String, byte[]> files) {
   private static final String CATALOG_COPY = "operator/catalog-copy";
 
   /** Creates a kit from the files in a group's directory. */
-  public static RecoveryKit of(Path group, Instant now) throws IOException {
+  public static RecoveryKit fromGroupDirectory(Path group, Instant now) throws IOException {
     SortedMap<String, byte[]> files = new TreeMap<>();
     for (String name : INCLUDED_PATHS) {
       if (!Files.exists(group.resolve(name))) continue;
@@ -113,7 +113,7 @@ public record RecoveryKit(Instant createdAt, SortedMap<String, byte[]> files) {
   /** The catalog's records at the time the kit was created. Their revision is the kit's version. */
   public Optional<CatalogCopy> catalogCopy() {
     return Optional.ofNullable(files.get(CATALOG_COPY))
-        .flatMap(file -> CatalogCopy.read(file, "a recovery kit"));
+        .flatMap(file -> CatalogCopy.decodeIfValid(file, "a recovery kit"));
   }
 
   /** Whether both kits have the same files, apart from the copy of the catalog. */

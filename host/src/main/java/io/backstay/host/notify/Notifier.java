@@ -58,7 +58,8 @@ public final class Notifier {
   /**
    * @return number of notifications sent
    */
-  public int run(Scope scope) throws IOException, InterruptedException, BackstayException {
+  public int notifyOfChangedFindings(Scope scope)
+      throws IOException, InterruptedException, BackstayException {
     Map<String, Finding> notified = read();
     if (scope == Scope.ONLY_NOTIFIED && notified.isEmpty()) return 0;
     Map<String, Finding> first = byId(source.fetch());
@@ -72,7 +73,7 @@ public final class Notifier {
         byCause(
             second.values(),
             finding -> !notified.containsKey(finding.id()) && first.containsKey(finding.id()))) {
-      settings.send(Notification.ofNewFinding(group, env.now(), alike));
+      settings.sendNotification(Notification.ofNewFinding(group, env.now(), alike));
       for (Finding finding : alike) notified.put(finding.id(), finding);
       write(notified);
       sent++;
@@ -84,7 +85,7 @@ public final class Notifier {
                 && !second.containsKey(finding.id())
                 && (finding.volume().isEmpty() || report.unknown().isEmpty());
     for (List<Finding> alike : byCause(notified.values(), isResolved)) {
-      settings.send(Notification.ofResolved(group, env.now(), alike));
+      settings.sendNotification(Notification.ofResolved(group, env.now(), alike));
       for (Finding finding : alike) notified.remove(finding.id());
       write(notified);
       sent++;

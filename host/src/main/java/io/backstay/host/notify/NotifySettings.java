@@ -36,7 +36,7 @@ public record NotifySettings(
   }
 
   /** Sends the notification to all receivers, and throws if any of them did not accept it. */
-  public void send(Notification notification) throws IOException, InterruptedException {
+  public void sendNotification(Notification notification) throws IOException, InterruptedException {
     byte[] body = Cbor.jsonMapper().writeValueAsBytes(notification);
     if (command.isPresent()) run(command.get(), body);
     if (webhook.isPresent()) post(webhook.get(), body);

@@ -46,7 +46,7 @@ public final class CatalogLossHandler {
     this.layout = layout;
     this.group = group;
     this.copies = new CatalogCopyFinder(layout, group.group());
-    this.name = group.localCatalogNode().orElseGet(group::firstHostNode).name();
+    this.name = group.localCatalogNode().orElseGet(group::firstHostCatalogNode).name();
   }
 
   /**
@@ -60,20 +60,24 @@ public final class CatalogLossHandler {
     }
   }
 
-  /** Like {@link #checkFiles}, but empty while the catalog is running and changing its files. */
-  public Optional<Loss> detectLoss() throws IOException {
+  /**
+   * Like {@link #checkForLostFiles}, but empty while the catalog is running and changing its files.
+   */
+  public Optional<Loss> detectLossIfStopped() throws IOException {
     boolean runs = new ProcessRegistry(layout, ProcessTable.ofThisHost()).find(name).isPresent();
-    return runs ? Optional.empty() : checkFiles();
+    return runs ? Optional.empty() : checkForLostFiles();
   }
 
   /** Empty if nothing is lost, if the group is new, or if another host runs the catalog. */
-  public Optional<Loss> checkFiles() throws IOException {
+  public Optional<Loss> checkForLostFiles() throws IOException {
     if (!group.hasLocalServer(name)) return Optional.empty();
     Optional<ErrorInfo> unsupported = new ServerDirectoryCheck(layout, name).checkFormat();
     if (unsupported.isPresent()) return unsupported.map(CatalogLossHandler::loss);
     Path kept = directory();
     if (usesRaft() || isEmpty() && isReplicated())
-      return new ServerDirectoryCheck(layout, name).check().map(CatalogLossHandler::loss);
+      return new ServerDirectoryCheck(layout, name)
+          .findStartupError()
+          .map(CatalogLossHandler::loss);
     try {
       boolean exists =
           Files.isDirectory(kept)
@@ -88,7 +92,9 @@ public final class CatalogLossHandler {
     }
     List<Path> files = copies.files();
     if (files.isEmpty())
-      return new ServerDirectoryCheck(layout, name).check().map(CatalogLossHandler::loss);
+      return new ServerDirectoryCheck(layout, name)
+          .findStartupError()
+          .map(CatalogLossHandler::loss);
     return Optional.of(
         loss(
             error(
@@ -113,7 +119,7 @@ public final class CatalogLossHandler {
   private boolean isReplicated() throws IOException {
     if (!group.isFirstHost()) return true;
     Optional<CatalogCopyFinder.StoredCopy> newest = copies.newest();
-    return newest.isPresent() && newest.get().copy().records().membership().isReplicated();
+    return newest.isPresent() && newest.get().copy().records().membership().isCatalogReplicated();
   }
 
   /** Call before the node starts, so that an empty one does not begin a catalog of its own. */
@@ -122,11 +128,11 @@ public final class CatalogLossHandler {
     if (group.hasLocalServer(name)
         && isEmpty()
         && isReplicated()
-        && new ServerDirectoryCheck(layout, name).check().isEmpty()) createEmpty();
+        && new ServerDirectoryCheck(layout, name).findStartupError().isEmpty()) createEmpty();
     // Other nodes learn who the members are from the first host. Its own node needs a copy.
     Path server = layout.serverDirectory(name);
     if (group.isFirstHost() && usesRaft() && !Files.exists(server.resolve(CatalogCopy.FILE)))
-      for (CatalogCopyFinder.StoredCopy storedCopy : copies.newestVerified().stream().toList())
+      for (CatalogCopyFinder.StoredCopy storedCopy : copies.findNewestVerified().stream().toList())
         storedCopy.copy().store(FileDirectory.openOrCreate(server));
   }
 
@@ -170,7 +176,7 @@ public final class CatalogLossHandler {
   public Optional<Instant> replaceLostFiles() throws IOException, BackstayException {
     String attempted = "start %s from a copy of its data".formatted(name);
     requireSupportedFormat();
-    if (detectLoss().isEmpty())
+    if (detectLossIfStopped().isEmpty())
       throw ErrorCode.NOT_EMPTY
           .exception("the files of %s still exist".formatted(name))
           .attempted(attempted)
@@ -185,7 +191,7 @@ public final class CatalogLossHandler {
   public Optional<Instant> beginHistoryFromNewestCopy() throws IOException, BackstayException {
     String attempted = "start %s from a copy of its data".formatted(name);
     List<Path> files = copies.files();
-    Optional<CatalogCopyFinder.StoredCopy> newest = copies.newestVerified();
+    Optional<CatalogCopyFinder.StoredCopy> newest = copies.findNewestVerified();
     if (newest.isEmpty() && !files.isEmpty())
       throw ErrorCode.NOT_FOUND
           .exception("no copy of the catalog is intact and correctly signed")
@@ -215,29 +221,30 @@ public final class CatalogLossHandler {
     // Staged, so that the node never sees a list without its copy.
     String next = "catalog-next";
     try (PathHandle server = PathHandle.createDirectories(directory().getParent())) {
-      server.deleteTree(next);
-      try (PathHandle staged = server.createChild(next)) {
+      server.deleteChildTree(next);
+      try (PathHandle staged = server.openOrCreateSubdirectory(next)) {
         if (copy.isPresent())
-          CatalogService.seedFromCopy(FileDirectory.openOrCreate(staged.path()), copy.get(), nodes);
+          CatalogService.seedFromCopy(
+              FileDirectory.openOrCreate(staged.descriptorPath()), copy.get(), nodes);
       }
-      server.delete(ServerProcess.ACTIVE_HOST);
+      server.deleteChild(ServerProcess.ACTIVE_HOST);
       if (Files.exists(directory())) quarantine(directory());
-      server.rename(next, directory().getFileName().toString());
+      server.renameChild(next, directory().getFileName().toString());
       // A single node keeps no copy, and an old one might belong to a branch that is now abandoned.
-      server.delete(CatalogCopy.FILE);
+      server.deleteChild(CatalogCopy.FILE);
       server.sync();
     }
   }
 
   private void requireSupportedFormat() throws IOException, BackstayException {
-    Optional<Loss> unsupported = checkFiles().filter(Loss::hasUnsupportedFormat);
+    Optional<Loss> unsupported = checkForLostFiles().filter(Loss::hasUnsupportedFormat);
     if (unsupported.isPresent()) throw new BackstayException(unsupported.get().reason());
   }
 
   /** The catalog's user owns the server's directory, and could put a link there. */
   private void createEmpty() throws IOException {
     try (PathHandle directory = PathHandle.createDirectories(directory())) {
-      RaftFiles.createEmpty(FileDirectory.openOrCreate(directory.path()));
+      RaftFiles.createEmpty(FileDirectory.openOrCreate(directory.descriptorPath()));
     }
   }
 
@@ -245,7 +252,8 @@ public final class CatalogLossHandler {
   public Optional<CatalogCopy> exportLocalState(Instant now) throws IOException {
     if (!Files.isDirectory(directory())) return Optional.empty();
     Optional<CatalogCopy> copy =
-        CatalogService.readCopy(FileDirectory.openOrCreate(directory()), group.group(), now);
+        CatalogService.readDirectoryAsCopy(
+            FileDirectory.openOrCreate(directory()), group.group(), now);
     if (copy.isEmpty()) return copy;
     Signer signer =
         new Signer(

@@ -112,7 +112,7 @@ public final class GroupController {
     layout.createDirectories();
     try (DirectoryLock change = acquireChangeLock(onProgress);
         GroupSetup setup = new GroupSetup(layout, env)) {
-      setup.validateConsole(options);
+      setup.validateConsoleOptions(options);
       if (setup.wouldChangeAddresses(options) && isRunning(GroupFile.read(layout)))
         throw stillRunningError();
       // Disks that turn out to belong to another pool must leave an existing group as it is.
@@ -122,11 +122,12 @@ public final class GroupController {
       if (setup.wouldAddServers(options) || isSupervisorOld()) stopSupervisor(onProgress);
       Map<String, ConsoleEndpoint> consoles =
           layout.exists() ? GroupFile.read(layout).consoles() : Map.of();
-      GroupFile group = setup.create(options);
+      GroupFile group = setup.createOrUpdateFiles(options);
       stopMovedGateways(consoles, group, onProgress);
       new CertificateExpiryCheck(layout, group).requireValid(env.now());
       new CatalogLossHandler(layout, group).prepareNodeStart();
-      Optional<CatalogLossHandler.Loss> lost = new CatalogLossHandler(layout, group).detectLoss();
+      Optional<CatalogLossHandler.Loss> lost =
+          new CatalogLossHandler(layout, group).detectLossIfStopped();
       if (lost.isPresent()) {
         // Applications need their disks even without a catalog, which the supervisor leaves
         // stopped.
@@ -202,7 +203,7 @@ public final class GroupController {
         .found("the directory contains only an operator's keys, and no servers")
         .next(
             "start the servers on their hosts, for example: ssh %s backstay up"
-                .formatted(group.firstHostNode().addressHost()));
+                .formatted(group.firstHostCatalogNode().addressHost()));
   }
 
   /**
@@ -242,7 +243,7 @@ public final class GroupController {
       throws IOException, InterruptedException, BackstayException {
     try (DirectoryLock change = acquireChangeLock(onProgress);
         GroupSetup setup = new GroupSetup(layout, env)) {
-      GroupFile group = setup.create(GroupOptions.DEFAULT.withAddress(address));
+      GroupFile group = setup.createOrUpdateFiles(GroupOptions.DEFAULT.withAddress(address));
       seedCatalog(group, connector.serverRpc(group));
       // The supervisor restarts the workers, which read Temporal's address only at startup.
       List<String> workers = group.servers(Role.WORKER).stream().map(ServerRecord::name).toList();
@@ -316,7 +317,7 @@ public final class GroupController {
    *
    * @param authority CA certificate of that server, in PEM
    */
-  public void switchTemporal(
+  public void switchTemporalServer(
       GroupFile.TemporalEndpoint place, byte[] authority, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     try (DirectoryLock change = acquireChangeLock(onProgress)) {
@@ -339,7 +340,7 @@ public final class GroupController {
     try (DirectoryLock change = acquireChangeLock(onProgress)) {
       GroupFile group = GroupFile.read(layout);
       stopSupervisor(onProgress);
-      killProcess(group.firstHostNode().name());
+      killProcess(group.firstHostCatalogNode().name());
       new CatalogLossHandler(layout, group).beginHistoryFrom(copy);
     }
   }
@@ -351,7 +352,7 @@ public final class GroupController {
       if (!ServerDirectoryCheck.appliesTo(server.role())
           || processes.find(server.name()).isPresent()) continue;
       new ServerDirectoryCheck(layout, server.name())
-          .check()
+          .findStartupError()
           .ifPresent(reason -> missing.put(server.name(), reason));
     }
     return missing;
@@ -493,18 +494,18 @@ public final class GroupController {
    */
   private void seedCatalog(GroupFile group, ServerRpc servers)
       throws IOException, InterruptedException, BackstayException {
-    servers.catalog(); // The catalog may have begun a new history, with other nodes.
+    servers.fetchCatalog(); // The catalog may have begun a new history, with other nodes.
     Reply.CatalogRecords records =
         servers.query(ServerRpc.CATALOG, new Command.ReadCatalog(), Reply.CatalogRecords.class);
     Optional<CatalogNodeList> nodes = records.membership().list();
     // Another host has become the first one, and may have replaced this host's servers.
     if (nodes.filter(list -> !group.hasLocalServer(list.authority())).isPresent()) return;
     for (Command permission : TakeoverPathApprover.signPermissions(layout, group, records))
-      servers.send(ServerRpc.CATALOG, permission);
+      servers.callExpectingSuccess(ServerRpc.CATALOG, permission);
     Files.deleteIfExists(layout.formerHostNameFile());
     for (ServerRecord server : group.servers().reversed()) {
       if (group.removed().contains(server.name())) continue;
-      Optional<ServerRecord> known = records.server(server.name());
+      Optional<ServerRecord> known = records.findServer(server.name());
       // Keep the catalog's labels, because later label changes are stored only there.
       ServerRecord wanted =
           known
@@ -513,13 +514,13 @@ public final class GroupController {
               .withKey(key(server));
       if (server.role() == Role.CATALOG)
         wanted =
-            wanted.withProtocol(
+            wanted.withProtocolVersion(
                 known.isPresent()
                     ? ProtocolVersion.groupVersion(records.servers())
                     : ProtocolVersion.VERSION_MAX);
       if (known.equals(Optional.of(wanted))) continue;
       long version = records.serverVersions().getOrDefault(server.name(), 0L);
-      servers.send(ServerRpc.CATALOG, new Command.WriteServer(wanted, version));
+      servers.callExpectingSuccess(ServerRpc.CATALOG, new Command.WriteServer(wanted, version));
     }
     // Lost keys are generated anew.
     NodeListEditor lists = new NodeListEditor(layout, group);

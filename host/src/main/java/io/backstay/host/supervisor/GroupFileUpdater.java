@@ -47,7 +47,7 @@ final class GroupFileUpdater {
       Instant written = Files.getLastModifiedTime(layout.groupFile()).toInstant();
       Optional<CatalogCopyFinder.StoredCopy> copy =
           new CatalogCopyFinder(layout, group.group())
-              .newestVerified()
+              .findNewestVerified()
               .filter(storedCopy -> storedCopy.confirmedAt().isAfter(written));
       if (copy.isPresent()) follow(group, copy.get().copy().records().membership());
     }
@@ -56,17 +56,17 @@ final class GroupFileUpdater {
   private void follow(GroupFile group, Membership known) throws IOException, InterruptedException {
     Optional<ServerRecord> first =
         known
-            .firstHostNode()
+            .catalogNodeOnFirstHost()
             .filter(node -> !group.hasLocalServer(node.name()))
             .filter(node ->
-                !node.name().equals(group.firstHostNode().name())
-                    || !node.address().equals(group.firstHostNode().address()));
+                !node.name().equals(group.firstHostCatalogNode().name())
+                    || !node.address().equals(group.firstHostCatalogNode().address()));
     // Wait until the server record is deleted too, because Raft needs the node until then.
     Optional<String> removed =
         group
             .localCatalogNode()
             .map(ServerRecord::name)
-            .filter(node -> known.isRetiredNode(node) && known.server(node).isEmpty());
+            .filter(node -> known.isRetiredNode(node) && known.findServer(node).isEmpty());
     if (first.isPresent()) {
       LOG.info("the first host is now {}, at {}", first.get().host(), first.get().address());
       try (GroupSetup setup = new GroupSetup(layout, env)) {
@@ -74,7 +74,7 @@ final class GroupFileUpdater {
       }
     } else if (removed.isPresent()) {
       // The supervisor does not restart a server that has no configuration.
-      Files.deleteIfExists(layout.configFile(removed.get()));
+      Files.deleteIfExists(layout.serverConfigFile(removed.get()));
       stopper.stopInOrder(List.of(removed.get(), ProcessSpec.TEMPORAL), LOG::info);
       group
           .with(group.servers().stream().filter(server -> server.role() != Role.CATALOG).toList())

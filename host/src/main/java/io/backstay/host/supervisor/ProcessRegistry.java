@@ -41,7 +41,7 @@ public final class ProcessRegistry {
 
   private List<ProcessIdentity> findByArguments(String name) {
     return table.findByArguments(
-        ProcessSpec.identifyingArguments(layout, name), ServerSystemUser.of(layout, name));
+        ProcessSpec.identifyingArguments(layout, name), ServerSystemUser.detect(layout, name));
   }
 
   /** Whether the process runs the same build as we do, as far as we can tell. */

@@ -168,7 +168,7 @@ final class ProcessWatchdog {
       startHook.run(backoff.isCrashLooping());
       begun = env.now();
       begunNanos = env.nanoTime();
-      List<String> command = user.startCommand(spec);
+      List<String> command = user.prepareStartCommand(spec);
       // If the process keeps failing to start, systemd may be the cause, so try without a slice.
       // A process that keeps getting killed stays in its slice, so that its limits still apply.
       boolean withoutSlice = backoff.isCrashLooping() && failedToStart;
@@ -178,7 +178,8 @@ final class ProcessWatchdog {
                   withoutSlice ? command : slices.wrapCommand(spec.name(), command),
                   layout.directory(),
                   layout.processOutputFile(spec.name()));
-      Process process = isStorage() ? MemoryPressureGuard.startIoFlusher(starter) : starter.start();
+      Process process =
+          isStorage() ? MemoryPressureGuard.startProcessAsIoFlusher(starter) : starter.start();
       child = Optional.of(process);
       running = processes.register(spec.name(), process.pid());
       LOG.info("{} started (pid {})", spec.name(), process.pid());

@@ -134,7 +134,7 @@ final class ReadinessWaiter {
         () -> {
           if (generation > 0 && TemporalController.generation(layout) != generation)
             throw new IOException("its database still belongs to an earlier generation");
-          temporal.open().requireServing();
+          temporal.open().requireTemporalUp();
         };
     await(List.of(new Check(ProcessSpec.TEMPORAL, serving)), onProgress);
   }
@@ -155,7 +155,7 @@ final class ReadinessWaiter {
   private void describe(ServerRecord server) throws IOException, InterruptedException {
     // After a takeover, the copy of the catalog may still place its nodes on the lost hosts.
     if (server.role() == Role.CATALOG && Files.exists(layout.formerHostNameFile()))
-      servers.catalog();
+      servers.fetchCatalog();
     Reply reply = servers.call(server.name(), new Command.DescribeServer());
     if (reply instanceof Reply.ServerInfo info
         && info.name().equals(server.name())
@@ -200,7 +200,7 @@ final class ReadinessWaiter {
   /** The server may have exited because it is a stale copy of a server on another host. */
   private void requireStartable(String server) throws BackstayException {
     try {
-      Optional<ErrorInfo> reason = new ServerDirectoryCheck(layout, server).check();
+      Optional<ErrorInfo> reason = new ServerDirectoryCheck(layout, server).findStartupError();
       if (reason.isPresent()) throw new BackstayException(reason.get());
     } catch (IOException e) {
       throw new UncheckedIOException(e);

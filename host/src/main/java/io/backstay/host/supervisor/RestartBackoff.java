@@ -24,6 +24,6 @@ final class RestartBackoff {
   Duration recordExit(Duration uptime) {
     consecutiveExits =
         uptime.compareTo(HEALTHY_UPTIME) >= 0 ? 1 : Math.min(consecutiveExits + 1, 30);
-    return ExponentialBackoff.exponential(INITIAL_DELAY, consecutiveExits - 1, DELAY_MAX);
+    return ExponentialBackoff.delayAfterDoublings(INITIAL_DELAY, consecutiveExits - 1, DELAY_MAX);
   }
 }

@@ -37,7 +37,7 @@ final class ServerRemover {
     }
     if (!group.hasLocalServer(server)) return List.of();
     // The supervisor does not restart a server that has no configuration.
-    Files.deleteIfExists(layout.configFile(server));
+    Files.deleteIfExists(layout.serverConfigFile(server));
     List<String> left = stopper.stopInOrder(List.of(server), onProgress);
     removing
         .with(group.servers().stream().filter(record -> !record.name().equals(server)).toList())

@@ -110,7 +110,7 @@ public final class Supervisor {
     GroupFile group = GroupFile.read(layout);
     Optional<String> binary =
         group.temporal().embedded() ? TemporalServerSetup.recordedBinary(layout) : Optional.empty();
-    ServerSystemUser user = ServerSystemUser.of(layout, group);
+    ServerSystemUser user = ServerSystemUser.detect(layout, group);
     user.grantDirectoryAccess();
     List<ProcessSpec> members = ProcessSpec.all(layout, group, launch, binary);
     List<ProcessWatchdog> watchdogs =
@@ -213,7 +213,7 @@ public final class Supervisor {
               time,
               "update the files of " + gateway.name(),
               REFRESH_EVERY,
-              () -> user.refreshCertificates(gateway.name())));
+              () -> user.copyCertificatesToGateway(gateway.name())));
     PeriodicTask reporting = reporter.apply(time);
     new TaskFailureFile(layout).startPublishing(time);
     while (ownerPid.isEmpty() || other.filter(table::isAlive).isPresent()) {
@@ -248,7 +248,7 @@ public final class Supervisor {
         process.equals(ProcessSpec.TEMPORAL)
             ? group.localCatalogNode().orElseThrow().name()
             : process;
-    return !Files.exists(layout.configFile(server));
+    return !Files.exists(layout.serverConfigFile(server));
   }
 
   private ProcessWatchdog.PreStartHook preStartHook(
@@ -271,9 +271,9 @@ public final class Supervisor {
       Optional<ErrorInfo> missing =
           isNode
               ? new CatalogLossHandler(layout, group)
-                  .checkFiles()
+                  .checkForLostFiles()
                   .map(CatalogLossHandler.Loss::reason)
-              : new ServerDirectoryCheck(layout, name).check();
+              : new ServerDirectoryCheck(layout, name).findStartupError();
       if (missing.isPresent()) throw new IOException(missing.get().toString());
     };
   }

@@ -44,15 +44,15 @@ final class TakeoverPathApprover {
     Map<String, String> hosts = new TreeMap<>();
     for (ServerRecord server : group.servers())
       records
-          .server(server.name())
+          .findServer(server.name())
           .filter(known -> known.host().equals(lost))
           .ifPresent(known -> hosts.put(known.host(), server.host()));
     if (hosts.isEmpty()) return List.of();
-    OperatorCredentials operator = OperatorCredentials.of(layout);
+    OperatorCredentials operator = OperatorCredentials.ofFirstHostOperator(layout);
     Set<String> removed = new OperatorStore(layout).list(group.group()).removed();
     SignatureVerifier signatureVerifier =
         SignatureVerifier.load(group.group(), operator.ca())
-            .withOperators(key -> !removed.contains(key));
+            .restrictedToOperators(key -> !removed.contains(key));
     List<Command> permissions = new ArrayList<>();
     for (SignedContent signed : records.paths()) {
       try {
@@ -80,6 +80,7 @@ final class TakeoverPathApprover {
   private static String moved(String place, Map<String, String> hosts) {
     int colon = place.indexOf(':');
     String host = place.substring(0, colon);
-    return PathPermission.hostPath(hosts.getOrDefault(host, host), place.substring(colon + 1));
+    return PathPermission.formatHostPath(
+        hosts.getOrDefault(host, host), place.substring(colon + 1));
   }
 }

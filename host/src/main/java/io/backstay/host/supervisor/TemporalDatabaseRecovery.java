@@ -106,7 +106,7 @@ final class TemporalDatabaseRecovery {
     Path directory = Files.createTempDirectory(layout.directory(), "trial");
     GroupLayout trial = new GroupLayout(directory);
     Files.createDirectories(trial.temporalDirectory());
-    Files.createDirectories(trial.configFile(ProcessSpec.TEMPORAL).getParent());
+    Files.createDirectories(trial.serverConfigFile(ProcessSpec.TEMPORAL).getParent());
     try (PortBlock ports = PortBlock.choose(1, env.random(), PortBlock::isFree)) {
       GroupFile.TemporalEndpoint at = endpoint.withAddress(ports.list().getFirst());
       TemporalClientConfig.TlsIdentity identity = TemporalServerSetup.tlsIdentity(layout);
@@ -142,7 +142,7 @@ final class TemporalDatabaseRecovery {
       throws IOException, InterruptedException {
     Process server = start(TemporalServerSetup.processSpec(trial, binary).command());
     TemporalClientConfig access = new TemporalClientConfig(at.address(), Optional.of(identity));
-    try (TemporalRunClient asking = TemporalRunClient.connect(access, at.namespace(), "", env)) {
+    try (TemporalRunClient asking = TemporalRunClient.create(access, at.namespace(), "", env)) {
       long deadline = env.nanoTime() + START_TIMEOUT.toNanos();
       while (server.isAlive() && env.nanoTime() - deadline < 0) {
         if (isResponding(asking)) return true;
@@ -156,7 +156,7 @@ final class TemporalDatabaseRecovery {
 
   private static boolean isResponding(TemporalRunClient asking) {
     try {
-      asking.requireServing();
+      asking.requireTemporalUp();
       return true;
     } catch (UnreachableException e) {
       return false;

@@ -49,7 +49,7 @@ class InspectedHostsTest {
       ServerRecord asked =
           server.equals(ServerRpc.CATALOG)
               ? InspectedHostsTest.CATALOG
-              : catalog().server(server).orElseThrow();
+              : fetchCatalog().findServer(server).orElseThrow();
       return switch (command) {
         case Command.DescribeServer _ ->
             new Reply.ServerInfo(
@@ -73,7 +73,7 @@ class InspectedHostsTest {
     }
 
     @Override
-    public CatalogView catalog() {
+    public CatalogView fetchCatalog() {
       CatalogVersion mark = new CatalogVersion(GroupHistory.initial(new Random(1)), 1);
       return RecordFixtures.catalogView(mark, "g", NOW, SERVERS, Map.of(), Map.of(), List.of());
     }
@@ -81,7 +81,7 @@ class InspectedHostsTest {
 
   private record FakeGatewayConnection(List<HostReport> remoteHostReports) implements HostProbe {
     @Override
-    public HostProfile host() {
+    public HostProfile hostProfile() {
       return new HostProfile(
           "g", "", false, CATALOG, List.of(), new HostProfile.TemporalEndpoint("", "", "", false));
     }
@@ -186,7 +186,7 @@ class InspectedHostsTest {
                 new FakeGatewayConnection(reports), servers, () -> {}, new FixedClockEnv(NOW))
             .collect();
 
-    assertThat(Overview.of(status, Optional.of(servers.catalog()), reports).unknown())
+    assertThat(Overview.of(status, Optional.of(servers.fetchCatalog()), reports).unknown())
         .filteredOn(line -> line.contains("supervisor"))
         .singleElement()
         .asString()
@@ -214,6 +214,6 @@ class InspectedHostsTest {
             List.of(),
             Optional.empty());
 
-    assertThat(overview.filter("vol0"::equals).catalog()).isEmpty();
+    assertThat(overview.filterVolumes("vol0"::equals).catalog()).isEmpty();
   }
 }

@@ -65,12 +65,13 @@ class BucketFormatIT {
             .put(512, "first".getBytes(UTF_8))
             .put(2 << 20, "gone".getBytes(UTF_8));
     try (StandaloneBucket bucket = open(PASSPHRASE)) {
-      List<StoredPoint> points = bucket.points(Optional.empty()).points();
+      List<StoredPoint> points = bucket.listPoints(Optional.empty()).points();
       assertThat(points).hasSize(2);
-      bucket.restore(points.getFirst(), directory.resolve("0"), TransferListener.NONE, 0);
+      bucket.restorePointToFile(
+          points.getFirst(), directory.resolve("0"), TransferListener.NONE, 0);
       assertThat(directory.resolve("0")).hasBinaryContent(expected.array());
       expected.put(1 << 20, "second".getBytes(UTF_8)).put(2 << 20, new byte[4]);
-      bucket.restore(points.getLast(), directory.resolve("1"), TransferListener.NONE, 0);
+      bucket.restorePointToFile(points.getLast(), directory.resolve("1"), TransferListener.NONE, 0);
       assertThat(directory.resolve("1")).hasBinaryContent(expected.array());
       assertThat(bucket.kit().content().catalogCopy().orElseThrow().records().volumeRecords())
           .hasSize(1);
@@ -88,20 +89,20 @@ class BucketFormatIT {
       }
     }
     try (StandaloneBucket bucket = open(copy, PASSPHRASE)) {
-      PointIndex.Listing whole = bucket.points(Optional.empty());
+      PointIndex.Listing whole = bucket.listPoints(Optional.empty());
       StoredPoint first = whole.points().getFirst();
-      assertThat(bucket.unrecordedUploadAfter(first, whole)).isEmpty();
+      assertThat(bucket.findUnrecordedUploadAfter(first, whole)).isEmpty();
 
       Files.delete(copy.resolve(whole.points().getLast().object().name()));
-      assertThat(bucket.unrecordedUploadAfter(first, bucket.points(Optional.empty())))
+      assertThat(bucket.findUnrecordedUploadAfter(first, bucket.listPoints(Optional.empty())))
           .contains(received);
 
       // Data without a record is not reported if it is older than the point being restored.
       // Retention leaves such data for a while, because it deletes an upload's record first.
       Files.setLastModifiedTime(
           copy.resolve(first.object().name()), FileTime.from(received.plusSeconds(1)));
-      PointIndex.Listing later = bucket.points(Optional.empty());
-      assertThat(bucket.unrecordedUploadAfter(later.points().getFirst(), later)).isEmpty();
+      PointIndex.Listing later = bucket.listPoints(Optional.empty());
+      assertThat(bucket.findUnrecordedUploadAfter(later.points().getFirst(), later)).isEmpty();
     }
   }
 

@@ -61,13 +61,13 @@ final class BucketRecorder {
   /** Replaces the bucket in {@code target} with that of a new group. */
   static void record(Path target, GroupLayout layout, char[] passphrase) throws Exception {
     try (PathHandle parent = PathHandle.createDirectories(target.getParent())) {
-      parent.deleteTree(target.getFileName().toString());
+      parent.deleteChildTree(target.getFileName().toString());
     }
     Files.createDirectory(target);
     Env env = Env.system();
     GroupFile group;
     try (GroupSetup setup = new GroupSetup(layout, env)) {
-      group = setup.create(GroupOptions.DEFAULT);
+      group = setup.createOrUpdateFiles(GroupOptions.DEFAULT);
     }
     var settings =
         new BucketSettings(
@@ -82,7 +82,7 @@ final class BucketRecorder {
             false);
     new BucketSettingsStore(layout).write(settings);
     byte[] kit =
-        RecoveryKit.of(layout.directory(), START)
+        RecoveryKit.fromGroupDirectory(layout.directory(), START)
             .encrypt(KitKey.of(passphrase, env.random()), env.random());
 
     try (ObjectStore store =
@@ -94,7 +94,7 @@ final class BucketRecorder {
           EncryptedBucket.KITS + writer + bucket.newId(), ByteBuffer.wrap(kit), Optional.empty());
       bucket.write(
           EncryptedBucket.CATALOGS + writer, catalog(layout, group).encode(), Optional.empty());
-      var series = new SeriesName(bucket.key().pseudonym(VOLUME), bucket.newId());
+      var series = new SeriesName(bucket.key().pseudonymizeName(VOLUME), bucket.newId());
       String full =
           upload(bucket, series, 0, Optional.empty(), Map.of(512, "first", 2 * MIB, "gone"));
       upload(bucket, series, 1, Optional.of(full), Map.of(MIB, "second", 2 * MIB, ""));

@@ -44,7 +44,7 @@ class LostServerDirectoriesTest {
     layout = new GroupLayout(directory);
     layout.createDirectories();
     for (ServerRecord server : GROUP.servers()) {
-      new ServerDirectoryCheck(layout, server.name()).claim();
+      new ServerDirectoryCheck(layout, server.name()).verifyOrAssignIdentity();
       Files.createDirectories(layout.serverDirectory(server.name()).resolve("archive/volumes/v"));
     }
   }

@@ -83,29 +83,29 @@ class FailureInjectorTest {
         FailingDisk.wrap(
             new PoolMounts() {
               @Override
-              public Optional<Directory> open(String path) {
-                return Optional.of(create(path));
+              public Optional<Directory> openPoolDirectory(String path) {
+                return Optional.of(createPoolDirectory(path));
               }
 
               @Override
               public void requireBlank(String path, Collection<String> others) {}
 
               @Override
-              public Directory create(String path) {
+              public Directory createPoolDirectory(String path) {
                 return real.directory(path);
               }
 
               @Override
-              public Optional<String> smartWarning(String path) {
+              public Optional<String> readSmartWarning(String path) {
                 return Optional.empty();
               }
             },
             path -> failing.get() && path.equals("/d1"));
-    try (AppendFile first = mounts.open("/d1").orElseThrow().openForAppend("shard");
-        AppendFile other = mounts.open("/d10").orElseThrow().openForAppend("shard")) {
+    try (AppendFile first = mounts.openPoolDirectory("/d1").orElseThrow().openForAppend("shard");
+        AppendFile other = mounts.openPoolDirectory("/d10").orElseThrow().openForAppend("shard")) {
       failing.set(true);
       assertThatThrownBy(first::sync).hasMessageContaining("simulated)");
-      assertThatThrownBy(() -> mounts.open("/d1"))
+      assertThatThrownBy(() -> mounts.openPoolDirectory("/d1"))
           .hasMessageStartingWith("/d1: Input/output error");
       other.sync();
       failing.set(false);

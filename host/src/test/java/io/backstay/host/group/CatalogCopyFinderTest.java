@@ -49,7 +49,7 @@ class CatalogCopyFinderTest {
 
   private Signer signer(String name, Role role) throws IOException {
     CertificateFiles files =
-        ca.issueSigning(name, role, Files.createDirectories(directory.resolve(name)));
+        ca.issueSigningKeyAndCert(name, role, Files.createDirectories(directory.resolve(name)));
     return Signer.load(files.key(), files.certificate());
   }
 
@@ -67,7 +67,7 @@ class CatalogCopyFinderTest {
   }
 
   private List<CatalogCopy> proven(CatalogCopy... copies) {
-    return CatalogCopyFinder.filterVerified(List.of(copies), ca.verifier());
+    return CatalogCopyFinder.filterVerified(List.of(copies), ca.signatureVerifier());
   }
 
   @Test
@@ -95,8 +95,8 @@ class CatalogCopyFinderTest {
   void aRetiredNodeCannotVouchForACopyWithAnOlderList() throws IOException {
     Signer operator = signer("ann", Role.OPERATOR);
     Signer c1 = signer("c1", Role.CATALOG);
-    CatalogNodeList both = CatalogNodeList.of("g", node("c0", c0)).withNode(node("c1", c1));
-    CatalogNodeList afterRemoval = both.nextVersion(1, "c0", List.of(node("c0", c0)));
+    CatalogNodeList both = CatalogNodeList.singleNode("g", node("c0", c0)).withNode(node("c1", c1));
+    CatalogNodeList afterRemoval = both.nextVersionWithNodes(1, "c0", List.of(node("c0", c0)));
     CatalogCopy old = signed(listing(both, operator), c1);
     CatalogCopy current = signed(listing(afterRemoval, operator), c0);
 

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.diagnosis.CopyCondition;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.RemedyContext;
-import io.backstay.diagnosis.VolumeDiagnosis;
+import io.backstay.diagnosis.VolumeDiagnoser;
 import io.backstay.diagnosis.VolumeEvidence;
 import io.backstay.fake.RecordFixtures;
 import io.backstay.model.CatalogVersion;
@@ -80,7 +80,7 @@ class ColocatedCopiesTest {
             List.of());
     VolumeEvidence evidence =
         new VolumeEvidence("c0", CopyCondition.HEALTHY, record, Map.of(), Map.of(), Instant.EPOCH);
-    return new VolumeDiagnosis(evidence, RemedyContext.UNKNOWN)
+    return new VolumeDiagnoser(evidence, RemedyContext.UNKNOWN)
         .problems(OverdueChecker.NONE, PlacementPolicy.of(catalog)).stream()
             .filter(problem -> problem.kind() == Problem.Kind.COPIES_NOT_SPREAD)
             .map(Problem::summary)

@@ -52,7 +52,7 @@ class GroupFilesCheckerIT {
 
   private GroupFile setUp(GroupOptions options) throws Exception {
     try (GroupSetup setup = new GroupSetup(layout, Env.system())) {
-      return setup.create(options);
+      return setup.createOrUpdateFiles(options);
     }
   }
 
@@ -155,7 +155,7 @@ class GroupFilesCheckerIT {
   void anOldKitDoesNotRestoreRemovedServersOrVolumes(@TempDir Path other) throws Exception {
     GroupFile larger = setUp(GroupOptions.DEFAULT.with(Role.ARCHIVE, 2));
     know(layout.operatorDirectory(), 5, larger.servers(), "vol0", "old");
-    RecoveryKit old = RecoveryKit.of(directory, Instant.now());
+    RecoveryKit old = RecoveryKit.fromGroupDirectory(directory, Instant.now());
     know(layout.serverDirectory("a0"), 7, group.servers(), "vol0");
     for (String file : List.of("group.json", "ca", "certs", "configs", "operator"))
       Files.move(directory.resolve(file), other.resolve(file));
@@ -174,7 +174,7 @@ class GroupFilesCheckerIT {
   void aKitNewerThanAllServersIsRestoredUnchanged() throws Exception {
     know(layout.operatorDirectory(), 7, group.servers(), "vol0");
     know(layout.serverDirectory("a0"), 5, List.of());
-    RecoveryKit kit = RecoveryKit.of(directory, Instant.now());
+    RecoveryKit kit = RecoveryKit.fromGroupDirectory(directory, Instant.now());
     RemovalsSinceKit since = RemovalsSinceKit.find(layout, kit);
     assertThat(since.isKitNewest()).isTrue();
     assertThat(since.applyTo(kit)).isEqualTo(kit);
@@ -231,7 +231,8 @@ class GroupFilesCheckerIT {
     Files.delete(key);
     Files.createSymbolicLink(key, layout.caDirectory().resolve("ca.key"));
     new KitCopyStore(layout, Env.system()).updateIfDue();
-    assertThat(RecoveryKit.of(directory, Instant.now()).files()).doesNotContainKey("certs/p0.key");
+    assertThat(RecoveryKit.fromGroupDirectory(directory, Instant.now()).files())
+        .doesNotContainKey("certs/p0.key");
     Files.delete(key);
     restore();
     assertThat(key).hasContent(own);
@@ -242,7 +243,8 @@ class GroupFilesCheckerIT {
   void aDirectoryAmongTheCertificatesIsNotInTheKit() throws Exception {
     Path his = Files.createDirectory(layout.certificatesDirectory().resolve("his"));
     Files.writeString(his.resolve("job"), "* * * * * root id");
-    assertThat(RecoveryKit.of(directory, Instant.now()).files()).doesNotContainKey("certs/his/job");
+    assertThat(RecoveryKit.fromGroupDirectory(directory, Instant.now()).files())
+        .doesNotContainKey("certs/his/job");
   }
 
   // ---- the copies at the archives

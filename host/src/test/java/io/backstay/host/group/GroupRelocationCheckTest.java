@@ -43,7 +43,8 @@ class GroupRelocationCheckTest {
             Map.of())
         .write(made);
     Files.writeString(
-        made.configFile("c0"), "{\"directory\": \"%s\"}".formatted(made.serverDirectory("c0")));
+        made.serverConfigFile("c0"),
+        "{\"directory\": \"%s\"}".formatted(made.serverDirectory("c0")));
   }
 
   @Test
@@ -56,7 +57,7 @@ class GroupRelocationCheckTest {
   void aCopyIsNotStarted() throws Exception {
     other.createDirectories();
     Files.copy(made.groupFile(), other.groupFile());
-    Files.copy(made.configFile("c0"), other.configFile("c0"));
+    Files.copy(made.serverConfigFile("c0"), other.serverConfigFile("c0"));
     assertThat(GroupRelocationCheck.check(other).map(ErrorInfo::message).orElseThrow())
         .contains("is a copy of");
   }

@@ -46,7 +46,7 @@ class GroupSetupIT {
   }
 
   private GroupFile make(GroupOptions options) throws Exception {
-    return new GroupSetup(layout(), Env.system(), port -> true).create(options);
+    return new GroupSetup(layout(), Env.system(), port -> true).createOrUpdateFiles(options);
   }
 
   private Map<String, String> everything() throws Exception {
@@ -83,7 +83,7 @@ class GroupSetupIT {
   @Test
   void aNewGroupGetsAGatewayOnLoopbackThatDoesNotComeBackOnceRemoved() throws Exception {
     GroupFile group = make(console(null, null));
-    ConsoleEndpoint web = ServerConfig.read(layout().configFile("g0")).web().orElseThrow();
+    ConsoleEndpoint web = ServerConfig.read(layout().serverConfigFile("g0")).web().orElseThrow();
     assertThat(web.origin()).startsWith("http://127.0.0.1:");
     assertThat(make(console(null, null)).consoles()).isEqualTo(Map.of("g0", web));
 
@@ -99,7 +99,7 @@ class GroupSetupIT {
 
     make(console("127.0.0.1:9090", null));
 
-    assertThat(ServerConfig.read(layout().configFile("g1")).web())
+    assertThat(ServerConfig.read(layout().serverConfigFile("g1")).web())
         .contains(
             new ConsoleEndpoint(
                 "127.0.0.1:9091", Optional.of("https://backup.example.org"), Optional.empty()));
@@ -111,13 +111,13 @@ class GroupSetupIT {
   void consoleOptionsThatCannotWorkAreRefusedBeforeAnythingIsCreated() throws Exception {
     try (GroupSetup setup = new GroupSetup(layout(), Env.system());
         ServerSocket other = new ServerSocket(0)) {
-      assertThatThrownBy(() -> setup.validateConsole(console("0.0.0.0:8080", null)))
+      assertThatThrownBy(() -> setup.validateConsoleOptions(console("0.0.0.0:8080", null)))
           .hasMessageContaining("plain HTTP");
       for (GroupOptions options :
           List.of(
               console("127.0.0.1:" + other.getLocalPort(), null),
               console(null, "https://backup.example.org").with(Role.GATEWAY, 0)))
-        assertThatThrownBy(() -> setup.validateConsole(options))
+        assertThatThrownBy(() -> setup.validateConsoleOptions(options))
             .isInstanceOf(BackstayException.class);
     }
     assertThat(everything()).isEmpty();
@@ -134,10 +134,10 @@ class GroupSetupIT {
   @Test
   void anInterruptedSetupIsCompleted() throws Exception {
     make(GroupOptions.DEFAULT);
-    Files.delete(layout().configFile("a0"));
+    Files.delete(layout().serverConfigFile("a0"));
     Files.delete(layout().certificatesDirectory().resolve("s0.crt"));
     make(GroupOptions.DEFAULT);
-    assertThat(layout().configFile("a0")).exists();
+    assertThat(layout().serverConfigFile("a0")).exists();
     assertThat(layout().certificatesDirectory().resolve("s0.crt")).exists();
   }
 
@@ -146,7 +146,7 @@ class GroupSetupIT {
   void aGroupThatWasOffForTwoYearsGetsValidCertificates() throws Exception {
     Instant now = Env.system().now();
     new GroupSetup(layout(), new FixedClockEnv(now.minus(Duration.ofDays(730))), port -> true)
-        .create(GroupOptions.DEFAULT);
+        .createOrUpdateFiles(GroupOptions.DEFAULT);
     make(GroupOptions.DEFAULT);
     try (Stream<Path> files = Files.walk(directory)) {
       for (Path file : files.filter(path -> path.toString().endsWith(".crt")).toList())
@@ -160,8 +160,9 @@ class GroupSetupIT {
     make(GroupOptions.DEFAULT);
     GroupFile group = make(at("localhost"));
     assertThat(group.temporal().address()).startsWith("localhost:");
-    assertThat(Files.readString(layout().configFile("temporal"))).contains("\"0.0.0.0:");
-    assertThat(ServerConfig.read(layout().configFile("w0")).temporal().orElseThrow().address())
+    assertThat(Files.readString(layout().serverConfigFile("temporal"))).contains("\"0.0.0.0:");
+    assertThat(
+            ServerConfig.read(layout().serverConfigFile("w0")).temporal().orElseThrow().address())
         .isEqualTo(group.temporal().address());
     assertThatThrownBy(() -> make(at("temporal")))
         .hasMessageContaining("'temporal' cannot be used as a host address");
@@ -233,7 +234,7 @@ class GroupSetupIT {
     assertThat(names(after)).containsExactly("c0", "s0", "p0", "p1", "a0", "w0");
     assertThat(after.servers()).containsAll(before.servers());
     assertThat(after.ports()).hasSize(before.ports().size() + 2);
-    assertThat(layout().configFile("p1")).exists();
+    assertThat(layout().serverConfigFile("p1")).exists();
     assertThat(layout().certificatesDirectory().resolve("p1.crt")).exists();
     assertThat(make(GroupOptions.DEFAULT))
         .as("rule K8: a number once given stays")
@@ -251,7 +252,7 @@ class GroupSetupIT {
   private GroupFile makeByChance(GroupOptions options) throws Exception {
     ManualEnv time = new ManualEnv(Instant.parse("2026-11-21T03:00:00Z"), 1);
     try (GroupSetup setup = new GroupSetup(layout(), time, port -> true)) {
-      return setup.create(options);
+      return setup.createOrUpdateFiles(options);
     }
   }
 
@@ -272,7 +273,7 @@ class GroupSetupIT {
         .write(layout());
     try (GroupSetup setup = new GroupSetup(layout(), Env.system(), port -> true)) {
       assertThat(setup.wouldAddServers(GroupOptions.DEFAULT)).isTrue();
-      assertThat(names(setup.create(GroupOptions.DEFAULT))).contains("p0").hasSize(5);
+      assertThat(names(setup.createOrUpdateFiles(GroupOptions.DEFAULT))).contains("p0").hasSize(5);
       assertThat(setup.wouldAddServers(GroupOptions.DEFAULT)).isFalse();
     }
   }
@@ -285,7 +286,7 @@ class GroupSetupIT {
   }
 
   private Collection<List<?>> namesOfTheStorage(String nbdListen) throws Exception {
-    Path file = layout().configFile("s0");
+    Path file = layout().serverConfigFile("s0");
     ObjectNode config = (ObjectNode) Cbor.jsonMapper().readTree(file.toFile());
     Files.writeString(file, config.put("nbdListen", nbdListen).toString());
     make(GroupOptions.DEFAULT);
@@ -300,11 +301,12 @@ class GroupSetupIT {
     String own = Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
     assertThat(namesOfTheStorage("[::]:10809"))
         .as("rule K5")
-        .contains(List.of(6, PeerUri.of(new Peer(group(), "s0", Role.STORAGE))), List.of(2, own));
+        .contains(
+            List.of(6, PeerUri.format(new Peer(group(), "s0", Role.STORAGE))), List.of(2, own));
     assertThat(namesOfTheStorage("nowhere.example:10809")).contains(List.of(2, "nowhere.example"));
     assertThat(namesOfTheStorage("192.0.2.7:10809")).contains(List.of(7, "192.0.2.7"));
     assertThatThrownBy(() -> namesOfTheStorage("10809"))
-        .hasMessageContaining("nbdListen in " + layout().configFile("s0"));
+        .hasMessageContaining("nbdListen in " + layout().serverConfigFile("s0"));
   }
 
   private String group() throws Exception {
@@ -316,9 +318,9 @@ class GroupSetupIT {
     GroupFile group = make(GroupOptions.DEFAULT);
     ServerConfig config =
         Cbor.jsonMapper()
-            .readValue(Files.readAllBytes(layout().configFile("w0")), ServerConfig.class);
+            .readValue(Files.readAllBytes(layout().serverConfigFile("w0")), ServerConfig.class);
     assertThat(config.role()).isEqualTo(Role.WORKER);
-    assertThat(config.catalog()).isEqualTo(group.firstHostNode().address());
+    assertThat(config.catalog()).isEqualTo(group.firstHostCatalogNode().address());
     assertThat(Path.of(config.certificateFile())).exists();
     assertThat(Path.of(config.keyFile())).exists();
     assertThat(Path.of(config.caFile())).exists();
@@ -342,7 +344,7 @@ class GroupSetupIT {
   @Test
   void theOperatorCanSignAGrantThatTheGroupAccepts() throws Exception {
     GroupFile group = make(GroupOptions.DEFAULT);
-    OperatorCredentials operator = OperatorCredentials.of(layout());
+    OperatorCredentials operator = OperatorCredentials.ofFirstHostOperator(layout());
     Signer signer = operator.signing().load();
     Instant now = Env.system().now();
     Grant grant =

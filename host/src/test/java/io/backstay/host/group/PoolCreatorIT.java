@@ -43,7 +43,7 @@ class PoolCreatorIT {
   }
 
   private void make(GroupOptions options) throws Exception {
-    new GroupSetup(layout, Env.system(), _ -> true).create(options);
+    new GroupSetup(layout, Env.system(), _ -> true).createOrUpdateFiles(options);
   }
 
   private void assertRefused(GroupOptions options, String reason) {
@@ -73,8 +73,8 @@ class PoolCreatorIT {
 
     make(options(2, paths));
 
-    assertThat(ServerConfig.read(layout.configFile("a0")).pool()).isEmpty();
-    assertThat(ServerConfig.read(layout.configFile("a1")).pool())
+    assertThat(ServerConfig.read(layout.serverConfigFile("a0")).pool()).isEmpty();
+    assertThat(ServerConfig.read(layout.serverConfigFile("a1")).pool())
         .hasValue(new ServerConfig.PoolDisks(MIRROR, paths));
   }
 

@@ -37,44 +37,45 @@ class ServerDirectoryCheckTest {
 
   @Test
   void aNewServerStartsAndRestarts() throws Exception {
-    of("a0").claim();
-    of("a0").claim();
+    of("a0").verifyOrAssignIdentity();
+    of("a0").verifyOrAssignIdentity();
   }
 
   @Test
   void aServerWithMissingFilesDoesNotStartUntilTheLossIsAccepted() throws Exception {
-    of("a0").claim();
+    of("a0").verifyOrAssignIdentity();
     assertThatThrownBy(() -> of("a0").replaceLostWithEmpty()).isInstanceOf(BackstayException.class);
     Files.delete(at("a0", "identity"));
-    assertThat(of("a0").check().map(ErrorInfo::next))
+    assertThat(of("a0").findStartupError().map(ErrorInfo::next))
         .contains("if the server's files are lost: backstay up --replace a0");
     Files.delete(layout.serverDirectory("a0"));
-    assertThatThrownBy(() -> of("a0").claim()).isInstanceOf(BackstayException.class);
+    assertThatThrownBy(() -> of("a0").verifyOrAssignIdentity())
+        .isInstanceOf(BackstayException.class);
     assertThat(layout.serverDirectory("a0")).doesNotExist();
     of("a0").replaceLostWithEmpty();
-    of("a0").claim();
+    of("a0").verifyOrAssignIdentity();
   }
 
   @Test
   void anotherServersDiskIsDetected() throws Exception {
-    of("a0").claim();
-    of("a1").claim();
+    of("a0").verifyOrAssignIdentity();
+    of("a1").verifyOrAssignIdentity();
     Files.copy(at("a1", "identity"), at("a0", "identity"), StandardCopyOption.REPLACE_EXISTING);
-    assertThat(of("a0").check().orElseThrow().found()).startsWith("a1 with uuid");
+    assertThat(of("a0").findStartupError().orElseThrow().found()).startsWith("a1 with uuid");
   }
 
   /** For example, somebody copied the directory of the surviving archive. */
   @Test
   void theFilesOfAnotherServerAreKeptWhenALostOneIsReplaced() throws Exception {
-    of("a0").claim();
-    of("a1").claim();
+    of("a0").verifyOrAssignIdentity();
+    of("a1").verifyOrAssignIdentity();
     Files.writeString(at("a1", "precious"), "data");
     Files.delete(at("a0", "identity"));
     Files.delete(layout.serverDirectory("a0"));
     Files.move(layout.serverDirectory("a1"), layout.serverDirectory("a0"));
     Path quarantined = of("a0").replaceLostWithEmpty().orElseThrow();
     assertThat(quarantined.resolve("precious")).hasContent("data");
-    of("a0").claim();
+    of("a0").verifyOrAssignIdentity();
     assertThat(at("a0", "precious")).doesNotExist();
   }
 
@@ -83,48 +84,48 @@ class ServerDirectoryCheckTest {
   @CsvSource({"archive, true", "storage, false"})
   void anArchiveResumesWithARecoveredDiskButAStorageDoesNot(String role, boolean continues)
       throws Exception {
-    of("a0").claim();
+    of("a0").verifyOrAssignIdentity();
     Files.createDirectories(at("a0", role + "/volumes/vol0"));
     Path former = layout.serverDirectory("a0").resolveSibling("former");
     Path later = layout.serverDirectory("a0").resolveSibling("later");
     Files.move(layout.serverDirectory("a0"), former);
     of("a0").replaceLostWithEmpty();
-    of("a0").claim();
+    of("a0").verifyOrAssignIdentity();
     Files.createDirectories(at("a0", role));
     Files.move(layout.serverDirectory("a0"), later);
     Files.move(former, layout.serverDirectory("a0"));
-    assertThat(of("a0").check().isEmpty()).isEqualTo(continues);
+    assertThat(of("a0").findStartupError().isEmpty()).isEqualTo(continues);
     if (!continues) return;
-    of("a0").claim();
+    of("a0").verifyOrAssignIdentity();
     Files.move(layout.serverDirectory("a0"), former);
     Files.move(later, layout.serverDirectory("a0"));
-    assertThat(of("a0").check()).as("the later one, too").isEmpty();
+    assertThat(of("a0").findStartupError()).as("the later one, too").isEmpty();
   }
 
   /** After a crash, a file may be empty or contain garbage. */
   @ParameterizedTest
   @ValueSource(strings = {"", "\0\0\0\0", "{\"name\":\"a0\"", "null", "{}"})
   void aDamagedIdentityIsRewrittenFromTheOtherCopy(String damaged) throws Exception {
-    of("a0").claim();
+    of("a0").verifyOrAssignIdentity();
     Files.createDirectories(at("a0", "archive"));
     String identity = Files.readString(at("a0", "identity"));
-    Path outside = layout.configFile("a0").resolveSibling("a0.identity");
+    Path outside = layout.serverConfigFile("a0").resolveSibling("a0.identity");
     for (Path file : List.of(at("a0", "identity"), outside)) {
       Files.writeString(file, damaged);
-      of("a0").claim();
+      of("a0").verifyOrAssignIdentity();
       assertThat(file).hasContent(identity);
     }
   }
 
   @Test
   void filesCreatedAtEachStartDoNotProveThatTheDiskIsPresent() throws Exception {
-    of("a0").claim();
+    of("a0").verifyOrAssignIdentity();
     Files.delete(at("a0", "identity"));
     for (String name : List.of("process.lock", "catalog-copy", "reserved-space", "recovery.kit"))
       Files.writeString(at("a0", name), "x");
     Files.createDirectories(at("a0", "archive/volumes"));
-    assertThat(of("a0").check()).isPresent();
+    assertThat(of("a0").findStartupError()).isPresent();
     Files.createDirectories(at("a0", "archive/volumes/vol0"));
-    assertThat(of("a0").check()).isEmpty();
+    assertThat(of("a0").findStartupError()).isEmpty();
   }
 }

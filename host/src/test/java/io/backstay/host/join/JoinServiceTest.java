@@ -105,7 +105,7 @@ class JoinServiceTest {
     }
 
     @Override
-    public CatalogView catalog() {
+    public CatalogView fetchCatalog() {
       return RecordFixtures.catalogView(
           mark(), group.group(), Instant.EPOCH, group.servers(), Map.of(), Map.of(), List.of());
     }
@@ -129,11 +129,11 @@ class JoinServiceTest {
             Optional.of("localhost"),
             HostNetworkConfig.WILDCARD_ADDRESS);
     try (GroupSetup setup = new GroupSetup(layout, Env.system())) {
-      group = setup.create(reached);
+      group = setup.createOrUpdateFiles(reached);
     }
-    KitKey.withoutPassphrase(Env.system().random()).write(layout.directory());
+    KitKey.generateRandom(Env.system().random()).write(layout.directory());
     fingerprint =
-        JoinChannel.fingerprint(
+        JoinChannel.certificateFingerprint(
             CertificateAuthority.open(layout.caDirectory(), group.group(), Env.system())
                 .certificate());
     invite(Duration.ofHours(1));
@@ -154,7 +154,7 @@ class JoinServiceTest {
   /** The answer that a host with these files receives. */
   private JoinResponse ask(String host, String secret, boolean serving) throws Exception {
     Path keys = Files.createDirectories(directory.resolve(host));
-    String request = Base64.getEncoder().encodeToString(CertificateRequest.of("a1", keys));
+    String request = Base64.getEncoder().encodeToString(CertificateRequest.create("a1", keys));
     JoinRequest asked =
         new JoinRequest(
             "h2",
@@ -177,7 +177,7 @@ class JoinServiceTest {
     JoinService joinService = new JoinService(layout, new FakeCatalog(), Env.system());
     Thread serving =
         Env.system()
-            .fork(
+            .startVirtualThread(
                 "admission",
                 () -> {
                   try {

@@ -36,7 +36,7 @@ class RecoveryKitIT {
   }
 
   private byte[] kit(KitKey key) throws IOException {
-    return RecoveryKit.of(group, NOON).encrypt(key, new Random(1));
+    return RecoveryKit.fromGroupDirectory(group, NOON).encrypt(key, new Random(1));
   }
 
   private static RecoveryKit read(byte[] file, String passphrase) throws Exception {
@@ -59,7 +59,8 @@ class RecoveryKitIT {
     assertThat(empty.resolve("configs/a0.json.damaged")).hasContent("{\"half");
     assertThat(empty.resolve("group.json")).content().contains("newer");
     assertThat(read.restore(empty)).isEmpty();
-    assertThat(RecoveryKit.of(empty, NOON).files()).doesNotContainKey("configs/a0.json.damaged");
+    assertThat(RecoveryKit.fromGroupDirectory(empty, NOON).files())
+        .doesNotContainKey("configs/a0.json.damaged");
   }
 
   @Test
@@ -71,7 +72,7 @@ class RecoveryKitIT {
     assertThatThrownBy(() -> read(file, new String(PASSPHRASE))).hasMessageContaining("damaged");
     assertThatThrownBy(() -> read("hello".getBytes(StandardCharsets.UTF_8), "x"))
         .hasMessageContaining("not a recovery kit");
-    byte[] own = kit(KitKey.withoutPassphrase(new Random(1)));
+    byte[] own = kit(KitKey.generateRandom(new Random(1)));
     assertThatThrownBy(() -> read(own, "any passphrase")).hasMessageContaining("has no passphrase");
   }
 
@@ -97,10 +98,10 @@ class RecoveryKitIT {
 
   @Test
   void onlyTheCopyOfTheCatalogMayDiffer() throws Exception {
-    RecoveryKit before = RecoveryKit.of(group, NOON);
+    RecoveryKit before = RecoveryKit.fromGroupDirectory(group, NOON);
     write("operator/catalog-copy", "2");
-    assertThat(RecoveryKit.of(group, NOON).hasSameFiles(before)).isTrue();
+    assertThat(RecoveryKit.fromGroupDirectory(group, NOON).hasSameFiles(before)).isTrue();
     write("operator/x", "y");
-    assertThat(RecoveryKit.of(group, NOON).hasSameFiles(before)).isFalse();
+    assertThat(RecoveryKit.fromGroupDirectory(group, NOON).hasSameFiles(before)).isFalse();
   }
 }

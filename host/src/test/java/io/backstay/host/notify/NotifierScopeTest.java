@@ -39,7 +39,7 @@ class NotifierScopeTest {
         };
     Notifier.FindingSource findingSource =
         () -> new DoctorReport(Instant.EPOCH, findings, List.of());
-    new Notifier(layout, "g", settings, withoutDelay, findingSource).run(scope);
+    new Notifier(layout, "g", settings, withoutDelay, findingSource).notifyOfChangedFindings(scope);
     List<String> texts = new ArrayList<>();
     for (String line : Files.readAllLines(sent))
       texts.add(Cbor.jsonMapper().readTree(line).path("text").asText());

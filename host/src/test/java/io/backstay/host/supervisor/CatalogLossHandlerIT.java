@@ -48,7 +48,7 @@ class CatalogLossHandlerIT {
   void make() throws Exception {
     layout = new GroupLayout(directory);
     try (GroupSetup setup = new GroupSetup(layout, Env.system())) {
-      group = setup.create(GroupOptions.DEFAULT);
+      group = setup.createOrUpdateFiles(GroupOptions.DEFAULT);
     }
     catalogDirectory = Files.createDirectories(layout.serverDirectory("c0").resolve("catalog"));
   }
@@ -119,12 +119,12 @@ class CatalogLossHandlerIT {
   void aCatalogOlderThanItsCopiesIsNotStarted() throws Exception {
     history = started().history();
     copy("a0", 0, NOON);
-    assertThat(lost().detectLoss()).isEmpty();
+    assertThat(lost().detectLossIfStopped()).isEmpty();
     copy("p0", 1, NOON.plusSeconds(1));
-    assertThat(lost().detectLoss().orElseThrow().reason().message())
+    assertThat(lost().detectLossIfStopped().orElseThrow().reason().message())
         .contains("older than the copies");
     assertThat(lost().replaceLostFiles()).contains(NOON.plusSeconds(1));
-    assertThat(lost().detectLoss()).isEmpty();
+    assertThat(lost().detectLossIfStopped()).isEmpty();
   }
 
   private CatalogLossHandler lost() {
@@ -133,27 +133,29 @@ class CatalogLossHandlerIT {
 
   @Test
   void theCatalogOfANewGroupStarts() throws Exception {
-    assertThat(lost().detectLoss()).isEmpty();
+    assertThat(lost().detectLossIfStopped()).isEmpty();
     assertThatThrownBy(() -> lost().replaceLostFiles()).isInstanceOf(BackstayException.class);
   }
 
   @Test
   void anEmptyDirectoryIsRefusedIfAnotherServerHasACopy() throws Exception {
     copy("a0", 7, NOON);
-    assertThat(lost().detectLoss().orElseThrow().reason().found()).contains("a0/catalog-copy");
+    assertThat(lost().detectLossIfStopped().orElseThrow().reason().found())
+        .contains("a0/catalog-copy");
     Files.writeString(catalogDirectory.resolve("log-0000000001"), "");
-    assertThat(lost().detectLoss()).isPresent();
+    assertThat(lost().detectLossIfStopped()).isPresent();
   }
 
   @Test
   void damagedFilesAreNamedKeptAndReplacedByTheNewestCopy() throws Exception {
     Files.writeString(catalogDirectory.resolve("snapshot-0000000004"), "damaged");
-    assertThat(lost().detectLoss().orElseThrow().reason().found()).contains("snapshot-0000000004");
+    assertThat(lost().detectLossIfStopped().orElseThrow().reason().found())
+        .contains("snapshot-0000000004");
     copy("a0", 7, NOON);
     copy("s0", 9, NOON.plusSeconds(1));
     copy("p0", 8, NOON.plusSeconds(2));
     assertThat(lost().replaceLostFiles()).contains(NOON.plusSeconds(1));
-    assertThat(lost().detectLoss()).isEmpty();
+    assertThat(lost().detectLossIfStopped()).isEmpty();
     assertThat(catalogDirectory.resolveSibling("catalog-lost-0").resolve("snapshot-0000000004"))
         .exists();
   }

@@ -61,7 +61,8 @@ class CertificateRenewerIT {
   void makeGroup() throws Exception {
     layout = new GroupLayout(directory.resolve("group"));
     GroupFile group =
-        new GroupSetup(layout, new FixedClockEnv(MADE), port -> true).create(GroupOptions.DEFAULT);
+        new GroupSetup(layout, new FixedClockEnv(MADE), port -> true)
+            .createOrUpdateFiles(GroupOptions.DEFAULT);
     renewal = new CertificateRenewer(layout, group, clock);
   }
 
@@ -89,7 +90,7 @@ class CertificateRenewerIT {
 
     Instant renewed = MADE.atOffset(ZoneOffset.UTC).plusDays(183).plusYears(1).toInstant();
     assertThat(endOfStorage()).as("rule K5").isEqualTo(renewed);
-    OperatorCredentials operator = OperatorCredentials.of(layout);
+    OperatorCredentials operator = OperatorCredentials.ofFirstHostOperator(layout);
     assertThat(end(operator.certificate())).isEqualTo(renewed);
     assertThat(end(operator.signing().certificate())).isEqualTo(renewed);
     assertThat(end(layout.certificatesDirectory().resolve("c0-signing.crt"))).isEqualTo(renewed);

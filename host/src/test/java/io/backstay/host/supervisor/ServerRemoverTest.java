@@ -46,7 +46,9 @@ class ServerRemoverTest {
             Map.of(),
             false);
     return new GroupSetup(layout, Env.system(), port -> true)
-        .create(options).servers(Role.ARCHIVE).stream().map(ServerRecord::name).toList();
+        .createOrUpdateFiles(options).servers(Role.ARCHIVE).stream()
+            .map(ServerRecord::name)
+            .toList();
   }
 
   /** A catalog with fixed answers. */
@@ -58,7 +60,7 @@ class ServerRemoverTest {
     }
 
     @Override
-    public CatalogView catalog() {
+    public CatalogView fetchCatalog() {
       throw new UnsupportedOperationException();
     }
   }
@@ -73,7 +75,7 @@ class ServerRemoverTest {
   void aLaterUpNeitherRestoresTheServerNorReusesItsName() throws Exception {
     remove(new Reply.Done());
     assertThat(up(1)).containsExactly("a1");
-    assertThat(layout.configFile("a0")).doesNotExist();
+    assertThat(layout.serverConfigFile("a0")).doesNotExist();
     assertThat(up(2)).containsExactly("a1", "a2");
   }
 

@@ -41,13 +41,13 @@ class TakeoverPathApproverTest {
   void make() throws Exception {
     layout = new GroupLayout(directory);
     try (GroupSetup setup = new GroupSetup(layout, Env.system())) {
-      group = setup.create(GroupOptions.DEFAULT);
+      group = setup.createOrUpdateFiles(GroupOptions.DEFAULT);
     }
   }
 
   /** The catalog says that s0 was on h2, where an operator has approved a disk. */
   private List<Command> signed() throws Exception {
-    return signed(OperatorCredentials.of(layout).signing().load());
+    return signed(OperatorCredentials.ofFirstHostOperator(layout).signing().load());
   }
 
   private List<Command> signed(Signer operator) throws Exception {
@@ -88,11 +88,11 @@ class TakeoverPathApproverTest {
     Files.writeString(layout.formerHostNameFile(), "h2");
     CertificateFiles files =
         CertificateAuthority.open(layout.caDirectory(), group.group(), Env.system())
-            .issueSigning("alice", Role.OPERATOR, hers);
+            .issueSigningKeyAndCert("alice", Role.OPERATOR, hers);
     Signer alice = Signer.load(files.key(), files.certificate());
     OperatorStore operators = new OperatorStore(layout);
     List<String> keys = List.of(PeerUri.keyHash(alice.certificate()));
-    operators.write(
+    operators.signAndWrite(
         operators.list(group.group()).withOperator("alice", keys).withoutOperator("alice"));
     assertThat(signed(alice)).isEmpty();
   }

@@ -33,7 +33,7 @@ class TemporalDatabaseRecoveryTest {
   void createGroup() throws Exception {
     layout = new GroupLayout(directory.resolve("group"));
     try (GroupSetup setup = new GroupSetup(layout, Env.system())) {
-      group = setup.create(GroupOptions.DEFAULT);
+      group = setup.createOrUpdateFiles(GroupOptions.DEFAULT);
     }
   }
 

@@ -72,7 +72,7 @@ final class AddVolumeWork implements OperationTask<ArchiveVolume, Work.AddVolume
         rebuildMetadata(store.get(operation.volume()), add.record(), record);
     // A bucket may still have points that this archive has lost, and their gids must not be issued
     // again. Each of them is below the epoch, because each backup took an epoch of its own.
-    long firstGid = buckets.isEmpty() ? 0 : operation.entry().epoch() - 1;
+    long firstGid = buckets.isEmpty() ? 0 : operation.ledgerEntry().epoch() - 1;
     return new Completion<>(
         new WorkResult.VolumeAdded(record.sizeBytes()),
         before ->
@@ -87,10 +87,10 @@ final class AddVolumeWork implements OperationTask<ArchiveVolume, Work.AddVolume
   /** Finds the files of a volume that lost its metadata. A new volume has none. */
   private Optional<ArchiveVolume> rebuildMetadata(
       ArchiveVolume volume, SignedContent signed, VolumeRecord record) throws IOException {
-    if (!volume.isNew()) return Optional.empty();
+    if (!volume.hasNeverStoredData()) return Optional.empty();
     MetadataRebuilder.Result result =
         MetadataRebuilder.rebuild(
-            store.directory(record.volume()),
+            store.ensureVolumeDirectory(record.volume()),
             store.cacheDirectory(record.volume()),
             signed,
             record);

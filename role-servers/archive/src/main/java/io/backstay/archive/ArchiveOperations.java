@@ -118,7 +118,7 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
             (operation, image, work) ->
                 new RestoreDrillRunner(
                         context,
-                        store.directory(operation.volume()),
+                        store.ensureVolumeDirectory(operation.volume()),
                         points
                             .restorablePoints(operation.volume())
                             .newestUpTo(work.gid())
@@ -170,12 +170,12 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
   /** Shows the effect of a merge or an apply, without changing anything. */
   Reply.RemovalDecisionList planRemoval(Command.PlanRemoval plan)
       throws BackstayException, IOException {
-    ArchiveVolume volume = locks.applyLocks(store.get(plan.volume()));
+    ArchiveVolume volume = locks.withRequiredLocks(store.get(plan.volume()));
     Iterable<PointRemovalDecision> decisions =
         switch (plan.work()) {
-          case Work.Merge merge -> mergeWork.decisions(volume, merge);
+          case Work.Merge merge -> mergeWork.previewPointRemovals(volume, merge);
           case Work.Apply apply ->
-              applyWork.decisions(
+              applyWork.previewPointRemovals(
                   volume, new Command.StartOperation("plan", plan.volume(), 0, apply), apply);
           default -> throw OperationHandler.unsupportedError("a plan", plan.work());
         };
@@ -186,7 +186,8 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
   public void stopBlockingTransfers(Command.StartOperation start)
       throws BackstayException, IOException, InterruptedException {
     staleVolumes.quarantine(start.work());
-    if (start.work() instanceof Work.DeleteVolume) ingestService.preempt(start.volume());
+    if (start.work() instanceof Work.DeleteVolume)
+      ingestService.stopTransferAndWait(start.volume());
   }
 
   @Override
@@ -197,14 +198,14 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
     if (start.work() instanceof Work.AddVolume add && AddVolumeWork.hasSameRecord(before, add))
       return before;
     if (before.isDeleted()) requireAllowedWhenDeleted(start);
-    ArchiveVolume.TABLE.admit(
+    ArchiveVolume.TABLE.requireAllowedTransition(
         start.volume(), before.state(), start.work().kind(), runningKinds(start, running));
     boolean mayDestroy =
         switch (start.work().kind()) {
           case RETAIN, SET_RETENTION -> true;
           default -> start.work().kind().isDestructive();
         };
-    return boundTask.admit(mayDestroy ? locks.applyLocks(before) : before, start);
+    return boundTask.admit(mayDestroy ? locks.withRequiredLocks(before) : before, start);
   }
 
   /** A deleted volume can only be read, undeleted or purged. */
@@ -225,7 +226,7 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
   private Collection<OperationKind> runningKinds(
       Command.StartOperation start, Collection<OperationKind> inLedger) {
     List<OperationKind> all = new ArrayList<>(inLedger);
-    if (ingestService.isActive(start.volume())) all.add(OperationKind.FULL_BACKUP);
+    if (ingestService.hasActiveTransfer(start.volume())) all.add(OperationKind.FULL_BACKUP);
     return all;
   }
 

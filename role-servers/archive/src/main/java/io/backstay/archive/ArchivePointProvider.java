@@ -36,7 +36,7 @@ final class ArchivePointProvider implements PointProvider {
 
   @Override
   public void hold(String volume, long gid, String holder) throws BackstayException, IOException {
-    store.change(
+    store.updateOrRefuse(
         volume,
         before -> {
           require(before, gid);
@@ -61,12 +61,12 @@ final class ArchivePointProvider implements PointProvider {
   }
 
   @Override
-  public void release(String volume, String holder) throws IOException {
+  public void releaseHold(String volume, String holder) throws IOException {
     store.update(volume, before -> before.withoutHold(holder));
   }
 
   @Override
-  public PointReader open(String volume, long gid) throws BackstayException, IOException {
+  public PointReader openHeldPoint(String volume, long gid) throws BackstayException, IOException {
     ArchiveVolume known = store.get(volume);
     require(known, gid);
     return new ImageReader(points.open(volume, gid));
@@ -84,13 +84,13 @@ final class ArchivePointProvider implements PointProvider {
     }
 
     @Override
-    public long nextData(long offset, long end) throws IOException {
+    public long nextDataOffset(long offset, long end) throws IOException {
       long range = offset / RANGE_BYTES * RANGE_BYTES;
       return Math.max(offset, image.nextDataOffset(range, end));
     }
 
     @Override
-    public int extentBytes() {
+    public int extentGranularityBytes() {
       return RANGE_BYTES;
     }
 

@@ -136,7 +136,10 @@ public final class ArchiveService implements RoleService {
     this.targets = new RestoreTargetService(context);
     this.restoreExpiry =
         new PeriodicTask(
-            context.env(), "delete old restores", Duration.ofHours(1), targets::deleteExpired);
+            context.env(),
+            "delete old restores",
+            Duration.ofHours(1),
+            targets::deleteExpiredConsoleFiles);
     this.points = new PointResolver(store, diffStores);
     this.staleVolumes = new StaleVolumeDetector(context, store, diffStores, points);
     this.diffs = new DiffIngest(context, store, diffStores, staleVolumes);
@@ -199,16 +202,16 @@ public final class ArchiveService implements RoleService {
   void start(Optional<Pool> pool) throws IOException {
     if (memories.isPresent())
       SavedHoldClock.restore(context.directory(), memories.get().bootId(), context.holdClock());
-    store.load();
+    store.loadAll();
     context.crashLoopBreaker().load();
     context.pathClaims().replaceAll(List.of());
     targets.pruneOldRecords();
     restoreExpiry.start();
-    diffStores.start();
+    diffStores.openAllAtStartup();
     for (ArchiveVolume volume : store.all()) points.checkFilesIfDue(volume.volume());
-    if (exports.isPresent()) exports.get().start();
+    if (exports.isPresent()) exports.get().recoverAtStartup();
     if (files.isPresent()) files.get().start();
-    remoteReads.start();
+    remoteReads.releaseHoldsAtStartup();
     scrubber.start(pool);
     buckets.start();
     operations.resume();
@@ -284,7 +287,7 @@ public final class ArchiveService implements RoleService {
   private List<MultiGauge.Row<?>> verifiedAges() {
     List<MultiGauge.Row<?>> rows = new ArrayList<>();
     for (ArchiveVolume volume : store.all())
-      DamageAssessor.lastVerifiedTime(volume)
+      DamageAssessor.newestVerifiedPointTime(volume)
           .ifPresent(time ->
               rows.add(
                   MultiGauge.Row.of(Tags.of("volume", volume.volume()), time, this::secondsSince)));
@@ -310,16 +313,16 @@ public final class ArchiveService implements RoleService {
   @Override
   public void stop() throws InterruptedException {
     restoreExpiry.stop();
-    context.crashLoopBreaker().stop();
+    context.crashLoopBreaker().recordCleanShutdown();
     staleVolumes.stop();
     trashPurger.stop();
     files.ifPresent(FileService::stop);
     remoteReads.stop();
     if (exports.isPresent()) exports.get().stop();
-    operations.stop();
+    operations.suspendAllOperations();
     scrubber.stop();
     buckets.stop();
-    for (ArchiveVolume volume : store.all()) ingestService.preempt(volume.volume());
+    for (ArchiveVolume volume : store.all()) ingestService.stopTransferAndWait(volume.volume());
     diffStores.stop();
   }
 
@@ -356,18 +359,18 @@ public final class ArchiveService implements RoleService {
       case Command.ListVolumes list ->
           new Reply.Volumes(
               store.all().stream()
-                  .filter(volume -> list.includes(volume.volume()))
+                  .filter(volume -> list.includesVolume(volume.volume()))
                   .map(this::info)
                   .toList(),
-              buckets.info(list::includes));
+              buckets.bucketInfos(list::includesVolume));
       case BucketCommand aboutBucket -> buckets.handle(aboutBucket);
       case Command.ListPoints list -> pointCommands.list(list);
       case RemoteReadCommand remoteRead -> serveRemoteRead(peer, remoteRead);
       case Command.SummarizePoints sum -> pointCommands.summarize(sum);
       case Command.OutlinePoints outline -> pointCommands.outline(outline);
-      case Command.ExamineTarget target -> targets.examine(target);
+      case Command.ExamineTarget target -> targets.examineTarget(target);
       case Command.FindRestoreRoot(long sizeBytes) -> targets.findRestoreRoot(sizeBytes);
-      case Command.PlanRetention plan -> role.retainWork().plan(plan);
+      case Command.PlanRetention plan -> role.retainWork().previewRetention(plan);
       case Command.PlanRemoval plan -> role.planRemoval(plan);
       case Command.TakeHold hold -> {
         pointCommands.takeHold(
@@ -386,7 +389,8 @@ public final class ArchiveService implements RoleService {
         yield new Reply.Done();
       }
       case Command.UndeletePoint undelete -> {
-        store.change(undelete.volume(), before -> DeletePointWork.undelete(before, undelete.gid()));
+        store.updateOrRefuse(
+            undelete.volume(), before -> DeletePointWork.undelete(before, undelete.gid()));
         yield new Reply.Done();
       }
       case ReadBlocks read -> new HealReadService(store, diffStores, points).read(read);
@@ -395,7 +399,7 @@ public final class ArchiveService implements RoleService {
               .negotiate(peer, agree);
       case FindLastWrites find -> new LastWriteFinder(diffStores, points).find(find.volume());
       case FindNewestCut find -> new NewestCut(diffStores.newestCut(find.volume(), find.session()));
-      case Command.OpenExport open -> new Reply.Exports(List.of(exports().open(open)));
+      case Command.OpenExport open -> new Reply.Exports(List.of(exports().openExport(open)));
       case Command.CloseExport close -> {
         exports().close(close);
         yield new Reply.Done();
@@ -411,12 +415,12 @@ public final class ArchiveService implements RoleService {
       throws BackstayException, IOException, InterruptedException {
     VmReadPermission access = context.grantVerifier().verifyVmAccess(remoteRead.access());
     // The catalog decides whose volume it is, because a replica's record may be outdated.
-    if (access.storage().isEmpty()) rights.requireAssigned(peer, remoteRead.volume());
+    if (access.storage().isEmpty()) rights.requireAssignedToVolume(peer, remoteRead.volume());
     access.requireAllowed(peer.name(), remoteRead.volume(), peer.name());
     if (store
         .get(remoteRead.volume())
         .record()
-        .flatMap(record -> VmDisk.parse(record.device()))
+        .flatMap(record -> VmDisk.parsePseudoPath(record.device()))
         .isEmpty())
       throw ErrorCode.UNKNOWN_VOLUME.exception(
           "no VM disk %s is kept here".formatted(remoteRead.volume()));
@@ -438,11 +442,13 @@ public final class ArchiveService implements RoleService {
             operations.runningKinds(volume.volume()).stream()
                 .map(kind -> kind.externalName())
                 .toList());
-    if (ingestService.isActive(volume.volume())) running.add("receiving");
+    if (ingestService.hasActiveTransfer(volume.volume())) running.add("receiving");
     points.checkFilesIfDue(volume.volume());
     DamageAssessor known = new DamageAssessor(context.config().name(), points, diffStores);
     List<ReportedProblem> problems = new ArrayList<>(known.problems(volume));
-    exports.flatMap(served -> served.problem(volume.volume())).ifPresent(problems::add);
+    exports
+        .flatMap(served -> served.findProblemForVolume(volume.volume()))
+        .ifPresent(problems::add);
     return new Reply.VolumeInfo(
         volume.volume(),
         volume.record().map(VolumeRecord::kind).orElse(VolumeKind.PLAIN),
@@ -459,11 +465,11 @@ public final class ArchiveService implements RoleService {
                 pointCommands.newest(volume),
                 pointCommands.chainInfo(volume),
                 pointCommands.storedBytes(volume),
-                DamageAssessor.lastVerifiedTime(volume),
+                DamageAssessor.newestVerifiedPointTime(volume),
                 known.damageAffectingNewPoints(volume),
                 pointCommands.listDeleted(volume),
                 volume.retentionInfo(context.env().now()),
-                scrubber.info(volume))));
+                scrubber.scrubInfoOfVolume(volume))));
   }
 
   /** Receives an image or diffs, or sends a point to the volume's storage server. */
@@ -482,7 +488,7 @@ public final class ArchiveService implements RoleService {
     switch (opening) {
       case Message.OpenImage open -> {
         ingestService.serve(channel, open);
-        diffStores.cleanUp(open.volume());
+        diffStores.writeNotesAndPruneFiles(open.volume());
       }
       case Message.OpenWdiffs open -> diffs.serve(channel, open);
       case Message.OpenPoint open ->

@@ -70,17 +70,17 @@ final class DeleteVolumeWork implements OperationTask<ArchiveVolume, Work.Delete
     boolean isPermanent = volume.images().isEmpty() || Names.isQuarantined(volume.volume());
     Optional<ArchiveVolume> trashed =
         isPermanent
-            ? deleted.trashedBy(operation.operationId())
+            ? deleted.findTrashedByOperation(operation.operationId())
             : Optional.of(deleted.moveToTrash(volume.volume(), operation.operationId()));
     return new Completion<>(
         result(trashed.orElse(volume), trashed),
         before -> {
           validator.requireStillNotHeld(RemovalValidator.withoutReplicaHolds(before), gid -> true);
-          return before.clear();
+          return before.withoutPoints();
         },
         () -> {
-          diffStores.cleanUp(operation.volume());
-          deleted.reclaimSpace();
+          diffStores.writeNotesAndPruneFiles(operation.volume());
+          deleted.purgeOldestIfDiskFull();
         });
   }
 

@@ -59,14 +59,14 @@ final class HealReadService {
   private StoredBlocks readDiff(ReadBlocks wanted, String sidecarName) throws IOException {
     DiffStore diffs = diffStores.diffStore(wanted.volume());
     Optional<StoredDiff> stored =
-        diffs.all().touching(wanted.gid(), wanted.gid()).stream()
+        diffs.all().touchingGidRange(wanted.gid(), wanted.gid()).stream()
             .filter(diff ->
                 DiffSidecar.fileNameOf(diff.session().number(), diff.diff()).equals(sidecarName))
             .findFirst();
     Optional<DiffStore.Pin> pinned = stored.flatMap(diff -> diffs.pin(List.of(diff)));
     if (pinned.isEmpty()) return none(wanted);
     try (DiffStore.Pin pin = pinned.get();
-        BlockDevice device = pin.open(stored.get())) {
+        BlockDevice device = pin.openDiff(stored.get())) {
       return new StoredBlocks(blocks(wanted, device.sizeBytes(), device::read), 0);
     }
   }
@@ -74,7 +74,7 @@ final class HealReadService {
   /** If this archive no longer has the wanted point, a later point may contain the same block. */
   private StoredBlocks readPoint(ArchiveVolume volume, ReadBlocks wanted)
       throws BackstayException, IOException {
-    List<Point> there = points.restorablePoints(volume).between(wanted.gid(), Long.MAX_VALUE);
+    List<Point> there = points.restorablePoints(volume).betweenGids(wanted.gid(), Long.MAX_VALUE);
     if (there.isEmpty()) return none(wanted);
     try (PointImage image = points.open(wanted.volume(), there.getFirst().gid())) {
       return new StoredBlocks(

@@ -56,7 +56,7 @@ final class InPlaceRestoreSender {
     RoleCheck.require(channel.peer(), attempted, Role.STORAGE);
     // Include the storage server's name, so that each server can release only its own holds.
     String holder = channel.peer().name() + "/" + open.operation();
-    store.change(open.volume(), before -> withHold(before, channel, open, holder));
+    store.updateOrRefuse(open.volume(), before -> withHold(before, channel, open, holder));
     try (PointImage image = points.open(open.volume(), open.gid())) {
       channel.send(Frame.of(new Message.Response(new Reply.Done())));
       new ImageSender(context.env(), context.bufferPool(), image, WATCHED_THERE, 0)

@@ -77,9 +77,9 @@ final class PointCommandHandler {
     Reply.Points page =
         list.around().isPresent()
             ? new Reply.Points(
-                restorables.candidatesAround(list.around().get(), Command.ListPoints.POINTS_MAX),
+                restorables.candidatesForTime(list.around().get(), Command.ListPoints.POINTS_MAX),
                 false)
-            : list.selectPage(restorables.between(list.fromGid(), list.toGid()), count);
+            : list.selectPage(restorables.betweenGids(list.fromGid(), list.toGid()), count);
     return new Reply.Points(
         new RetentionLocker(context, points).annotatePoints(volume, page.points()),
         page.more(),
@@ -90,7 +90,7 @@ final class PointCommandHandler {
     ArchiveVolume volume = requireVolume(sum.volume());
     points.checkFilesIfDue(sum.volume());
     return new Reply.PointTimeline(
-        timelines().build(new RetentionLocker(context, points).applyLocks(volume), sum));
+        timelines().build(new RetentionLocker(context, points).withRequiredLocks(volume), sum));
   }
 
   Reply.PointOutlines outline(Command.OutlinePoints outline) {
@@ -98,7 +98,7 @@ final class PointCommandHandler {
     for (ArchiveVolume volume : store.all()) {
       if (volume.record().isEmpty() || Names.isQuarantined(volume.volume())) continue;
       try {
-        outlines.put(volume.volume(), timelines().outline(volume, outline));
+        outlines.put(volume.volume(), timelines().buildCoarseTimeline(volume, outline));
       } catch (IOException | UncheckedIOException e) {
         logListFailure(volume, e);
       }
@@ -121,14 +121,15 @@ final class PointCommandHandler {
     // Cap the duration so that a hold cannot fill the disk. Longer holds must be renewed.
     Duration max = holder == Role.WORKER ? HOLD_OF_RUN_MAX : HOLD_MAX;
     Duration keep = hold.keep().compareTo(max) > 0 ? max : hold.keep();
-    store.change(
+    store.updateOrRefuse(
         hold.volume(),
         before -> {
           requireValidHolder(before, hold.operation());
           RestorablePoints restorables = points.restorablePoints(before);
           restorables.require(hold.gid(), "hold a point");
           ArchiveVolume now =
-              before.withoutHolds(existing -> context.holdClock().isExpired(existing.expiry()));
+              before.withoutHoldsMatching(
+                  existing -> context.holdClock().isExpired(existing.expiry()));
           // The newest point is always kept.
           if (restorables.newest().orElseThrow().gid() != hold.gid())
             requireHoldQuota(now, hold.gid());
@@ -179,7 +180,7 @@ final class PointCommandHandler {
   void setKept(Command.KeepSnapshot keep) throws BackstayException, IOException {
     RestorablePoints restorables = points.restorablePoints(requireVolume(keep.volume()));
     restorables.require(keep.gid(), "keep a snapshot");
-    if (diffStores.diffStore(keep.volume()).setKept(keep.gid(), keep.kept())) return;
+    if (diffStores.diffStore(keep.volume()).setMergeProtected(keep.gid(), keep.kept())) return;
     throw ErrorCode.NEWEST_POINT
         .exception("there is no diff after this point yet")
         .attempted(
@@ -233,7 +234,7 @@ final class PointCommandHandler {
       RestorablePoints restorables = points.restorablePoints(volume);
       return volume.deletedPoints().keySet().stream()
           .sorted(Comparator.reverseOrder())
-          .flatMap(gid -> restorables.find(gid).stream())
+          .flatMap(gid -> restorables.findIncludingDeleted(gid).stream())
           .limit(DELETED_MAX)
           .map(point -> listDeleted(point, volume.deletedPoints().get(point.gid())))
           .toList();
@@ -260,7 +261,7 @@ final class PointCommandHandler {
     try {
       RestorablePoints restorables = points.restorablePoints(volume);
       DiffList diffs = diffStores.diffStore(volume.volume()).all();
-      OptionalLong latest = restorables.latestGid();
+      OptionalLong latest = restorables.highestGidIncludingDirty();
       return Optional.of(
           new Reply.ChainInfo(
               restorables.newestSession().map(LogSession::number),
@@ -281,12 +282,12 @@ final class PointCommandHandler {
       ArchiveVolume volume, Optional<LogSession> followed, DiffList diffs, OptionalLong latest)
       throws IOException {
     List<String> missing = new ArrayList<>();
-    List<ExcludedDiff> excluded = points.missingDiffs(volume.volume());
-    if (!excluded.isEmpty()) missing.add(ExcludedDiff.describe(excluded, Diff::fileName));
+    List<ExcludedDiff> excluded = points.unrecoveredExcludedDiffs(volume.volume());
+    if (!excluded.isEmpty()) missing.add(ExcludedDiff.summarizeList(excluded, Diff::fileName));
     if (followed.isPresent() && latest.isPresent()) {
       diffs
           .filterSpans(storedDiff -> storedDiff.session().uuid().equals(followed.get().uuid()))
-          .within(latest.getAsLong() + 1, Long.MAX_VALUE)
+          .withinGidRange(latest.getAsLong() + 1, Long.MAX_VALUE)
           .spans()
           .stream()
           .mapToLong(span -> span.getFirst().fromGid())

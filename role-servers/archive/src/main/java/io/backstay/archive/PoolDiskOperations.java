@@ -71,11 +71,11 @@ final class PoolDiskOperations {
     try (var _ = changeLock.acquireInterruptibly()) {
       List<String> runs = appliedRuns();
       if (!runs.contains(run)) {
-        grants.verify(grant(work), work.grantCommand(), archive, work.path(), run);
+        grants.verify(grant(work), work.commandNameForGrant(), archive, work.path(), run);
         change(work);
         runs.add(run);
         if (runs.size() > RUNS_MAX) tracked.remove(runs.removeFirst());
-        file.publish(new AppliedRuns(runs));
+        file.writeDurably(new AppliedRuns(runs));
       }
       TrackedOperation operation =
           new TrackedOperation(work, new PoolOperationTracker(start, archive, env));

@@ -111,7 +111,9 @@ final class PoolFileCheck {
       throws BackstayException, IOException, InterruptedException {
     try {
       return Optional.of(
-          work.repair() ? pool.repair(path, this::advance) : pool.verify(path, this::advance));
+          work.repair()
+              ? pool.repairFile(path, this::advance)
+              : pool.verifyFile(path, this::advance));
     } catch (BackstayException e) {
       if (e.error().code() == ErrorCode.NOT_FOUND) return Optional.empty();
       throw e;
@@ -142,7 +144,8 @@ final class PoolFileCheck {
     for (String path :
         pool.listFiles(PoolNames.pathOf(object), after.map(PoolNames::pathOf), PAGE_FILES))
       page.add(
-          new Reply.PoolFileInfo(PoolNames.objectNameOf(path), sizeBytes(pool.awaitRoot(), path)));
+          new Reply.PoolFileInfo(
+              PoolNames.objectNameOf(path), sizeBytes(pool.awaitRootDirectory(), path)));
     if (page.isEmpty() && after.isEmpty()) throw notFound(object);
     return page;
   }

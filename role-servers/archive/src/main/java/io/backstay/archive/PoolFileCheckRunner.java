@@ -62,7 +62,7 @@ final class PoolFileCheckRunner {
               pool, work, operation, env, checkpoint -> save(id, checkpoint), () -> stopped);
       PoolFileCheck.Checkpoint from =
           savedCheckpoints().getOrDefault(id, PoolFileCheck.Checkpoint.START);
-      env.fork("check " + work.object(), () -> check.run(from));
+      env.startVirtualThread("check " + work.object(), () -> check.run(from));
       return operation.report();
     }
   }
@@ -100,7 +100,7 @@ final class PoolFileCheckRunner {
       var places = new LinkedHashMap<>(savedCheckpoints());
       places.putLast(id, checkpoint);
       if (places.size() > CHECKS_MAX) places.pollFirstEntry();
-      file.publish(new SavedCheckpoints(places));
+      file.writeDurably(new SavedCheckpoints(places));
     } catch (IOException e) {
       LOG.warn("could not store the progress of {}: {}", id, e.getMessage());
     }

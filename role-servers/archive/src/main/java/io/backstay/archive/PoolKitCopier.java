@@ -93,7 +93,7 @@ public final class PoolKitCopier {
           .removeIf(
               file -> Arrays.equals(files.get(file), copied.get(new DiskFileKey(disk, file))));
       if (!changed.isEmpty() && busy.add(disk))
-        env.forkPlatform("kit to " + disk, () -> update(disk, changed));
+        env.startPlatformThread("kit to " + disk, () -> update(disk, changed));
     }
   }
 
@@ -108,7 +108,7 @@ public final class PoolKitCopier {
   private void write(DiskFileKey fileKey, byte[] content) {
     try {
       mounts
-          .open(fileKey.disk())
+          .openPoolDirectory(fileKey.disk())
           .orElseThrow(() -> new IOException("the pool's directory is gone"))
           .writeAtomically(fileKey.file(), content);
       copied.put(fileKey, content);

@@ -98,7 +98,9 @@ public final class PooledArchive implements RoleService {
 
   /** The place for the volumes' indexes, if the volumes are in a pool. */
   static Optional<Directory> indexCacheDirectory(ServerContext context) throws IOException {
-    return context.isInPool() ? Optional.of(context.directory().child(CACHES)) : Optional.empty();
+    return context.usesDiskPool()
+        ? Optional.of(context.directory().child(CACHES))
+        : Optional.empty();
   }
 
   /**
@@ -136,7 +138,7 @@ public final class PooledArchive implements RoleService {
 
   @Override
   public void start() throws InterruptedException {
-    WakeSignal done = context.env().forkAll("open the pool", List.of(this::open));
+    WakeSignal done = context.env().startVirtualThreads("open the pool", List.of(this::open));
     for (long i = START_TIMEOUT.dividedBy(OBSTACLE_TIMEOUT); i > 0; i--) {
       if (done.await(OBSTACLE_TIMEOUT)) return;
       if (hasObstacle()) break;
@@ -152,7 +154,7 @@ public final class PooledArchive implements RoleService {
 
   private void open() {
     try {
-      Directory root = poolInfo.awaitRoot();
+      Directory root = poolInfo.awaitRootDirectory();
       try (var _ = changeLock.acquire()) {
         if (isStopping) return;
         ArchiveService archive = factory.create(context.withPoolRoot(root));
@@ -179,7 +181,9 @@ public final class PooledArchive implements RoleService {
     isStopping = true;
     commands.stop();
     LOG.error("{} restarts, because its pool has lost too many disks", context.config().name());
-    context.env().fork("stop for the pool", () -> stopProcess.accept(Optional.empty()));
+    context
+        .env()
+        .startVirtualThread("stop for the pool", () -> stopProcess.accept(Optional.empty()));
   }
 
   @Override

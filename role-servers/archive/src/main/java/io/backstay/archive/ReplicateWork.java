@@ -121,7 +121,7 @@ final class ReplicateWork implements OperationTask<ArchiveVolume, Work.Replicate
     ArchiveVolume now = store.get(volume);
     // The hold may have expired during a long outage of this archive.
     if (heldGid(now, operation).isEmpty())
-      now = store.change(volume, before -> withHold(before, operation.operationId()));
+      now = store.updateOrRefuse(volume, before -> withHold(before, operation.operationId()));
     long gid = heldGid(now, operation).orElseThrow();
     WorkResult.Replicated result =
         new ReplicationAttempt(this, operation, replicate, DamageAssessor.hasKnownDamage(now))

@@ -90,7 +90,7 @@ final class ReplicationAttempt {
     Optional<Integer> before = Optional.empty();
     while (true) {
       operation.throwIfStopped();
-      operation.step("comparing points with " + work.archive(), 0);
+      operation.setStep("comparing points with " + work.archive(), 0);
       Reply.Points remote = queryPoints(new ListPoints(volume, 0, 1));
       int count = remote.count().orElse(0);
       if (before.isEmpty()) before = Optional.of(count);
@@ -135,7 +135,7 @@ final class ReplicationAttempt {
   /** The oldest point past gid {@code behind}. Skipping ahead starts at gid {@code wanted}. */
   private Optional<Point> next(RestorablePoints local, long behind, long wanted) {
     boolean isStraight = work.newestOnly() || isDamaged || stepsWithoutProgress > DETOURS_MAX;
-    return local.between(Math.max(behind + 1, isStraight ? wanted : 0), Long.MAX_VALUE).stream()
+    return local.betweenGids(Math.max(behind + 1, isStraight ? wanted : 0), Long.MAX_VALUE).stream()
         .findFirst();
   }
 
@@ -202,7 +202,7 @@ final class ReplicationAttempt {
       int count = 0;
       // Check only the last state of each span: if any state in a span is clean, so is the last.
       for (DiffSpan span : diffs.spans()) {
-        here = DiffList.stateAfter(here, span);
+        here = DiffList.snapAfterApplying(here, span);
         count += span.size();
         if (!here.isClean() || here.begin() <= reached) continue;
         reached = here.begin();
@@ -220,8 +220,9 @@ final class ReplicationAttempt {
             : transferKind;
     Optional<DiffStore.Pin> pinned = owner.diffStores().diffStore(volume).pin(diffs);
     if (pinned.isEmpty()) return false;
-    operation.step("sending %d diffs to %s".formatted(diffs.size(), work.archive()), diffs.bytes());
-    operation.beginAttemptAt(0);
+    operation.setStep(
+        "sending %d diffs to %s".formatted(diffs.size(), work.archive()), diffs.bytes());
+    operation.beginAttemptAtOffset(0);
     try (DiffStore.Pin pin = pinned.get();
         Channel channel = owner.context().dial(work.archive())) {
       operation.closeOnStop(channel);
@@ -235,7 +236,7 @@ final class ReplicationAttempt {
       long done = 0;
       LongPredicate stays = retainedGids();
       for (int sent = 0; sent < diffs.size(); ) {
-        List<StoredDiff> group = MergePlanner.groupAt(diffs, sent, stays);
+        List<StoredDiff> group = MergePlanner.mergeGroupFromIndex(diffs, sent, stays);
         sent += group.size();
         if (group.size() > 1 && sendMerged(transfer, group, done)) {
           done += group.stream().mapToLong(StoredDiff::fileBytes).sum();
@@ -243,7 +244,7 @@ final class ReplicationAttempt {
         }
         for (StoredDiff diff : group) {
           done += diff.fileBytes();
-          if (!offer(transfer, pin.sidecar(diff), () -> pin.open(diff), done)) return false;
+          if (!offer(transfer, pin.readSidecar(diff), () -> pin.openDiff(diff), done)) return false;
         }
       }
       return true;
@@ -253,7 +254,7 @@ final class ReplicationAttempt {
   /** Selects the points to send. The diffs between these points are merged. */
   private LongPredicate retainedGids() throws IOException {
     return work.merge()
-        ? owner.mergeWork().retainedGids(owner.locks().applyLocks(owner.store().get(volume)))
+        ? owner.mergeWork().retainedGids(owner.locks().withRequiredLocks(owner.store().get(volume)))
         : _ -> true;
   }
 
@@ -263,11 +264,14 @@ final class ReplicationAttempt {
     long bytes = group.stream().mapToLong(StoredDiff::fileBytes).sum();
     long upTo = done + bytes;
     try {
-      owner.store().directory(volume).requireSpace(bytes);
+      owner.store().ensureVolumeDirectory(volume).requireSpace(bytes);
       return owner
           .mergeWork()
           .merger(volume)
-          .merge(group, operation, (draft, sidecar) -> offer(transfer, sidecar, draft::open, upTo));
+          .merge(
+              group,
+              operation,
+              (draft, sidecar) -> offer(transfer, sidecar, draft::openFinishedForReading, upTo));
     } catch (NoSpaceException | NoRedundancyException e) {
       // The merged diff cannot be stored here now.
       return false;
@@ -284,10 +288,10 @@ final class ReplicationAttempt {
     operation.throwIfStopped();
     // The sidecar must fit into one message.
     if (sidecar.encode().length > FrameCodec.HEAD_BYTES_MAX * 3 / 4) return false;
-    WdiffVerdict verdict = transfer.offer(sidecar, wdiffSupplier);
+    WdiffVerdict verdict = transfer.offerAndSend(sidecar, wdiffSupplier);
     // The data may have been corrupted in transit, so retry once.
     if (verdict.verdict() == WdiffVerdict.Verdict.DAMAGED)
-      verdict = transfer.offer(sidecar, wdiffSupplier);
+      verdict = transfer.offerAndSend(sidecar, wdiffSupplier);
     switch (verdict.verdict()) {
       case HAVE_IT -> {}
       case CLOSED_SESSION, GID_CONFLICT -> {
@@ -330,7 +334,7 @@ final class ReplicationAttempt {
       throws BackstayException, IOException, InterruptedException {
     transferKind = transferKind.compareTo(by) < 0 ? by : transferKind;
     String to = work.archive();
-    operation.step("connecting to " + to, point.sizeBytes());
+    operation.setStep("connecting to " + to, point.sizeBytes());
     // A merge or retention may have removed the point since the comparison.
     PointRecipe recipe =
         owner
@@ -369,8 +373,8 @@ final class ReplicationAttempt {
                 throw new IOException("%s answered %s".formatted(to, other.description()));
           };
       if (resume.committed().isPresent()) return;
-      operation.step("sending point %d to %s".formatted(point.gid(), to), point.sizeBytes());
-      operation.beginAttemptAt(resume.offset());
+      operation.setStep("sending point %d to %s".formatted(point.gid(), to), point.sizeBytes());
+      operation.beginAttemptAtOffset(resume.offset());
       new ImageSender(
               owner.context().env(),
               owner.context().bufferPool(),

@@ -69,10 +69,10 @@ final class RestoreAttempt {
             work.path(),
             work.overwrite(),
             work.grant());
-    try (RestoreTargetWriter target = targets.open(targetRequest)) {
+    try (RestoreTargetWriter target = targets.openTargetWriter(targetRequest)) {
       if (target.isComplete()) return;
-      operation.step("writing", image.sizeBytes());
-      operation.beginAttemptAt(target.resumeOffset());
+      operation.setStep("writing", image.sizeBytes());
+      operation.beginAttemptAtOffset(target.resumeOffset());
       new LocalImageCopier(context.env(), context.bufferPool(), context.config().transfers())
           .copy(image, target, target.resumeOffset(), operation, work.bytesPerSecondMax());
       target.finish();
@@ -83,7 +83,7 @@ final class RestoreAttempt {
 
   private void sendTo(Work.RestoreReceiver receiver, RunningOperation operation, PointImage image)
       throws BackstayException, IOException, InterruptedException {
-    operation.step("connecting to " + receiver.server(), image.sizeBytes());
+    operation.setStep("connecting to " + receiver.server(), image.sizeBytes());
     try (Channel channel = context.dialer().dial(receiver.server(), receiver.address())) {
       operation.closeOnStop(channel);
       channel.send(
@@ -108,8 +108,8 @@ final class RestoreAttempt {
                         + other.description());
           };
       if (resume.committed().isPresent()) return;
-      operation.step("sending", image.sizeBytes());
-      operation.beginAttemptAt(resume.offset());
+      operation.setStep("sending", image.sizeBytes());
+      operation.beginAttemptAtOffset(resume.offset());
       new ImageSender(
               context.env(), context.bufferPool(), image, operation, work.bytesPerSecondMax())
           .send(

@@ -58,13 +58,13 @@ final class TrashPurger {
     // Ask the catalog first: a volume may have been undeleted while this archive was offline.
     Optional<CatalogView> view = catalog();
     if (view.isEmpty()) return;
-    volumes.purgeExpired(view.get());
+    volumes.purgeExpiredOrIfDiskFull(view.get());
     for (ArchiveVolume volume : store.all()) if (isDue(volume)) startRetention(volume.volume());
   }
 
   private Optional<CatalogView> catalog() throws InterruptedException {
     try {
-      return Optional.of(context.servers().catalog()).filter(view -> !view.isCopy());
+      return Optional.of(context.servers().fetchCatalog()).filter(view -> !view.isCopy());
     } catch (IOException e) {
       return Optional.empty();
     }
@@ -79,7 +79,8 @@ final class TrashPurger {
   private void startRetention(String volume) throws InterruptedException {
     String operation = "deleted-points-%d/retain".formatted(context.env().now().toEpochMilli());
     try {
-      operations.start(new Command.StartOperation(operation, volume, 0, new Work.Retain()));
+      operations.startOrAttachOperation(
+          new Command.StartOperation(operation, volume, 0, new Work.Retain()));
     } catch (BackstayException | IOException e) {
       LOG.info("{}: deleted points will be purged later: {}", volume, e.getMessage());
     }

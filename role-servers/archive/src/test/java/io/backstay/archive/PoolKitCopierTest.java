@@ -23,7 +23,7 @@ class PoolKitCopierTest {
     List<PoolInfo.Disk> disks = new ArrayList<>();
     for (String path : List.of("/d0", "/d1")) {
       mounts.mount(path);
-      mounts.create(path);
+      mounts.createPoolDirectory(path);
       disks.add(new PoolInfo.Disk(path, PoolInfo.DiskState.HEALTHY, 0, 0, 0, 0, ""));
     }
     Directory server = new MemoryDisk().directory("/a0");

@@ -56,8 +56,8 @@ class DiffChecksumsTest {
               1 << 30,
               1,
               List.of("a0"),
-              writer.fileBytes(),
-              writer.packAddresses(),
+              writer.bytesWritten(),
+              writer.packStartSectors(),
               writer.checksums(),
               Optional.empty(),
               Point.ConsistencyProof.FROZEN,
@@ -98,12 +98,12 @@ class DiffChecksumsTest {
 
   @Test
   void damageInTheDataIsDetected() throws IOException {
-    assertNoticed(sidecar.tableOffset() / 2);
+    assertNoticed(sidecar.checksummedStartOffset() / 2);
   }
 
   @Test
   void damageInTheTableIsDetected() throws IOException {
-    assertNoticed(sidecar.tableOffset() + 9);
+    assertNoticed(sidecar.checksummedStartOffset() + 9);
   }
 
   private void assertNoticed(long position) throws IOException {

@@ -59,13 +59,14 @@ public final class BucketException extends IOException implements ErrorInfoProvi
 
   /** A read of one object, which may turn out to be missing or damaged. */
   public interface ObjectReadAction<T> {
-    T send() throws IOException;
+    T read() throws IOException;
   }
 
   /** The request's result; empty if its object is damaged. Every other failure is thrown. */
-  public static <T> Optional<T> unlessDamaged(ObjectReadAction<T> readAction) throws IOException {
+  public static <T> Optional<T> readOrEmptyIfDamaged(ObjectReadAction<T> readAction)
+      throws IOException {
     try {
-      return Optional.of(readAction.send());
+      return Optional.of(readAction.read());
     } catch (BucketException e) {
       if (!e.isDamage()) throw e;
       return Optional.empty();

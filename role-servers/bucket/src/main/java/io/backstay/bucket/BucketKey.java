@@ -67,11 +67,11 @@ public final class BucketKey {
 
   /** Identifies the key without revealing it. */
   public String id() {
-    return pseudonym("");
+    return pseudonymizeName("");
   }
 
   /** 16 hexadecimal digits that stand for a name. Only a holder of the key can compute them. */
-  public String pseudonym(String name) {
+  public String pseudonymizeName(String name) {
     try {
       Mac mac = Mac.getInstance(HMAC);
       mac.init(pseudonymKey);

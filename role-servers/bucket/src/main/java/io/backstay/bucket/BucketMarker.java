@@ -22,7 +22,7 @@ public record BucketMarker(String keyId, String medium, String signature) {
   private static final int MARKERS_MAX = 100;
 
   static BucketMarker of(BucketKey key, String medium) {
-    return new BucketMarker(key.id(), medium, key.pseudonym("/medium/" + medium));
+    return new BucketMarker(key.id(), medium, key.pseudonymizeName("/medium/" + medium));
   }
 
   /** The markers in a store. Those of an older format have an empty medium and signature. */

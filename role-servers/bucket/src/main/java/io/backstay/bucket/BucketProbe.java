@@ -34,7 +34,7 @@ public final class BucketProbe {
    * @param lock zero if no locks are wanted
    */
   public void probeAndWriteMarker(Duration lock) throws IOException {
-    boolean isNew = BucketMarker.list(bucket.store()).isEmpty();
+    boolean isNew = BucketMarker.list(bucket.objectStore()).isEmpty();
     if (!isNew && bucket.findMediumId().isEmpty())
       throw probeError(
           ErrorCode.NOT_EMPTY,
@@ -42,18 +42,18 @@ public final class BucketProbe {
           "choose another prefix or directory; to recover the group that made the copy: backstay kit restore URL");
     ObjectRef plain = bucket.write(EncryptedBucket.PROBES, MARKER_TEXT, Optional.empty());
     bucket.read(plain);
-    if (EncryptedBucket.listFirstVersions(bucket.store(), plain.name()).isEmpty())
+    if (EncryptedBucket.listFirstVersions(bucket.objectStore(), plain.name()).isEmpty())
       throw probeError(
           ErrorCode.UNSUPPORTED,
           "the store does not list an object that it has just accepted",
           "use a store with consistent listings");
-    if (!bucket.store().delete(plain)) throw BucketException.deletionDenied(plain.name());
+    if (!bucket.objectStore().delete(plain)) throw BucketException.deletionDenied(plain.name());
     if (!lock.isZero())
       verifyLocks(
           new ObjectLockPolicy(bucket, lock).now().plus(TEST_LOCK).truncatedTo(ChronoUnit.SECONDS));
     if (isNew)
       bucket
-          .store()
+          .objectStore()
           .put(
               BucketMarker.of(bucket.key(), bucket.newId()).name(),
               ByteBuffer.wrap(MARKER_TEXT),
@@ -63,7 +63,7 @@ public final class BucketProbe {
   /** Whether the store deletes an unlocked object. It gives the same error for a lock. */
   public boolean canDelete() throws IOException {
     return bucket
-        .store()
+        .objectStore()
         .delete(bucket.write(EncryptedBucket.PROBES, MARKER_TEXT, Optional.empty()));
   }
 
@@ -80,12 +80,12 @@ public final class BucketProbe {
               .next(
                   "enable Object Lock for the bucket and allow s3:PutObjectRetention, or omit --lock"));
     }
-    if (bucket.store().delete(locked))
+    if (bucket.objectStore().delete(locked))
       throw probeError(
           ErrorCode.UNSUPPORTED,
           "the store does not enforce locks: it accepted a lock, and then deleted the locked object",
           "use a store that supports S3 Object Lock, or omit --lock");
-    bucket.store().lock(locked, until.plusSeconds(1));
+    bucket.objectStore().lockVersionUntil(locked, until.plusSeconds(1));
     bucket.read(locked);
   }
 

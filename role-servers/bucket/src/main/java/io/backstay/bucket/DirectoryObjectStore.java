@@ -58,13 +58,13 @@ final class DirectoryObjectStore implements ObjectStore {
     return request(
         "write " + name,
         caller -> {
-          try (PathHandle parent = descend(parents(parts), PathHandle::createChild)) {
-            try (FileChannel out = parent.createFile(temporary)) {
+          try (PathHandle parent = descend(parents(parts), PathHandle::openOrCreateSubdirectory)) {
+            try (FileChannel out = parent.createChildFile(temporary)) {
               write(rest, out, caller);
               out.force(true);
-              parent.rename(temporary, parts.getLast());
+              parent.renameChild(temporary, parts.getLast());
             } catch (IOException e) {
-              parent.delete(temporary);
+              parent.deleteChild(temporary);
               throw e;
             }
             parent.sync();
@@ -114,14 +114,14 @@ final class DirectoryObjectStore implements ObjectStore {
 
   private FileChannel open(ObjectRef object) throws IOException {
     List<String> parts = split(object);
-    try (PathHandle parent = descend(parents(parts), PathHandle::openChild)) {
+    try (PathHandle parent = descend(parents(parts), PathHandle::openSubdirectory)) {
       BasicFileAttributes found =
           parent
-              .attributes(parts.getLast())
+              .readChildAttributes(parts.getLast())
               .orElseThrow(() -> new NoSuchFileException(object.name()));
       if (!found.isRegularFile()) throw BucketException.damaged(object, "is not a regular file");
       if (found.size() != object.bytes()) throw BucketException.sizeMismatch(object, found.size());
-      return parent.openFile(parts.getLast());
+      return parent.openChildFile(parts.getLast());
     } catch (NoSuchFileException e) {
       throw BucketException.damaged(object, "is missing");
     }
@@ -134,7 +134,7 @@ final class DirectoryObjectStore implements ObjectStore {
     request(
         "list " + start,
         caller -> {
-          try (PathHandle directory = descend(parts, PathHandle::openChild)) {
+          try (PathHandle directory = descend(parts, PathHandle::openSubdirectory)) {
             new TreeWalker(prefix, visitor, caller).visit(directory, start, parts.size());
           } catch (NoSuchFileException e) {
             // Nothing has this prefix.
@@ -156,11 +156,11 @@ final class DirectoryObjectStore implements ObjectStore {
     }
 
     void visit(PathHandle directory, String path, int depth) throws IOException {
-      directory.scan(child -> {
+      directory.forEachChildName(child -> {
         String name = path + child;
         if (!name.startsWith(prefix) || name.equals("lost+found")) return;
         // Another thread or archive may have just renamed or deleted the entry.
-        BasicFileAttributes found = directory.attributes(child).orElse(null);
+        BasicFileAttributes found = directory.readChildAttributes(child).orElse(null);
         if (found == null) return;
         if (found.isRegularFile()) {
           var entry =
@@ -170,7 +170,7 @@ final class DirectoryObjectStore implements ObjectStore {
                   found.lastModifiedTime().toInstant());
           caller.access(() -> visitor.visit(entry));
         } else if (found.isDirectory() && depth < UPLOAD_DEPTH) {
-          try (PathHandle below = directory.openChild(child)) {
+          try (PathHandle below = directory.openSubdirectory(child)) {
             visit(below, name + "/", depth + 1);
           } catch (NoSuchFileException e) {
             // The last object of an upload has just been deleted.
@@ -186,9 +186,9 @@ final class DirectoryObjectStore implements ObjectStore {
     return request(
         "delete " + object.name(),
         _ -> {
-          try (PathHandle parent = descend(parents(parts), PathHandle::openChild)) {
+          try (PathHandle parent = descend(parents(parts), PathHandle::openSubdirectory)) {
             // A record must be gone for good before its pieces are deleted.
-            if (parent.delete(parts.getLast())) parent.sync();
+            if (parent.deleteChild(parts.getLast())) parent.sync();
             if (parts.size() > UPLOAD_DEPTH) deleteIfEmpty(parents(parts));
           } catch (NoSuchFileException e) {
             // Its directory is gone too.
@@ -198,25 +198,25 @@ final class DirectoryObjectStore implements ObjectStore {
   }
 
   private void deleteIfEmpty(List<String> directory) throws IOException {
-    try (PathHandle parent = descend(parents(directory), PathHandle::openChild)) {
-      parent.delete(directory.getLast());
+    try (PathHandle parent = descend(parents(directory), PathHandle::openSubdirectory)) {
+      parent.deleteChild(directory.getLast());
     } catch (DirectoryNotEmptyException e) {
       // Deleting the last object of this upload will remove the directory.
     }
   }
 
   @Override
-  public void lock(ObjectRef object, Instant until) {
+  public void lockVersionUntil(ObjectRef object, Instant until) {
     throw new IllegalStateException("the settings of a directory cannot have a lock");
   }
 
   @Override
-  public Optional<Instant> serverTime() {
+  public Optional<Instant> fetchServerTime() {
     return Optional.empty();
   }
 
   @Override
-  public Optional<List<String>> harmfulLifecycleRules() {
+  public Optional<List<String>> findHarmfulLifecycleRules() {
     return Optional.of(List.of());
   }
 
@@ -234,7 +234,7 @@ final class DirectoryObjectStore implements ObjectStore {
 
   private PathHandle descend(List<String> names, PathHandle.ChildOpener childOpener)
       throws IOException {
-    return PathHandle.walk(openRoot(), names, childOpener);
+    return PathHandle.descend(openRoot(), names, childOpener);
   }
 
   /**
@@ -261,7 +261,8 @@ final class DirectoryObjectStore implements ObjectStore {
 
   private void requireMarker(PathHandle directory) throws IOException {
     AtomicBoolean hasMarker = new AtomicBoolean();
-    directory.scan(name -> hasMarker.compareAndSet(false, name.startsWith(EncryptedBucket.MARKER)));
+    directory.forEachChildName(
+        name -> hasMarker.compareAndSet(false, name.startsWith(EncryptedBucket.MARKER)));
     if (hasMarker.get()) hadMarker = true;
     else if (hadMarker)
       throw new BucketException(

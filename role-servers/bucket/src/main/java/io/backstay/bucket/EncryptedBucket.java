@@ -61,18 +61,18 @@ public final class EncryptedBucket {
 
   private static final int VERSION_CHARACTERS_MAX = 256;
 
-  private final ObjectStore store;
+  private final ObjectStore objectStore;
   private final BucketKey key;
   private final Env env;
 
-  public EncryptedBucket(ObjectStore store, BucketKey key, Env env) {
-    this.store = store;
+  public EncryptedBucket(ObjectStore objectStore, BucketKey key, Env env) {
+    this.objectStore = objectStore;
     this.key = key;
     this.env = env;
   }
 
-  public ObjectStore store() {
-    return store;
+  public ObjectStore objectStore() {
+    return objectStore;
   }
 
   public BucketKey key() {
@@ -111,7 +111,7 @@ public final class EncryptedBucket {
 
   /** Like {@link #requireMarker}, but empty if the marker is missing. */
   public Optional<String> findMediumId() throws IOException {
-    return BucketMarker.list(store).stream()
+    return BucketMarker.list(objectStore).stream()
         .filter(marker -> marker.isSignedBy(key))
         .map(BucketMarker::medium)
         .min(Comparator.naturalOrder());
@@ -133,12 +133,12 @@ public final class EncryptedBucket {
     try (var out = key.encryptingChannel(name, encrypted)) {
       out.write(ByteBuffer.wrap(content));
     }
-    return store.put(name, encrypted.flip(), lockedUntil);
+    return objectStore.put(name, encrypted.flip(), lockedUntil);
   }
 
   /** Downloads and decrypts an object that {@link #write} has stored. */
   public byte[] read(ObjectRef object) throws IOException {
-    byte[] encrypted = downloadRaw(store, object);
+    byte[] encrypted = downloadRaw(objectStore, object);
     ByteBuffer plain = ByteBuffer.allocate(encrypted.length + 1);
     key.decryptingReader(object, ByteBuffer.wrap(encrypted)).read(plain);
     return Arrays.copyOf(plain.array(), plain.position());
@@ -154,12 +154,12 @@ public final class EncryptedBucket {
   }
 
   /** Downloads a small object as it is stored. */
-  public static byte[] downloadRaw(ObjectStore store, ObjectRef object) throws IOException {
+  public static byte[] downloadRaw(ObjectStore objectStore, ObjectRef object) throws IOException {
     boolean isGroupFile = object.name().startsWith(KITS) || object.name().startsWith(CATALOGS);
     if (object.bytes() < 0 || object.bytes() > (isGroupFile ? SMALL_BYTES_MAX : RECORD_BYTES_MAX))
       throw BucketException.damaged(object, "is too large");
     ByteBuffer content = ByteBuffer.allocate((int) object.bytes());
-    store.get(object, content);
+    objectStore.get(object, content);
     return content.array();
   }
 
@@ -177,11 +177,11 @@ public final class EncryptedBucket {
    *
    * @param entriesMax the listing fails if it has more of them
    */
-  public static void listOwn(
-      ObjectStore store, String prefix, int entriesMax, ObjectStore.Visitor visitor)
+  public static void visitWellNamedEntries(
+      ObjectStore objectStore, String prefix, int entriesMax, ObjectStore.Visitor visitor)
       throws IOException {
     AtomicLong entries = new AtomicLong();
-    store.list(
+    objectStore.list(
         prefix,
         entry -> {
           ObjectRef object = entry.object();
@@ -201,11 +201,11 @@ public final class EncryptedBucket {
    * versions are ignored: no name is used twice, so they can only be an attempt to hide the
    * original.
    */
-  public static List<ObjectStore.Entry> listFirstVersions(ObjectStore store, String prefix)
+  public static List<ObjectStore.Entry> listFirstVersions(ObjectStore objectStore, String prefix)
       throws IOException {
     Map<String, ObjectStore.Entry> first = new TreeMap<>();
-    listOwn(
-        store,
+    visitWellNamedEntries(
+        objectStore,
         prefix,
         RECORDS_MAX,
         entry -> {
@@ -229,8 +229,8 @@ public final class EncryptedBucket {
     for (List<ObjectRef> previous = List.of(); ; ) {
       List<ObjectRef> page = new ArrayList<>();
       try {
-        listOwn(
-            store,
+        visitWellNamedEntries(
+            objectStore,
             prefix,
             Integer.MAX_VALUE,
             entry -> {
@@ -248,7 +248,7 @@ public final class EncryptedBucket {
 
   private boolean deleteAll(List<ObjectRef> objects) throws IOException {
     boolean areGone = true;
-    for (ObjectRef object : objects) areGone &= store.delete(object);
+    for (ObjectRef object : objects) areGone &= objectStore.delete(object);
     return areGone;
   }
 

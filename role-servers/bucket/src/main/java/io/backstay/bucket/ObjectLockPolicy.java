@@ -33,7 +33,8 @@ public final class ObjectLockPolicy {
   public ObjectLockPolicy(EncryptedBucket bucket, Duration lock) throws IOException {
     this.env = bucket.env();
     this.lock = lock;
-    Optional<Instant> storeTime = lock.isZero() ? Optional.empty() : bucket.store().serverTime();
+    Optional<Instant> storeTime =
+        lock.isZero() ? Optional.empty() : bucket.objectStore().fetchServerTime();
     this.begun = env.now();
     this.begunNanos = env.nanoTime();
     if (lock.isZero()
@@ -53,7 +54,7 @@ public final class ObjectLockPolicy {
   }
 
   /** The end of a lock that is set now; empty if the bucket has no locks. */
-  public Optional<Instant> lockUntil() {
+  public Optional<Instant> expiryForNewLock() {
     if (lock.isZero()) return Optional.empty();
     Duration step = lock.compareTo(STEP_MAX) < 0 ? lock : STEP_MAX;
     return Optional.of(now().plus(lock).plus(step).truncatedTo(ChronoUnit.SECONDS));

@@ -82,16 +82,16 @@ public interface ObjectStore extends Closeable {
   boolean delete(ObjectRef object) throws IOException;
 
   /** Locks a version in compliance mode. A longer lock stays as it is. */
-  void lock(ObjectRef object, Instant until) throws IOException;
+  void lockVersionUntil(ObjectRef object, Instant until) throws IOException;
 
   /** The store's own time, to the second; empty if it has no clock. */
-  Optional<Instant> serverTime() throws IOException;
+  Optional<Instant> fetchServerTime() throws IOException;
 
   /**
    * The names of the lifecycle rules that would expire or freeze objects under the prefix; empty if
    * the rules cannot be read.
    */
-  Optional<List<String>> harmfulLifecycleRules() throws IOException;
+  Optional<List<String>> findHarmfulLifecycleRules() throws IOException;
 
   @Override
   default void close() {}

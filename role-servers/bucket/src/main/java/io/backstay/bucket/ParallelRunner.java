@@ -64,7 +64,7 @@ public final class ParallelRunner {
 
   synchronized void addThread() {
     if (threads.size() < PieceBufferPool.CONCURRENCY)
-      threads.add(env.forkPlatform("bucket", this::repeat));
+      threads.add(env.startPlatformThread("bucket", this::repeat));
   }
 
   private void repeat() {

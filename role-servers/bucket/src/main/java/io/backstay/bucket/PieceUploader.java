@@ -115,7 +115,8 @@ public final class PieceUploader {
         if (hasMore) parallelRunner.addThread();
         Optional<ByteBuffer> piece = frames.finish();
         if (piece.isPresent())
-          stored = Optional.of(bucket.store().put(name, piece.get(), locks.lockUntil()));
+          stored =
+              Optional.of(bucket.objectStore().put(name, piece.get(), locks.expiryForNewLock()));
       }
       recordPiece(name, stored);
       // Wait without holding a slot, which other transfers may need.
@@ -148,7 +149,8 @@ public final class PieceUploader {
 
     private void recordPiece(String name, Optional<ObjectRef> stored) throws IOException {
       try (var _ = storeLock.acquire()) {
-        if (stored.isPresent()) record = record.with(with(record.pieces().plus(stored.get())));
+        if (stored.isPresent())
+          record = record.withPieces(with(record.pieces().plus(stored.get())));
         long offset;
         try (var _ = claimLock.acquire()) {
           unfinished.remove(name);
@@ -163,7 +165,7 @@ public final class PieceUploader {
     private PointRecord.Pieces with(PointRecord.Pieces pieces) throws IOException {
       if (pieces.latest().size() < limits.manifestPieces) return pieces;
       byte[] manifest = Cbor.write(new PointRecord.Manifest(pieces.latest()));
-      return pieces.withManifest(bucket.write(prefix, manifest, locks.lockUntil()));
+      return pieces.withManifest(bucket.write(prefix, manifest, locks.expiryForNewLock()));
     }
   }
 }

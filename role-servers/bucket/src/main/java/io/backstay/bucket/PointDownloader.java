@@ -105,7 +105,7 @@ public final class PointDownloader {
       try (PieceBufferPool.Slot slot = memory.acquire()) {
         if (piece.bytes() < 0 || piece.bytes() > slot.piece.capacity())
           throw BucketException.damaged(piece, "is larger than any piece");
-        bucket.store().get(piece, slot.piece);
+        bucket.objectStore().get(piece, slot.piece);
         PieceFormat.read(
             bucket.key().decryptingReader(piece, slot.piece.flip()),
             slot,
@@ -115,7 +115,7 @@ public final class PointDownloader {
       } catch (BucketException e) {
         if (!e.isTemporary() || tries == TRIES_MAX) throw e;
       }
-      bucket.env().sleep(ExponentialBackoff.exponential(RETRY_MIN, tries - 1, RETRY_MAX));
+      bucket.env().sleep(ExponentialBackoff.delayAfterDoublings(RETRY_MIN, tries - 1, RETRY_MAX));
     }
   }
 }

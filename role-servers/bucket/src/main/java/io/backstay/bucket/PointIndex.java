@@ -48,10 +48,10 @@ public final class PointIndex {
   }
 
   /** The pseudonyms of all volumes that have records. */
-  public Set<String> volumePseudonyms() throws IOException {
+  public Set<String> listVolumePseudonyms() throws IOException {
     Set<String> volumes = new TreeSet<>();
-    EncryptedBucket.listOwn(
-        bucket.store(),
+    EncryptedBucket.visitWellNamedEntries(
+        bucket.objectStore(),
         EncryptedBucket.RECORDS,
         Integer.MAX_VALUE,
         entry -> {
@@ -81,7 +81,8 @@ public final class PointIndex {
   public Listing list(String volume, Predicate<ObjectStore.Entry> isTrusted)
       throws BackstayException, IOException, InterruptedException {
     List<ObjectStore.Entry> entries =
-        EncryptedBucket.listFirstVersions(bucket.store(), EncryptedBucket.RECORDS + volume + "/")
+        EncryptedBucket.listFirstVersions(
+                bucket.objectStore(), EncryptedBucket.RECORDS + volume + "/")
             .stream()
             .filter(isTrusted)
             .toList();
@@ -151,7 +152,7 @@ public final class PointIndex {
     PointRecord record = bucket.read(object, PointRecord.class).withoutPieces();
     boolean isInPlace =
         object.name().startsWith(record.series().recordPrefix(record.id()))
-            && bucket.key().pseudonym(record.volume()).equals(volume);
+            && bucket.key().pseudonymizeName(record.volume()).equals(volume);
     if (!isInPlace) throw BucketException.damaged(object, "describes another upload");
     synchronized (cache) {
       if (cache.size() >= CACHED_MAX) cache.remove(cache.keySet().iterator().next());

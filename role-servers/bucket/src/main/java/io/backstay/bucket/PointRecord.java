@@ -71,14 +71,14 @@ public record PointRecord(
     }
   }
 
-  public PointRecord with(Pieces others) {
+  public PointRecord withPieces(Pieces others) {
     return new PointRecord(
         id, series, volume, createdVersion, archive, history, point, origin, base, others);
   }
 
   /** This record without its references, for holding many records in memory. */
   public PointRecord withoutPieces() {
-    return with(new Pieces(List.of(), List.of(), pieces.bytes()));
+    return withPieces(new Pieces(List.of(), List.of(), pieces.bytes()));
   }
 
   /** Whether this record has the given point. Gid and time together identify a point. */

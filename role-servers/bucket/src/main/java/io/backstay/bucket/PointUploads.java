@@ -20,7 +20,7 @@ public record PointUploads(List<StoredPoint> all) {
    * The uploads of the same point as {@code first}, starting with that one. The others follow in
    * the order received, so that a forgery is never preferred to the original.
    */
-  public static PointUploads of(StoredPoint first, List<StoredPoint> listed) {
+  public static PointUploads collectForSamePoint(StoredPoint first, List<StoredPoint> listed) {
     Stream<StoredPoint> others =
         listed.stream()
             .filter(point ->
@@ -34,7 +34,7 @@ public record PointUploads(List<StoredPoint> all) {
   }
 
   /** Tries one upload after the other, as long as they prove to be damaged. */
-  public void downloadAny(DownloadAction download)
+  public void downloadFirstUndamaged(DownloadAction download)
       throws BackstayException, IOException, InterruptedException {
     for (int i = 0; ; i++) {
       try {

@@ -23,7 +23,7 @@ public final class RetryingObjectStore implements ObjectStore {
   private static final Duration RETRY_MAX = Duration.ofSeconds(30);
 
   private interface ReadAction {
-    void send() throws IOException;
+    void read() throws IOException;
   }
 
   private final ObjectStore store;
@@ -50,7 +50,7 @@ public final class RetryingObjectStore implements ObjectStore {
     Duration delay = RETRY_MIN;
     for (int tries = 1; ; tries++) {
       try {
-        read.send();
+        read.read();
         hasResponded = true;
         return;
       } catch (BucketException e) {
@@ -84,18 +84,18 @@ public final class RetryingObjectStore implements ObjectStore {
   }
 
   @Override
-  public void lock(ObjectRef object, Instant until) throws IOException {
-    store.lock(object, until);
+  public void lockVersionUntil(ObjectRef object, Instant until) throws IOException {
+    store.lockVersionUntil(object, until);
   }
 
   @Override
-  public Optional<Instant> serverTime() throws IOException {
-    return store.serverTime();
+  public Optional<Instant> fetchServerTime() throws IOException {
+    return store.fetchServerTime();
   }
 
   @Override
-  public Optional<List<String>> harmfulLifecycleRules() throws IOException {
-    return store.harmfulLifecycleRules();
+  public Optional<List<String>> findHarmfulLifecycleRules() throws IOException {
+    return store.findHarmfulLifecycleRules();
   }
 
   @Override

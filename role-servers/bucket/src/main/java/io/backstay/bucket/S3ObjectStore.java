@@ -164,7 +164,7 @@ final class S3ObjectStore implements ObjectStore {
   }
 
   private interface ObjectVersionAction {
-    void send(ObjectRef version) throws IOException;
+    void run(ObjectRef version) throws IOException;
   }
 
   /**
@@ -175,12 +175,12 @@ final class S3ObjectStore implements ObjectStore {
     try {
       ObjectRef wanted = hasVersions() ? object : new ObjectRef(object.name(), "", object.bytes());
       try {
-        request.send(wanted);
+        request.run(wanted);
         return wanted;
       } catch (S3Exception e) {
         if (!hasVersions() || !S3ErrorTranslator.isMissing(e)) throw e;
         ObjectRef copy = oldestVersion(object).orElseThrow(() -> e);
-        request.send(copy);
+        request.run(copy);
         return copy;
       }
     } catch (BucketException e) {
@@ -353,7 +353,7 @@ final class S3ObjectStore implements ObjectStore {
   }
 
   @Override
-  public void lock(ObjectRef object, Instant until) throws IOException {
+  public void lockVersionUntil(ObjectRef object, Instant until) throws IOException {
     onVersion(
         "lock",
         object,
@@ -390,7 +390,7 @@ final class S3ObjectStore implements ObjectStore {
   }
 
   @Override
-  public Optional<Instant> serverTime() throws IOException {
+  public Optional<Instant> fetchServerTime() throws IOException {
     try {
       return client
           .headBucket(builder -> builder.bucket(bucket))
@@ -403,7 +403,7 @@ final class S3ObjectStore implements ObjectStore {
   }
 
   @Override
-  public Optional<List<String>> harmfulLifecycleRules() throws IOException {
+  public Optional<List<String>> findHarmfulLifecycleRules() throws IOException {
     try {
       return Optional.of(
           client.getBucketLifecycleConfiguration(builder -> builder.bucket(bucket)).rules().stream()

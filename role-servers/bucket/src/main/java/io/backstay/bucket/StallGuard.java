@@ -82,7 +82,7 @@ final class StallGuard {
     CallerBufferGuard caller = new CallerBufferGuard();
     FutureTask<T> task = new FutureTask<>(() -> guardedAction.run(caller));
     WakeSignal ended = env.newSignal();
-    env.forkPlatform(
+    env.startPlatformThread(
         attempted,
         () -> {
           task.run();

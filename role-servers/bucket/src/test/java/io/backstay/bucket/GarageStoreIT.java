@@ -46,7 +46,7 @@ class GarageStoreIT extends ObjectStoreContract {
         new EncryptedBucket(open(), new BucketKey(BucketKey.generate()), Env.system());
     assertThatThrownBy(() -> new BucketProbe(bucket).probeAndWriteMarker(Duration.ofDays(30)))
         .hasMessageContaining("does not enforce locks");
-    assertThat(listed(bucket.store(), "")).isEmpty();
+    assertThat(listed(bucket.objectStore(), "")).isEmpty();
   }
 
   @Test

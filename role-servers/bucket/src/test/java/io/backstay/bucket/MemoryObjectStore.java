@@ -35,7 +35,7 @@ public final class MemoryObjectStore implements ObjectStore {
     }
   }
 
-  private final Supplier<Instant> serverTime;
+  private final Supplier<Instant> fetchServerTime;
 
   /** Newest version first. */
   private final NavigableMap<String, List<Version>> objects = new TreeMap<>();
@@ -48,8 +48,8 @@ public final class MemoryObjectStore implements ObjectStore {
 
   public volatile boolean allowsDeletion = true;
 
-  public MemoryObjectStore(Supplier<Instant> serverTime) {
-    this.serverTime = serverTime;
+  public MemoryObjectStore(Supplier<Instant> fetchServerTime) {
+    this.fetchServerTime = fetchServerTime;
   }
 
   @Override
@@ -63,7 +63,8 @@ public final class MemoryObjectStore implements ObjectStore {
   }
 
   private ObjectRef add(String name, Kind kind, ByteBuffer content, Instant lockedUntil) {
-    Version version = new Version("v" + ++versions, serverTime.get(), kind, content, lockedUntil);
+    Version version =
+        new Version("v" + ++versions, fetchServerTime.get(), kind, content, lockedUntil);
     objects.computeIfAbsent(name, _ -> new ArrayList<>()).addFirst(version);
     return new ObjectRef(name, version.id, content.remaining());
   }
@@ -124,8 +125,9 @@ public final class MemoryObjectStore implements ObjectStore {
   public synchronized boolean delete(ObjectRef object) throws IOException {
     faults.onRequest("delete", object.name());
     if (!allowsDeletion) return false;
-    if (find(object).filter(version -> version.lockedUntil.isAfter(serverTime.get())).isPresent())
-      return false;
+    if (find(object)
+        .filter(version -> version.lockedUntil.isAfter(fetchServerTime.get()))
+        .isPresent()) return false;
     expire(object);
     faults.onRequest("after delete", object.name());
     return true;
@@ -157,19 +159,19 @@ public final class MemoryObjectStore implements ObjectStore {
   }
 
   @Override
-  public synchronized void lock(ObjectRef object, Instant until) throws IOException {
+  public synchronized void lockVersionUntil(ObjectRef object, Instant until) throws IOException {
     faults.onRequest("lock", object.name());
     Version version = version(object);
     if (until.isAfter(version.lockedUntil)) version.lockedUntil = until;
   }
 
   @Override
-  public Optional<Instant> serverTime() {
-    return Optional.of(serverTime.get());
+  public Optional<Instant> fetchServerTime() {
+    return Optional.of(fetchServerTime.get());
   }
 
   @Override
-  public Optional<List<String>> harmfulLifecycleRules() {
+  public Optional<List<String>> findHarmfulLifecycleRules() {
     return Optional.of(List.of());
   }
 }

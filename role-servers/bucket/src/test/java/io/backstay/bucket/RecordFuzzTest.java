@@ -22,7 +22,7 @@ public class RecordFuzzTest {
     MemoryObjectStore store = new MemoryObjectStore(() -> Instant.EPOCH);
     EncryptedBucket bucket = new EncryptedBucket(store, KEY, Env.system());
     // The seed's names are replaced, because they depend on the key.
-    String volume = KEY.pseudonym("vol0");
+    String volume = KEY.pseudonymizeName("vol0");
     byte[] record =
         new String(input, StandardCharsets.ISO_8859_1)
             .replace("v".repeat(16), volume)

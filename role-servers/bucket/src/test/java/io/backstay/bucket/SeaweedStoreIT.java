@@ -59,8 +59,8 @@ class SeaweedStoreIT extends ObjectStoreContract {
     new BucketProbe(bucket(store)).probeAndWriteMarker(Duration.ofDays(30));
     Instant hour = Instant.now().plusSeconds(3600).truncatedTo(ChronoUnit.SECONDS);
     ObjectRef object = store.put("pieces/1", UTF_8.encode("text"), Optional.of(hour));
-    store.lock(object, hour.plusSeconds(60));
-    store.lock(object, hour.minusSeconds(60));
+    store.lockVersionUntil(object, hour.plusSeconds(60));
+    store.lockVersionUntil(object, hour.minusSeconds(60));
     assertThat(store.delete(object)).isFalse();
     assertThat(text(store, object)).isEqualTo("text");
   }
@@ -101,8 +101,9 @@ class SeaweedStoreIT extends ObjectStoreContract {
     ObjectStore store = open();
     ObjectRef object = put(store, "kits/0123456789abcdef/0123456789abcdef", "text");
     Instant received = EncryptedBucket.listFirstVersions(store, "kits/").getFirst().received();
-    while (!store.serverTime().orElseThrow().isAfter(received.plusSeconds(1))) Thread.onSpinWait();
-    store.lock(object, received.plusSeconds(3600));
+    while (!store.fetchServerTime().orElseThrow().isAfter(received.plusSeconds(1)))
+      Thread.onSpinWait();
+    store.lockVersionUntil(object, received.plusSeconds(3600));
     assertThat(EncryptedBucket.listFirstVersions(store, "kits/").getFirst().received())
         .isEqualTo(received);
   }
@@ -120,7 +121,7 @@ class SeaweedStoreIT extends ObjectStoreContract {
   @Test
   void onlyLifecycleRulesThatAffectThePrefixAreReported() throws Exception {
     ObjectStore store = at(live.createPlainBucket("rules"));
-    assertThat(store.harmfulLifecycleRules()).contains(List.of());
+    assertThat(store.findHarmfulLifecycleRules()).contains(List.of());
     Function<String, LifecycleRule> expiring =
         prefix ->
             LifecycleRule.builder()
@@ -135,6 +136,6 @@ class SeaweedStoreIT extends ObjectStoreContract {
                 .bucket("rules")
                 .lifecycleConfiguration(
                     all -> all.rules(expiring.apply("site"), expiring.apply("logs"))));
-    assertThat(store.harmfulLifecycleRules()).contains(List.of("site"));
+    assertThat(store.findHarmfulLifecycleRules()).contains(List.of("site"));
   }
 }

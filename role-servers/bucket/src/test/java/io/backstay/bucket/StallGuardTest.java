@@ -33,7 +33,7 @@ class StallGuardTest {
                   caller.access(() -> isTouched.set(true));
                   return "late";
                 }));
-    Env.system().fork("caller", request);
+    Env.system().startVirtualThread("caller", request);
     hung.get();
     while (!request.isDone()) time.advance(Duration.ofSeconds(1));
 

@@ -99,7 +99,9 @@ final class CatalogCopyImporter {
     if (records.nodes().isPresent())
       signed = Optional.of(Cbor.read(directory.read(NODES), SignedContent.class));
     Optional<CatalogNodeList> list =
-        signed.isPresent() ? Optional.of(signer.verifyNodes(signed.get())) : Optional.empty();
+        signed.isPresent()
+            ? Optional.of(signer.verifyNodeListSignature(signed.get()))
+            : Optional.empty();
     Optional<ActiveHost> active =
         records
             .active()

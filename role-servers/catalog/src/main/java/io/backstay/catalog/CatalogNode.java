@@ -150,7 +150,8 @@ public final class CatalogNode implements RoleService {
       else ledNanos = env.nanoTime();
       switch (mode) {
         case Mode.Single _ -> {
-          if (service.membership().filter(Membership::isReplicated).isPresent()) bootstrapRaft();
+          if (service.membership().filter(Membership::isCatalogReplicated).isPresent())
+            bootstrapRaft();
         }
         case Mode.Member(RaftCatalogStore store) -> pollAsMember(store);
         case Mode.Empty _ -> {
@@ -228,7 +229,7 @@ public final class CatalogNode implements RoleService {
 
   private Optional<CatalogNodeList> verifiedNodes(SignedContent signed) {
     try {
-      return Optional.of(signer.verifyNodes(signed));
+      return Optional.of(signer.verifyNodeListSignature(signed));
     } catch (BackstayException e) {
       return Optional.empty();
     }
@@ -244,7 +245,7 @@ public final class CatalogNode implements RoleService {
         && store.isMembershipStable()
         && store.members().voters().equals(Set.of(store.identity().id()))
         && store.members().standbys().isEmpty()
-        && !store.newestState().orElseThrow().membership().isReplicated();
+        && !store.newestState().orElseThrow().membership().isCatalogReplicated();
   }
 
   /** The files are deleted only after the same state is durable as the seed. */
@@ -446,7 +447,7 @@ public final class CatalogNode implements RoleService {
         raft().flatMap(RaftCatalogStore::leader).or(() -> leader().map(NodeInfo::name));
     boolean isElecting = env.nanoTime() - ledNanos < ELECTION_MAX.toNanos();
     return new Reply.NotLeader(
-        leader.flatMap(group::server).map(ServerRecord::address),
+        leader.flatMap(group::findServer).map(ServerRecord::address),
         group.catalogNodes().stream().map(ServerRecord::address).toList(),
         isElecting);
   }
@@ -494,9 +495,9 @@ public final class CatalogNode implements RoleService {
     return new NodeInfo.Details(
         raft().map(RaftCatalogStore::lastTerm).orElse(0L),
         state.map(CatalogState::catalogVersion),
-        state.map(catalogState -> Cbor.sortedHash(catalogState.snapshot())).orElse(""),
+        state.map(catalogState -> Cbor.hashIgnoringMapOrder(catalogState.snapshot())).orElse(""),
         state.filter(service::isRolledBack).isPresent(),
-        context.hasNotifications(),
+        context.hasNotifySettings(),
         context.operatorCount(),
         context.temporalCertificate());
   }

@@ -42,12 +42,12 @@ final class CatalogRollbackDetector {
                     "the catalog is at %s, but %s has already seen %s"
                         .formatted(own, server.getKey(), mark))
                 .next(
-                    state.membership().isReplicated()
+                    state.membership().isCatalogReplicated()
                         ? "start the catalog from the newest copy: backstay catalog recover"
                         : "mount the correct catalog disk, or start the catalog from the newest copy: backstay up --replace "
                             + state
                                 .membership()
-                                .firstHostNode()
+                                .catalogNodeOnFirstHost()
                                 .map(ServerRecord::name)
                                 .orElse("CATALOG")));
     }

@@ -449,7 +449,7 @@ final class CatalogRules {
 
   private static Optional<ErrorInfo> validateName(String attempted, String volume) {
     try {
-      Names.requireValidNew("volume", volume);
+      Names.requireValidUnquarantined("volume", volume);
       return Optional.empty();
     } catch (IllegalArgumentException e) {
       return Optional.of(ErrorInfo.of(ErrorCode.BAD_INPUT, e.getMessage()).attempted(attempted));

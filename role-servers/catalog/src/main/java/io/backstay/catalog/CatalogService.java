@@ -166,8 +166,8 @@ public final class CatalogService implements RoleService {
    *
    * @throws IOException naming the missing or damaged file
    */
-  public static Optional<CatalogCopy> readCopy(Directory directory, String group, Instant now)
-      throws IOException {
+  public static Optional<CatalogCopy> readDirectoryAsCopy(
+      Directory directory, String group, Instant now) throws IOException {
     Optional<CatalogState> state =
         RaftFiles.existsIn(directory)
             ? new RaftFiles(directory).read().state()
@@ -230,7 +230,7 @@ public final class CatalogService implements RoleService {
   Reply decide(Command.ForCatalog command)
       throws BackstayException, IOException, InterruptedException {
     return store()
-        .execute(state ->
+        .decideAndCommit(state ->
             rollbacks
                 .rollbackError(state)
                 .filter(_ -> !(command instanceof Command.ReadCatalog))
@@ -244,7 +244,9 @@ public final class CatalogService implements RoleService {
     CatalogVersion known = read.known().get();
     boolean isAuthentic =
         catalogVersion().filter(own -> own.includes(known)).isPresent()
-            || read.proof().filter(proof -> signer.hasIssued(known, proof)).isPresent();
+            || read.proof()
+                .filter(proof -> signer.hasIssuedCatalogVersion(known, proof))
+                .isPresent();
     if (isAuthentic) rollbacks.recordPeerVersion(peer, known);
     else LOG.warn("{} claims to have seen {}, but has no proof", peer.name(), known);
   }

@@ -47,7 +47,7 @@ public final class CatalogSigner implements RecordSigner {
   }
 
   @Override
-  public CatalogNodeList verifyNodes(SignedContent signed) throws BackstayException {
+  public CatalogNodeList verifyNodeListSignature(SignedContent signed) throws BackstayException {
     return signatureVerifier.verifyNodeList(signed);
   }
 }

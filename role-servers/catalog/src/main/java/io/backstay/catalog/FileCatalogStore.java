@@ -142,7 +142,7 @@ final class FileCatalogStore implements CatalogStore {
   }
 
   @Override
-  public Reply execute(Function<CatalogState, Decision> decide) throws IOException {
+  public Reply decideAndCommit(Function<CatalogState, Decision> decide) throws IOException {
     Decision decision = applyDecision(decide);
     makeDurable(decision.next().revision());
     return decision.reply();

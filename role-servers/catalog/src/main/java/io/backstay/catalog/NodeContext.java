@@ -17,11 +17,11 @@ public interface NodeContext {
   Membership membership();
 
   /** Sends a command to one particular server. */
-  Reply call(ServerRecord server, Command command, Duration timeout)
+  Reply callServer(ServerRecord server, Command command, Duration timeout)
       throws BackstayException, UnreachableException, InterruptedException;
 
   /** Whether {@code notify set} was run on this host. */
-  boolean hasNotifications();
+  boolean hasNotifySettings();
 
   /** The number of operators that this node accepts. */
   int operatorCount();

@@ -51,7 +51,7 @@ record NodeRegistry(
       CatalogState state, SignedContent signed, RecordSigner signer) {
     CatalogNodeList next;
     try {
-      next = signer.verifyNodes(signed);
+      next = signer.verifyNodeListSignature(signed);
     } catch (BackstayException e) {
       return CatalogRules.refused(state, e.error());
     }
@@ -61,7 +61,11 @@ record NodeRegistry(
     if (next.version() != version + 1)
       return CatalogRules.versionConflict(state, "the list of nodes", version, next.version() - 1);
     for (String name : next.names())
-      if (state.membership().server(name).filter(server -> server.role() == Role.CATALOG).isEmpty())
+      if (state
+          .membership()
+          .findServer(name)
+          .filter(server -> server.role() == Role.CATALOG)
+          .isEmpty())
         return CatalogRules.badInput(
             state, "a node must be a catalog server of the group", "change the nodes", name);
     List<CatalogChange> changes = new ArrayList<>(List.of(new CatalogChange.NodesChanged(signed)));

@@ -71,7 +71,7 @@ record OpenRunRegistry(List<OpenRun> open, SortedMap<String, Instant> began) {
     OpenRun run =
         known
             .map(openRun ->
-                openRun.withState(
+                openRun.withPlanAndCancellation(
                     openRun.plan().or(given::plan), openRun.cancelled() || given.cancelled()))
             .orElse(given);
     if (known.equals(Optional.of(run))) return CatalogRules.unchanged(state, new Reply.Done());
@@ -95,7 +95,7 @@ record OpenRunRegistry(List<OpenRun> open, SortedMap<String, Instant> began) {
             .filter(run -> run.workflowId().equals(workflowId))
             .findFirst();
     if (newest.isEmpty()) return CatalogRules.unchanged(state, new Reply.OpenRuns(List.of()));
-    OpenRun cancelled = newest.get().withState(newest.get().plan(), true);
+    OpenRun cancelled = newest.get().withPlanAndCancellation(newest.get().plan(), true);
     Reply reply = new Reply.OpenRuns(List.of(cancelled));
     return newest.get().cancelled()
         ? CatalogRules.unchanged(state, reply)

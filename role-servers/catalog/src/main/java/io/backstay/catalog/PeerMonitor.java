@@ -57,10 +57,10 @@ final class PeerMonitor {
     ServerRecord record =
         context
             .membership()
-            .server(server)
+            .findServer(server)
             .orElseThrow(() -> new UnreachableException("the group has no server " + server, null));
     try {
-      return context.call(record, command, timeout);
+      return context.callServer(record, command, timeout);
     } catch (BackstayException e) {
       return new Reply.Refused(e.error());
     }
@@ -72,7 +72,8 @@ final class PeerMonitor {
       long sentNanos = env.nanoTime();
       if (!(call(node, new Command.DescribeNode(false), FRESH) instanceof NodeInfo info))
         return Optional.empty();
-      if (!info.id().map(NodeInfo::nameOf).orElse(node).equals(node)) return Optional.empty();
+      if (!info.id().map(NodeInfo::nodeNameOfRaftId).orElse(node).equals(node))
+        return Optional.empty();
       // An answer that was delayed, for example while this host was frozen, is not fresh.
       replies.put(
           node,
@@ -93,7 +94,7 @@ final class PeerMonitor {
   void queryInfoAsync(String node, Consumer<NodeInfo> callback) {
     Semaphore permits = unanswered.computeIfAbsent(node, _ -> new Semaphore(UNANSWERED_MAX));
     if (!permits.tryAcquire()) return;
-    env.fork(
+    env.startVirtualThread(
         "ask " + node,
         () -> {
           try {
@@ -112,7 +113,7 @@ final class PeerMonitor {
   void startPollRound(long commitIndex) {
     for (String node : peerNames()) {
       if (!querying.add(node)) continue;
-      env.fork(
+      env.startVirtualThread(
           "ask " + node,
           () -> {
             try {

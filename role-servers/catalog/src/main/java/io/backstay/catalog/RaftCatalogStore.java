@@ -210,7 +210,8 @@ final class RaftCatalogStore implements CatalogStore {
   }
 
   @Override
-  public Reply execute(Function<CatalogState, Decision> decide) throws InterruptedException {
+  public Reply decideAndCommit(Function<CatalogState, Decision> decide)
+      throws InterruptedException {
     if (!canServe()) return notLeader.get();
     PendingCommand pendingCommand = new PendingCommand(decide);
     waiting.add(pendingCommand);
@@ -227,7 +228,7 @@ final class RaftCatalogStore implements CatalogStore {
     return isLeader()
         && !peers.isOwnClockWrong()
         && newestState()
-            .filter(state -> state.nodes().isListed(NodeInfo.nameOf(identity.id())))
+            .filter(state -> state.nodes().isListed(NodeInfo.nodeNameOfRaftId(identity.id())))
             .isPresent();
   }
 
@@ -323,7 +324,7 @@ final class RaftCatalogStore implements CatalogStore {
             .filter(id -> !confirmed.contains(id))
             .toList())
       peers.queryInfoAsync(
-          NodeInfo.nameOf(id),
+          NodeInfo.nodeNameOfRaftId(id),
           info -> {
             if (info.id().equals(Optional.of(id)) && info.term() == term) confirmed.add(id);
             answered.signal();
@@ -415,7 +416,7 @@ final class RaftCatalogStore implements CatalogStore {
 
   Optional<String> leader() {
     return Optional.ofNullable(division.getInfo().getLeaderId())
-        .map(id -> NodeInfo.nameOf(id.toString()));
+        .map(id -> NodeInfo.nodeNameOfRaftId(id.toString()));
   }
 
   long term() {
@@ -460,7 +461,7 @@ final class RaftCatalogStore implements CatalogStore {
   /** Whether this node is, or is about to stop being, in the configuration. */
   boolean hasMember(String node) {
     return division.getRaftConf().getAllPeers().stream()
-        .anyMatch(peer -> NodeInfo.nameOf(peer.getId().toString()).equals(node));
+        .anyMatch(peer -> NodeInfo.nodeNameOfRaftId(peer.getId().toString()).equals(node));
   }
 
   private static SortedSet<String> ids(Collection<RaftPeer> some) {

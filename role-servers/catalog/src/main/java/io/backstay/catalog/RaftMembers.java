@@ -76,6 +76,6 @@ record RaftMembers(SortedSet<String> voters, SortedSet<String> standbys) {
   }
 
   private static Optional<String> idOf(Set<String> ids, String node) {
-    return ids.stream().filter(id -> NodeInfo.nameOf(id).equals(node)).findFirst();
+    return ids.stream().filter(id -> NodeInfo.nodeNameOfRaftId(id).equals(node)).findFirst();
   }
 }

@@ -22,7 +22,7 @@ public interface RecordSigner {
   }
 
   /** Whether the catalog has handed out a state with this mark. */
-  default boolean hasIssued(CatalogVersion mark, SignedContent proof) {
+  default boolean hasIssuedCatalogVersion(CatalogVersion mark, SignedContent proof) {
     try {
       byte[] content = proof.content().toArray();
       return hasSigned(content, proof)
@@ -51,7 +51,7 @@ public interface RecordSigner {
    *
    * @throws BackstayException {@code not-authorised}
    */
-  default CatalogNodeList verifyNodes(SignedContent signed) throws BackstayException {
+  default CatalogNodeList verifyNodeListSignature(SignedContent signed) throws BackstayException {
     throw ErrorCode.NOT_AUTHORISED.exception("this catalog has only one node");
   }
 

@@ -72,7 +72,10 @@ final class TemporalFailover {
     // On a full disk, Temporal still answers, but cannot start or continue any run.
     boolean isFull =
         active.external().isEmpty()
-            && group.activeNode().filter(node -> fullHosts.contains(node.host())).isPresent();
+            && group
+                .catalogNodeOnActiveHost()
+                .filter(node -> fullHosts.contains(node.host()))
+                .isPresent();
     if (serves && !isFull && isEligible(active.node()))
       dueNanos = env.nanoTime() + OUTAGE_MAX.toNanos();
     if (env.nanoTime() - dueNanos < 0) return Optional.empty();
@@ -108,7 +111,7 @@ final class TemporalFailover {
             .<Runnable>map(
                 worker -> () -> query(worker).ifPresent(info -> replies.put(worker, info)))
             .toList();
-    env.forkAll("ask the workers", queries).await(REPLY_TIMEOUT);
+    env.startVirtualThreads("ask the workers", queries).await(REPLY_TIMEOUT);
     return Map.copyOf(replies);
   }
 

@@ -39,8 +39,8 @@ record TokenRegistry(List<AccessToken> recorded, RevocationList revocations) {
           new TokenRegistry(recorded, revocations.withRevoked(token, at));
       case CatalogChange.AllTokensRevoked(Instant at) -> {
         // The clock of an operator's host may be ahead of the catalog's.
-        RevocationList all = revocations.withAllUpTo(at);
-        for (AccessToken token : recorded) all = all.withAllUpTo(token.issued());
+        RevocationList all = revocations.withAllRevokedUpTo(at);
+        for (AccessToken token : recorded) all = all.withAllRevokedUpTo(token.issued());
         yield new TokenRegistry(List.of(), all);
       }
     };

@@ -56,7 +56,7 @@ final class CatalogCluster implements AutoCloseable {
         }
 
         @Override
-        public CatalogNodeList verifyNodes(SignedContent signed) {
+        public CatalogNodeList verifyNodeListSignature(SignedContent signed) {
           try {
             return Cbor.decodeNodeList(signed);
           } catch (MalformedFrameException e) {
@@ -130,13 +130,15 @@ final class CatalogCluster implements AutoCloseable {
   void setMembers(int voters, String... names) throws Exception {
     Membership before = records().membership();
     for (String name : names)
-      if (before.server(name).isEmpty()) {
+      if (before.findServer(name).isEmpty()) {
         assertSucceeds(new Command.WriteServer(record(name), 0));
         startEmpty(name);
       }
-    CatalogNodeList present = before.list().orElseGet(() -> CatalogNodeList.of("g", node("c0")));
+    CatalogNodeList present =
+        before.list().orElseGet(() -> CatalogNodeList.singleNode("g", node("c0")));
     CatalogNodeList next =
-        present.nextVersion(voters, "c0", Stream.of(names).map(CatalogCluster::node).toList());
+        present.nextVersionWithNodes(
+            voters, "c0", Stream.of(names).map(CatalogCluster::node).toList());
     copy = new Membership(records().servers(), Optional.of(next), Optional.empty());
     assertSucceeds(new Command.ChangeNodes(SIGNER.sign(Cbor.write(next))));
     await(
@@ -149,7 +151,7 @@ final class CatalogCluster implements AutoCloseable {
                         : !leader.isChanging()
                             && leader.voters().size() == voters
                             && Stream.concat(leader.voters().stream(), leader.standbys().stream())
-                                .map(NodeInfo::nameOf)
+                                .map(NodeInfo::nodeNameOfRaftId)
                                 .sorted()
                                 .toList()
                                 .equals(List.of(names)))
@@ -286,7 +288,7 @@ final class CatalogCluster implements AutoCloseable {
     }
 
     @Override
-    public Reply call(ServerRecord server, Command command, Duration limit)
+    public Reply callServer(ServerRecord server, Command command, Duration limit)
         throws BackstayException, UnreachableException, InterruptedException {
       CatalogNode node = running.get(server.name());
       if (node == null || cuts.contains(List.of(name, server.name())))
@@ -295,7 +297,7 @@ final class CatalogCluster implements AutoCloseable {
       // interrupts the remaining vote requests once it has a majority, which would otherwise abort
       // the receiver's write of its new term.
       var answer = new FutureTask<>(() -> node.handle(new Peer("g", name, Role.CATALOG), command));
-      env.fork("answer " + name, answer);
+      env.startVirtualThread("answer " + name, answer);
       try {
         return answer.get();
       } catch (ExecutionException e) {

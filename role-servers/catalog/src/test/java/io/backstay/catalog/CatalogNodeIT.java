@@ -238,7 +238,7 @@ class CatalogNodeIT {
     try (CatalogCluster catalogCluster = CatalogCluster.startThreeNodes(root)) {
       catalogCluster.setMembers(3, "c0", "c1", "c2", "c3");
       assertThat(catalogCluster.info(catalogCluster.leader()).standbys())
-          .map(NodeInfo::nameOf)
+          .map(NodeInfo::nodeNameOfRaftId)
           .containsExactly("c3");
       catalogCluster.stop("c2");
       catalogCluster.setMembers(3, "c0", "c1", "c3");
@@ -294,7 +294,7 @@ class CatalogNodeIT {
               }
               return null;
             }));
-        Env.system().fork("client", clients.getLast());
+        Env.system().startVirtualThread("client", clients.getLast());
       }
       for (int fault = 0; fault < 20; fault++) {
         String victim = random.nextBoolean() ? catalogCluster.leader() : THREE[random.nextInt(3)];

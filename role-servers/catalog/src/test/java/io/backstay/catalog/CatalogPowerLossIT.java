@@ -137,7 +137,7 @@ class CatalogPowerLossIT {
       Command.ForCatalog command = commands.next(store.state());
       possible.add(decide(store.state(), command).next());
       try {
-        remember(store.execute(state -> decide(state, command)));
+        remember(store.decideAndCommit(state -> decide(state, command)));
         settle(store.state());
       } catch (IOException expected) {
         // There was no reply, so the change may or may not exist.

@@ -92,7 +92,7 @@ class CatalogServiceTest {
   @Test
   void aServerOfTheGroupTrustsWhatTheCatalogSigned(@TempDir Path pki) throws Exception {
     CertificateAuthority ca = CertificateAuthority.create(pki, "g", Env.system());
-    CertificateFiles files = ca.issueSigning("c0", Role.CATALOG, pki);
+    CertificateFiles files = ca.issueSigningKeyAndCert("c0", Role.CATALOG, pki);
     Signer signer = Signer.load(files.key(), files.certificate());
     CatalogService signing =
         new CatalogService(
@@ -105,7 +105,7 @@ class CatalogServiceTest {
     signing.handle(OPERATOR, reserve("vol0", ADD_VOLUME, "r1"));
     Reply reply = signing.handle(OPERATOR, new Command.WriteVolumeRecord(1, record("vol0", 1)));
     GroupHistory history = signing.catalogVersion().orElseThrow().history();
-    assertThat(ca.verifier().verifyVolumeRecord(((Reply.SignedRecord) reply).record()))
+    assertThat(ca.signatureVerifier().verifyVolumeRecord(((Reply.SignedRecord) reply).record()))
         .isEqualTo(record("vol0", 1).asNewVolume(1).withGroupHistory(history));
   }
 

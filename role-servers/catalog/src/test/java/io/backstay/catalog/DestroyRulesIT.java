@@ -239,7 +239,7 @@ class DestroyRulesIT {
     for (long logBytesMax : new long[] {1, Long.MAX_VALUE}) {
       MemoryDisk disk = new MemoryDisk();
       FileCatalogStore store = CatalogFixtures.open(disk.directory("/catalog"), "g", logBytesMax);
-      store.execute(state -> decide(state, new Command.EndRun("r1")));
+      store.decideAndCommit(state -> decide(state, new Command.EndRun("r1")));
       disk.killProcess();
       store = CatalogFixtures.open(disk.directory("/catalog"), "g", logBytesMax);
       assertThat(store.state().ended()).containsOnlyKeys("r1");

@@ -6,7 +6,7 @@ import java.util.Optional;
 /** A host that is set up correctly. Subclasses supply the group and the answers of its servers. */
 abstract class FakeNodeContext implements NodeContext {
   @Override
-  public boolean hasNotifications() {
+  public boolean hasNotifySettings() {
     return true;
   }
 

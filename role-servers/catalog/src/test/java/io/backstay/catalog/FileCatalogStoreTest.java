@@ -296,7 +296,7 @@ class FileCatalogStoreTest {
 
   private static Thread writer(FileCatalogStore store, int i) {
     return Env.system()
-        .fork(
+        .startVirtualThread(
             "writer " + i,
             () -> {
               try {
@@ -331,7 +331,7 @@ class FileCatalogStoreTest {
     syncing.await();
     Thread second =
         Env.system()
-            .fork(
+            .startVirtualThread(
                 "second",
                 () -> {
                   try {
@@ -381,6 +381,6 @@ class FileCatalogStoreTest {
 
   private static Reply execute(FileCatalogStore store, Command.ForCatalog command)
       throws IOException {
-    return store.execute(state -> decide(state, command));
+    return store.decideAndCommit(state -> decide(state, command));
   }
 }

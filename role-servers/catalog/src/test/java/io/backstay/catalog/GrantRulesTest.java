@@ -96,8 +96,8 @@ class GrantRulesTest {
     var permit = new Command.PermitPaths(paths);
     MemoryDisk disk = new MemoryDisk();
     FileCatalogStore store = CatalogFixtures.open(disk.directory("/catalog"), "g", 1);
-    store.execute(state -> decide(state, permit));
-    store.execute(state -> decide(state, permit));
+    store.decideAndCommit(state -> decide(state, permit));
+    store.decideAndCommit(state -> decide(state, permit));
     disk.killProcess();
     CatalogState state = CatalogFixtures.open(disk.directory("/catalog"), "g", 1).state();
     assertThat(state.records().paths()).as("for copies, too").containsExactly(paths);
@@ -129,7 +129,7 @@ class GrantRulesTest {
     for (long logBytesMax : new long[] {1, Long.MAX_VALUE}) {
       MemoryDisk disk = new MemoryDisk();
       FileCatalogStore store = CatalogFixtures.open(disk.directory("/catalog"), "g", logBytesMax);
-      store.execute(state -> decide(state, new Command.StoreGrant(grant("r1", NOON))));
+      store.decideAndCommit(state -> decide(state, new Command.StoreGrant(grant("r1", NOON))));
       disk.killProcess();
       store = CatalogFixtures.open(disk.directory("/catalog"), "g", logBytesMax);
       assertThat(store.state().grants()).containsOnlyKeys("r1");

@@ -108,7 +108,8 @@ class OldCatalogIT {
   }
 
   private Reply answer(Command.ForCatalog command) throws IOException {
-    Reply reply = store.execute(state -> CatalogRules.decide(state, command, now, UNSIGNED));
+    Reply reply =
+        store.decideAndCommit(state -> CatalogRules.decide(state, command, now, UNSIGNED));
     assertThat(reply).isNotInstanceOf(Reply.Refused.class);
     return reply;
   }

@@ -31,7 +31,7 @@ class RaftMembersTest {
   }
 
   private static Map<String, String> answering(String ids) {
-    return ids(ids).stream().collect(Collectors.toMap(NodeInfo::nameOf, id -> id));
+    return ids(ids).stream().collect(Collectors.toMap(NodeInfo::nodeNameOfRaftId, id -> id));
   }
 
   /** A node called c3 is a spare. */

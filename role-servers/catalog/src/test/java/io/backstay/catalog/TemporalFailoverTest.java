@@ -31,8 +31,9 @@ class TemporalFailoverTest {
                   Stream.of(server("c", Role.CATALOG, host), server("w", Role.WORKER, host)))
               .toList(),
           Optional.of(
-              CatalogNodeList.of("g", CatalogCluster.node("c0"))
-                  .nextVersion(3, "c0", NODES.stream().map(CatalogCluster::node).toList())),
+              CatalogNodeList.singleNode("g", CatalogCluster.node("c0"))
+                  .nextVersionWithNodes(
+                      3, "c0", NODES.stream().map(CatalogCluster::node).toList())),
           Optional.of(ACTIVE));
 
   private volatile boolean isTemporalUp = true;
@@ -101,7 +102,7 @@ class TemporalFailoverTest {
     }
 
     @Override
-    public Reply call(ServerRecord server, Command command, Duration limit) {
+    public Reply callServer(ServerRecord server, Command command, Duration limit) {
       if (server.role() == Role.WORKER)
         return new Reply.WorkerInfo(
             Optional.empty(),

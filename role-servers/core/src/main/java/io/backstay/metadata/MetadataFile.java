@@ -85,7 +85,7 @@ public final class MetadataFile<T> {
   }
 
   /** The value is durable when this returns. */
-  public void publish(T value) throws IOException {
+  public void writeDurably(T value) throws IOException {
     directory.writeAtomically(name, encode(value));
   }
 

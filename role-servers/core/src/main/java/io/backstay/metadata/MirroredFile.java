@@ -74,7 +74,7 @@ public final class MirroredFile<T> {
         name,
         directory.description(),
         first.failure().or(copy::failure).map(IOException::getMessage).orElse("a crash, or loss"));
-    publish(value.get());
+    writeDurably(value.get());
     return value;
   }
 
@@ -101,7 +101,7 @@ public final class MirroredFile<T> {
   }
 
   /** The value is durable when this returns. */
-  public void publish(T value) throws IOException {
+  public void writeDurably(T value) throws IOException {
     byte[] content = MetadataFile.encode(value);
     for (String file : fileNames()) {
       directory.delete(file + TEMPORARY);

@@ -55,7 +55,7 @@ final class ConnectionHandler extends ChannelInboundHandlerAdapter
   record Quotas(PeerMemoryQuota heads, PeerMemoryQuota payloads) {}
 
   private final Channel socket;
-  private final X509Certificate certificate;
+  private final X509Certificate peerCertificate;
   private final String remoteAddress;
   private final PayloadAllocator memory;
   private final Quotas quotas;
@@ -88,13 +88,13 @@ final class ConnectionHandler extends ChannelInboundHandlerAdapter
   ConnectionHandler(
       Channel socket,
       Peer peer,
-      X509Certificate certificate,
+      X509Certificate peerCertificate,
       PayloadAllocator memory,
       Quotas quotas,
       NetworkLimits limits,
       Env env) {
     this.socket = socket;
-    this.certificate = certificate;
+    this.peerCertificate = peerCertificate;
     this.remoteAddress = HostPort.format(socket.remoteAddress());
     this.memory = memory;
     this.quotas = quotas;
@@ -109,8 +109,8 @@ final class ConnectionHandler extends ChannelInboundHandlerAdapter
   }
 
   @Override
-  public X509Certificate certificate() {
-    return certificate;
+  public X509Certificate peerCertificate() {
+    return peerCertificate;
   }
 
   @Override
@@ -226,7 +226,7 @@ final class ConnectionHandler extends ChannelInboundHandlerAdapter
   }
 
   @Override
-  public void onDemand() {
+  public void onReceiverWaiting() {
     onMemoryAvailable();
   }
 

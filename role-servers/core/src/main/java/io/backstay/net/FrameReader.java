@@ -28,7 +28,8 @@ final class FrameReader {
   /** The header has arrived, but there is no memory for the head yet. */
   private record AwaitingMemory(FrameCodec.Header header) implements State {}
 
-  private record ReadingPrefix(FrameCodec.Header header, ByteBuffer bytes) implements State {}
+  private record ReadingHeadAndChecksums(FrameCodec.Header header, ByteBuffer bytes)
+      implements State {}
 
   /** Only the payload is missing. {@code bytes} is a view of its buffer. */
   private record ReadingPayload(ReceivedFrame received, ByteBuffer bytes) implements State {}
@@ -61,7 +62,7 @@ final class FrameReader {
           switch (state) {
             case ReadingHeader start -> readHeader(in);
             case AwaitingMemory awaitingMemory -> begin(awaitingMemory.header);
-            case ReadingPrefix prefix -> readPrefix(prefix, in);
+            case ReadingHeadAndChecksums prefix -> readPrefix(prefix, in);
             case ReadingPayload readingPayload -> readBody(readingPayload, in);
           };
       switch (stepResult) {
@@ -86,17 +87,18 @@ final class FrameReader {
   }
 
   private StepResult begin(FrameCodec.Header found) {
-    if (!heads.test(found.prefixBytes())) return new Blocked();
-    return new Advanced(new ReadingPrefix(found, ByteBuffer.allocate(found.prefixBytes())));
+    if (!heads.test(found.headAndChecksumBytes())) return new Blocked();
+    return new Advanced(
+        new ReadingHeadAndChecksums(found, ByteBuffer.allocate(found.headAndChecksumBytes())));
   }
 
-  private StepResult readPrefix(ReadingPrefix prefix, ByteBuf in) throws IOException {
+  private StepResult readPrefix(ReadingHeadAndChecksums prefix, ByteBuf in) throws IOException {
     if (!fill(prefix.bytes, in)) return new Blocked();
     ByteBuffer bytes = prefix.bytes.duplicate().flip();
     int payloadBytes = prefix.header.payloadBytes();
     if (payloadBytes == 0) {
       Frame frame = FrameCodec.decode(prefix.header, bytes, ByteBuffer.allocate(0), () -> {});
-      return new Complete(new ReceivedFrame(frame, prefix.header.prefixBytes()));
+      return new Complete(new ReceivedFrame(frame, prefix.header.headAndChecksumBytes()));
     }
     Optional<PayloadAllocator.Lease> taken = memory.apply(payloadBytes);
     if (taken.isEmpty()) return new Blocked();
@@ -107,7 +109,7 @@ final class FrameReader {
       decoded = true;
       return new Advanced(
           new ReadingPayload(
-              new ReceivedFrame(frame, prefix.header.prefixBytes()), lease.buffer()));
+              new ReceivedFrame(frame, prefix.header.headAndChecksumBytes()), lease.buffer()));
     } finally {
       if (!decoded) lease.release().run();
     }

@@ -111,7 +111,7 @@ public final class HttpPageServer implements AutoCloseable {
       if (!complete || !pending.remove(context.channel())) return;
       context.channel().config().setAutoRead(false);
       answered.add(context.channel());
-      env.fork("http", () -> respond(context.channel(), firstLine.toString()));
+      env.startVirtualThread("http", () -> respond(context.channel(), firstLine.toString()));
     }
 
     @Override

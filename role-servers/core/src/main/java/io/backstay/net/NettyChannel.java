@@ -37,7 +37,7 @@ final class NettyChannel implements Channel {
   /** The event loop's side. Any thread may call its methods. */
   interface EventLoopSide {
 
-    X509Certificate certificate();
+    X509Certificate peerCertificate();
 
     /** The peer's address, as host:port. */
     String remoteAddress();
@@ -57,7 +57,7 @@ final class NettyChannel implements Channel {
     /**
      * Called when a receiver starts waiting for a frame that still needs memory. Does not block.
      */
-    void onDemand();
+    void onReceiverWaiting();
 
     /** Called when a frame with a head of this size is taken from the queue. */
     void onDequeued(int headBytes);
@@ -77,8 +77,8 @@ final class NettyChannel implements Channel {
   }
 
   @Override
-  public Optional<X509Certificate> certificate() {
-    return Optional.of(loopSide.certificate());
+  public Optional<X509Certificate> peerCertificate() {
+    return Optional.of(loopSide.peerCertificate());
   }
 
   @Override
@@ -90,7 +90,7 @@ final class NettyChannel implements Channel {
   public void send(Frame frame) throws IOException, InterruptedException {
     boolean handedOver = false;
     try {
-      ByteBuffer prefix = FrameCodec.encodePrefix(frame);
+      ByteBuffer prefix = FrameCodec.encodeWithoutPayload(frame);
       awaitSpace(prefix.remaining() + (long) frame.payload().sizeBytes());
       loopSide.write(prefix, frame.payload());
       handedOver = true;
@@ -130,7 +130,7 @@ final class NettyChannel implements Channel {
     receiverWaits = true;
     try {
       while (closeReason.isEmpty() && queue.isEmpty()) {
-        if (demandReportPending) loopSide.onDemand();
+        if (demandReportPending) loopSide.onReceiverWaiting();
         demandReportPending = false;
         arrived.await();
       }
@@ -178,11 +178,14 @@ final class NettyChannel implements Channel {
     }
   }
 
-  /** Calls {@link EventLoopSide#onDemand} once, as soon as {@link #hasWaitingReceiver} is true. */
+  /**
+   * Calls {@link EventLoopSide#onReceiverWaiting} once, as soon as {@link #hasWaitingReceiver} is
+   * true.
+   */
   void reportDemand() {
     try (var _ = lock.acquire()) {
       demandReportPending = !(receiverWaits && queue.isEmpty());
-      if (!demandReportPending) loopSide.onDemand();
+      if (!demandReportPending) loopSide.onReceiverWaiting();
     }
   }
 

@@ -64,7 +64,7 @@ public final class NettyNetwork implements Network, AutoCloseable {
    * Loads the networking classes. This takes a large fraction of a second, so short commands do it
    * in parallel with other work.
    */
-  public static void preload() {
+  public static void preloadClasses() {
     TlsHandlerFactory.preload();
     new NettyTransport().close();
   }
@@ -136,8 +136,8 @@ public final class NettyNetwork implements Network, AutoCloseable {
    *
    * @param pages by path, such as "/health"
    */
-  public HttpPageServer servePages(String address, Map<String, Supplier<HttpPageServer.Page>> pages)
-      throws IOException {
+  public HttpPageServer serveHttpPages(
+      String address, Map<String, Supplier<HttpPageServer.Page>> pages) throws IOException {
     HttpPageServer server = new HttpPageServer(pages, env);
     io.netty.channel.Channel bound = bind(address, server.channelInitializer());
     server.onBound(localAddress(bound), () -> bound.close().awaitUninterruptibly());

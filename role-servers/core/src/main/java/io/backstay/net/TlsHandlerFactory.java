@@ -98,7 +98,7 @@ public final class TlsHandlerFactory implements AutoCloseable {
     Peer peer = peerSubject(tls, group).peer();
     if (peer.role() == Role.CLIENT) {
       throw new CertificateException(
-          "it belongs to %s, which may only use volumes over NBD".formatted(PeerUri.of(peer)));
+          "it belongs to %s, which may only use volumes over NBD".formatted(PeerUri.format(peer)));
     }
     return peer;
   }
@@ -111,10 +111,11 @@ public final class TlsHandlerFactory implements AutoCloseable {
    */
   public static CertificateSubject peerSubject(SslHandler tls, String group)
       throws CertificateException, SSLPeerUnverifiedException {
-    CertificateSubject subject = CertificateSubject.of(peerCertificate(tls));
+    CertificateSubject subject = CertificateSubject.fromCertificate(peerCertificate(tls));
     if (!subject.peer().group().equals(group)) {
       throw new CertificateException(
-          "it was issued to %s, but this is group %s".formatted(PeerUri.of(subject.peer()), group));
+          "it was issued to %s, but this is group %s"
+              .formatted(PeerUri.format(subject.peer()), group));
     }
     if (subject.peer().role() == Role.OPERATOR && subject.peer().name().equals(Peer.TEMPORAL)) {
       throw new CertificateException(

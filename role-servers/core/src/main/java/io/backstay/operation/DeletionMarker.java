@@ -21,7 +21,7 @@ public record DeletionMarker(String operation, Instant at, Instant until) {
   }
 
   /** Returns a copy with a different end time. */
-  public DeletionMarker until(Instant end) {
+  public DeletionMarker withExpiry(Instant end) {
     return new DeletionMarker(operation, at, end);
   }
 

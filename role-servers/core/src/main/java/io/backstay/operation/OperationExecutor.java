@@ -36,9 +36,9 @@ import org.slf4j.LoggerFactory;
  * Runs the operations of one server, such as a backup or a restore: start, watch, cancel, park and
  * resume.
  *
- * <p><b>Start.</b> All operations begin with {@link #start}. For a known id, that method attaches
- * to the operation or returns its result. A new operation must pass the fence, the state table and
- * the role's own checks. It is durable in the ledger before its first step.
+ * <p><b>Start.</b> All operations begin with {@link #startOrAttachOperation}. For a known id, that
+ * method attaches to the operation or returns its result. A new operation must pass the fence, the
+ * state table and the role's own checks. It is durable in the ledger before its first step.
  *
  * <p><b>The thread of an operation</b> ({@link OperationRetryLoop}) repeats attempts until there is
  * a result, a final refusal, or a request to stop. If nobody is watching, the operation continues
@@ -103,11 +103,11 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
   public Reply handle(Command.ForOperations command)
       throws BackstayException, IOException, InterruptedException {
     return switch (command) {
-      case Command.StartOperation start -> new Reply.Operation(start(start));
+      case Command.StartOperation start -> new Reply.Operation(startOrAttachOperation(start));
       case Command.WatchOperation watch ->
           new Reply.Operation(pollReport(watch.volume(), watch.operation()));
       case Command.CancelOperation cancel ->
-          new Reply.Operation(cancel(cancel.volume(), cancel.operation()));
+          new Reply.Operation(cancelOperation(cancel.volume(), cancel.operation()));
       case Command.ListOperations list -> new Reply.Operations(listReports(list));
       case Command.FindVolumeRecord find ->
           new Reply.SignedRecord(
@@ -121,7 +121,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
   }
 
   /** Starts the work, attaches to it if it is running, or returns its result if it has finished. */
-  public OperationReport start(Command.StartOperation start)
+  public OperationReport startOrAttachOperation(Command.StartOperation start)
       throws BackstayException, IOException, InterruptedException {
     ReentrantLock admissionLock =
         admissionLocks.computeIfAbsent(start.volume(), name -> new ReentrantLock());
@@ -168,7 +168,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
     requireServing("start " + start.operation());
     handler.stopBlockingTransfers(start);
     LedgerEntry entry = LedgerEntry.begin(start, env.now());
-    store.change(
+    store.updateOrRefuse(
         start.volume(),
         before -> {
           M admitted = handler.admit(before, start, runningKinds(start.volume()));
@@ -207,7 +207,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
     epochs.requireIssued(volume, start.operation(), epoch, store.get(volume).ledger().epoch());
     store.update(volume, before -> before.withLedger(before.ledger().withEpochAtLeast(epoch)));
     for (RunningOperation older : runningOn(volume).toList()) {
-      if (older.entry().epoch() == 0 || older.entry().epoch() >= epoch) continue;
+      if (older.ledgerEntry().epoch() == 0 || older.ledgerEntry().epoch() >= epoch) continue;
       older.stop(RunningOperation.StopReason.SUPERSEDED);
       older.awaitFinished();
     }
@@ -232,7 +232,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
    * Asks the operation to stop and waits until it has stopped. A finished operation is unaffected.
    * An unknown operation is blocked from ever starting, because its start command may still arrive.
    */
-  public OperationReport cancel(String volume, String operation)
+  public OperationReport cancelOperation(String volume, String operation)
       throws BackstayException, IOException, InterruptedException {
     if (store.get(volume).ledger().find(operation).isEmpty()) addTombstone(volume, operation);
     RunningOperation live = running.get(operation);
@@ -283,7 +283,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
 
   /** Reads one volume at a time, so that the reports of all ledgers are never in memory at once. */
   List<OperationReport> listReports(Command.ListOperations wanted) {
-    var selection = new ReportSelector(wanted.filter());
+    var selection = new BoundedReportCollector(wanted.filter());
     for (M known : store.all())
       if (wanted.volume().map(known.volume()::equals).orElse(true)) selection.add(reports(known));
     return selection.newestFirst();
@@ -299,7 +299,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
   }
 
   public List<OperationKind> runningKinds(String volume) {
-    return runningOn(volume).map(live -> live.entry().work().kind()).toList();
+    return runningOn(volume).map(live -> live.ledgerEntry().work().kind()).toList();
   }
 
   /**
@@ -331,7 +331,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
   }
 
   /** Stops all operations so that they can resume later. Returns when they have stopped. */
-  public void stop() throws InterruptedException {
+  public void suspendAllOperations() throws InterruptedException {
     stopped.set(true);
     parking.stop();
     meters.ifPresent(PeriodicTask::stop);
@@ -353,15 +353,15 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
   }
 
   private void fork(RunningOperation live, Consumer<RunningOperation> first) {
-    LedgerEntry entry = live.entry();
+    LedgerEntry entry = live.ledgerEntry();
     running.put(entry.operation(), live);
-    env.fork(
+    env.startVirtualThread(
         entry.operation(),
         () -> {
           first.accept(live);
           attempts.runToCompletion(live, () -> onFinished(live));
         });
-    env.fork("record " + entry.operation(), () -> attempts.recordProgress(live));
+    env.startVirtualThread("record " + entry.operation(), () -> attempts.recordProgress(live));
   }
 
   private void onFinished(RunningOperation live) {

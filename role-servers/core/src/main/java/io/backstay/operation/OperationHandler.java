@@ -50,7 +50,7 @@ public interface OperationHandler<M extends VolumeMetadata<M>> {
    */
   default Completion<M> attempt(RunningOperation operation)
       throws BackstayException, IOException, InterruptedException {
-    return taskFor(operation.entry().work()).attempt(operation);
+    return taskFor(operation.ledgerEntry().work()).attempt(operation);
   }
 
   /** The metadata to commit when an operation ends without a result. */

@@ -92,7 +92,7 @@ public record OperationLedger(
       else if (isDrill(old) && ++drills > DRILLS_MAX) continue;
       else if (isDrill(old)) next.add(old);
       else if (isVerification(old) && ++verifications == 1) next.add(old);
-      else if (old.work().kind().isRepeatable()
+      else if (old.work().kind().isSafeToRepeat()
           && ++repeatable > (isDeleted ? DELETED_MAX : REPEATABLE_MAX)) continue;
       else if (isBackup(old) && ++backups > (isDeleted ? DELETED_MAX : BACKUPS_MAX)) continue;
       else if (++others <= RETAINED_MIN || old.changed().plus(RETENTION).isAfter(now))

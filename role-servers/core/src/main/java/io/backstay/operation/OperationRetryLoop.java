@@ -57,7 +57,8 @@ final class OperationRetryLoop<M extends VolumeMetadata<M>> {
    */
   void stopIfCancelled(RunningOperation live) {
     try {
-      if (destroyAuthoriser.isCancelled(live.operationId(), live.entry().requester()))
+      if (destroyAuthoriser.isOperationCancelled(
+          live.operationId(), live.ledgerEntry().requester()))
         live.stop(RunningOperation.StopReason.CANCELLED);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -148,7 +149,7 @@ final class OperationRetryLoop<M extends VolumeMetadata<M>> {
       return Optional.of(new AttemptFailure(server, error));
     if (error.code() != ErrorCode.NO_SPACE) return Optional.empty();
     return Optional.of(
-        switch (live.entry().work()) {
+        switch (live.ledgerEntry().work()) {
           case Work.Backup backup -> new AttemptFailure(backup.archive(), error);
           case Work.Replicate replicate -> new AttemptFailure(replicate.archive(), error);
           default -> new AttemptFailure(server, error);
@@ -157,7 +158,7 @@ final class OperationRetryLoop<M extends VolumeMetadata<M>> {
 
   /** The reason to display. Includes the approval command if an operator must approve. */
   private static String reason(RunningOperation live, ErrorInfo error) {
-    String run = live.entry().requester().workflowId();
+    String run = live.ledgerEntry().requester().workflowId();
     return error.code() == ErrorCode.PATH_NOT_APPROVED && !run.isEmpty()
         ? "%s: backstay run approve %s".formatted(error.message(), run)
         : error.message();
@@ -166,7 +167,7 @@ final class OperationRetryLoop<M extends VolumeMetadata<M>> {
   /** Called before each attempt, because permission may lapse during a restart or a long wait. */
   private void requireMayDestroy(RunningOperation live)
       throws BackstayException, IOException, InterruptedException {
-    LedgerEntry entry = live.entry();
+    LedgerEntry entry = live.ledgerEntry();
     if (!entry.work().isDestructive()) return;
     Optional<SignedContent> grant = entry.work().grant();
     Optional<Instant> granted =
@@ -180,7 +181,8 @@ final class OperationRetryLoop<M extends VolumeMetadata<M>> {
 
   private static ErrorInfo damagedError(RunningOperation live, DamagedDataException found) {
     return ErrorInfo.of(ErrorCode.CORRUPT, "stored data is damaged")
-        .attempted("%s of %s".formatted(live.entry().work().kind().externalName(), live.volume()))
+        .attempted(
+            "%s of %s".formatted(live.ledgerEntry().work().kind().externalName(), live.volume()))
         .found(found.getMessage())
         .next(
             "run 'backstay repair start %s' to repair the data from another archive"
@@ -190,11 +192,11 @@ final class OperationRetryLoop<M extends VolumeMetadata<M>> {
   private void commitCompletion(RunningOperation live, OperationHandler.Completion<M> completion)
       throws BackstayException, IOException {
     LedgerEntry done = live.currentEntry().withResult(completion.result(), env.now());
-    store.change(
+    store.updateOrRefuse(
         live.volume(),
         before -> {
           M after = completion.effect().apply(before);
-          return after.withFinished(done, env.now());
+          return after.withFinishedOperation(done, env.now());
         });
     LOG.info("{} is done: {}", live.operationId(), completion.result());
     completion.cleanup().run();
@@ -248,7 +250,7 @@ final class OperationRetryLoop<M extends VolumeMetadata<M>> {
         volume,
         before -> {
           M after = handler.onAborted(before, ended);
-          return after.withFinished(ended, env.now());
+          return after.withFinishedOperation(ended, env.now());
         });
   }
 
@@ -258,7 +260,7 @@ final class OperationRetryLoop<M extends VolumeMetadata<M>> {
 
   /** Records the byte counts regularly, so that they are roughly correct after a restart. */
   void recordProgress(RunningOperation live) {
-    LedgerEntry.Progress recorded = live.entry().progress();
+    LedgerEntry.Progress recorded = live.ledgerEntry().progress();
     try {
       while (!live.isFinished()) {
         env.sleep(RECORD_INTERVAL);

@@ -34,7 +34,7 @@ public final class RunningOperation implements TransferListener {
   private final Env env;
   private final String volume;
   private final WakeSignal wake;
-  private final LedgerEntry entry;
+  private final LedgerEntry ledgerEntry;
   private final CrashLoopBreaker.TrackedWork crashTracker;
   private long watchedNanos;
   private long done;
@@ -54,32 +54,32 @@ public final class RunningOperation implements TransferListener {
   private final CountDownLatch finished = new CountDownLatch(1);
 
   RunningOperation(
-      Env env, String volume, LedgerEntry entry, CrashLoopBreaker.TrackedWork crashTracker) {
+      Env env, String volume, LedgerEntry ledgerEntry, CrashLoopBreaker.TrackedWork crashTracker) {
     this.crashTracker = crashTracker;
     this.env = env;
     this.volume = volume;
-    this.entry = entry;
-    this.done = entry.progress().bytesDone();
-    this.total = entry.progress().bytesTotal();
-    this.sent = entry.progress().bytesSent();
-    this.resent = entry.progress().bytesResent();
-    this.movedUpTo = entry.progress().movedUpTo();
-    this.startOffset = entry.progress().startedAt();
-    this.lastProgress = entry.changed();
+    this.ledgerEntry = ledgerEntry;
+    this.done = ledgerEntry.progress().bytesDone();
+    this.total = ledgerEntry.progress().bytesTotal();
+    this.sent = ledgerEntry.progress().bytesSent();
+    this.resent = ledgerEntry.progress().bytesResent();
+    this.movedUpTo = ledgerEntry.progress().movedUpTo();
+    this.startOffset = ledgerEntry.progress().startedAt();
+    this.lastProgress = ledgerEntry.changed();
     this.watchedNanos = env.nanoTime();
     this.wake = env.newSignal();
   }
 
   public String operationId() {
-    return entry.operation();
+    return ledgerEntry.operation();
   }
 
   public String volume() {
     return volume;
   }
 
-  public LedgerEntry entry() {
-    return entry;
+  public LedgerEntry ledgerEntry() {
+    return ledgerEntry;
   }
 
   CrashLoopBreaker.TrackedWork crashTracker() {
@@ -88,11 +88,11 @@ public final class RunningOperation implements TransferListener {
 
   /** Time since the operation first started, including any server downtime. */
   public double elapsedSeconds() {
-    return Duration.between(entry.started(), env.now()).toMillis() / 1000.0;
+    return Duration.between(ledgerEntry.started(), env.now()).toMillis() / 1000.0;
   }
 
   synchronized LedgerEntry currentEntry() {
-    return entry.with(
+    return ledgerEntry.with(
         new LedgerEntry.Progress(done, total, sent, resent, movedUpTo, startOffset), lastProgress);
   }
 
@@ -102,7 +102,7 @@ public final class RunningOperation implements TransferListener {
 
   /** Payload bytes transferred by this process, not counting earlier processes. */
   synchronized long bytesSentByProcess() {
-    return sent - entry.progress().bytesSent();
+    return sent - ledgerEntry.progress().bytesSent();
   }
 
   public synchronized long bytesResent() {
@@ -110,7 +110,7 @@ public final class RunningOperation implements TransferListener {
   }
 
   /** Sets the description of the current step. */
-  public synchronized void step(String now, long bytesTotal) {
+  public synchronized void setStep(String now, long bytesTotal) {
     step = now;
     total = bytesTotal;
   }
@@ -126,8 +126,8 @@ public final class RunningOperation implements TransferListener {
   }
 
   /** Called when an attempt starts at this offset. All data before it is durable. */
-  public void beginAttemptAt(long offset) {
-    if (!entry.countsFromZero()) crashTracker.recordResumePosition(offset);
+  public void beginAttemptAtOffset(long offset) {
+    if (!ledgerEntry.countsFromZero()) crashTracker.recordResumePosition(offset);
     recordStart(offset);
   }
 

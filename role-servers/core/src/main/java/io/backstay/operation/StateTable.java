@@ -47,7 +47,7 @@ public record StateTable<S extends Enum<S>>(String role, List<Transition<S>> tra
    * @param running operations that are running on the volume
    * @throws BackstayException naming the state or the running operation that prevents the start
    */
-  public Transition<S> admit(
+  public Transition<S> requireAllowedTransition(
       String volume, S from, OperationKind operation, Collection<OperationKind> running)
       throws BackstayException {
     String attempted = "%s of %s".formatted(operation.externalName(), volume);

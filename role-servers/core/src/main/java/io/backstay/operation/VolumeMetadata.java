@@ -31,7 +31,7 @@ public interface VolumeMetadata<M extends VolumeMetadata<M>> {
    * Records that an operation has finished. A role overrides this to keep information for longer
    * than the ledger does.
    */
-  default M withFinished(LedgerEntry entry, Instant now) {
+  default M withFinishedOperation(LedgerEntry entry, Instant now) {
     return withLedger(ledger().withEntry(entry, now));
   }
 

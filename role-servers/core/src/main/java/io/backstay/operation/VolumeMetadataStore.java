@@ -73,7 +73,7 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
    * unknown; other volumes are still served. Directories are synced first, in case an earlier
    * process crashed between a rename and its sync.
    */
-  public void load() throws IOException {
+  public void loadAll() throws IOException {
     volumes.sync();
     for (String name : volumes.list()) {
       if (name.endsWith(NEXT)) finish(name);
@@ -90,7 +90,7 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
       new MirroredFile<>(directory, FILE, type).load().ifPresent(value -> known.put(name, value));
     }
     if (caches.isPresent())
-      for (String name : caches.get().list()) if (!volumes.exists(name)) dropCache(name);
+      for (String name : caches.get().list()) if (!volumes.exists(name)) deleteCacheDirectory(name);
   }
 
   /** An error here must not prevent the other volumes from loading. */
@@ -125,7 +125,7 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
    * change could still take effect after a crash, so if the last change failed, the current value
    * is rewritten first.
    */
-  public M readConfirmed(String volume) throws IOException {
+  public M ensureDurableAndGet(String volume) throws IOException {
     return update(volume, before -> before);
   }
 
@@ -135,10 +135,10 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
     lock.lock();
     try {
       if (!known.containsKey(volume)
-          || new MirroredFile<>(directory(volume), FILE, type).isIntact()) return false;
+          || new MirroredFile<>(ensureVolumeDirectory(volume), FILE, type).isIntact()) return false;
       LOG.warn("{}: a copy of the metadata is damaged and will be rewritten", volume);
       unconfirmed.add(volume);
-      readConfirmed(volume);
+      ensureDurableAndGet(volume);
       return true;
     } finally {
       lock.unlock();
@@ -146,7 +146,7 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
   }
 
   /** Volumes that still have files here but have lost their metadata. */
-  public List<String> orphanedVolumes() throws IOException {
+  public List<String> findVolumesWithoutMetadata() throws IOException {
     return volumes.list().stream()
         .filter(name -> !name.contains(QUARANTINE) && !known.containsKey(name))
         .toList();
@@ -162,7 +162,7 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
   }
 
   /** Changes the metadata of one volume. The new value is durable before others can see it. */
-  public M change(String volume, UpdateAction<M> updateAction)
+  public M updateOrRefuse(String volume, UpdateAction<M> updateAction)
       throws BackstayException, IOException {
     ReentrantLock lock = locks.computeIfAbsent(volume, name -> new ReentrantLock());
     lock.lock();
@@ -171,7 +171,7 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
       M after = updateAction.apply(before);
       if (after.equals(before) && !unconfirmed.contains(volume)) return before;
       unconfirmed.add(volume);
-      new MirroredFile<>(directory(volume), FILE, type).publish(after);
+      new MirroredFile<>(ensureVolumeDirectory(volume), FILE, type).writeDurably(after);
       unconfirmed.remove(volume);
       known.put(volume, after);
       return after;
@@ -180,10 +180,10 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
     }
   }
 
-  /** As {@link #change}, for a change that is never refused. */
+  /** As {@link #updateOrRefuse}, for a change that is never refused. */
   public M update(String volume, UnaryOperator<M> change) throws IOException {
     try {
-      return change(volume, change::apply);
+      return updateOrRefuse(volume, change::apply);
     } catch (BackstayException e) {
       throw new IllegalStateException("unexpected refusal of a change that cannot be refused", e);
     }
@@ -204,9 +204,9 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
     try {
       M next = updateAction.apply(get(volume));
       String quarantined = unusedName(volume + QUARANTINE + label);
-      new MirroredFile<>(volumes.child(volume + NEXT), FILE, type).publish(next);
+      new MirroredFile<>(volumes.child(volume + NEXT), FILE, type).writeDurably(next);
       volumes.sync();
-      dropCache(volume);
+      deleteCacheDirectory(volume);
       volumes.rename(volume, quarantined);
       volumes.sync();
       volumes.rename(volume + NEXT, volume);
@@ -239,9 +239,9 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
       if (!isBare(volume))
         throw new IOException("found another volume's files in " + volumes.child(volume));
       M next = join.apply(get(quarantined), get(volume));
-      new MirroredFile<>(volumes.child(quarantined), FILE, type).publish(next);
-      dropCache(quarantined);
-      dropCache(volume);
+      new MirroredFile<>(volumes.child(quarantined), FILE, type).writeDurably(next);
+      deleteCacheDirectory(quarantined);
+      deleteCacheDirectory(volume);
       volumes.rename(quarantined, volume + BACK);
       volumes.sync();
       known.remove(quarantined);
@@ -278,7 +278,7 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
     if (!Names.isQuarantined(quarantined))
       throw new IllegalArgumentException(quarantined + " is in use");
     known.remove(quarantined);
-    dropCache(quarantined);
+    deleteCacheDirectory(quarantined);
     volumes.delete(quarantined);
     volumes.sync();
   }
@@ -293,14 +293,14 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
     return caches.isEmpty() ? Optional.empty() : Optional.of(caches.get().child(volume));
   }
 
-  public void dropCache(String volume) throws IOException {
+  public void deleteCacheDirectory(String volume) throws IOException {
     if (caches.isEmpty()) return;
     caches.get().delete(volume);
     caches.get().sync();
   }
 
   /** The volume's directory, for files other than the metadata. Created durably if necessary. */
-  public Directory directory(String volume) throws IOException {
+  public Directory ensureVolumeDirectory(String volume) throws IOException {
     Directory directory = volumes.child(Names.requireValid("volume", volume));
     if (!named.contains(volume)) {
       volumes.sync();

@@ -166,9 +166,9 @@ public final class CertificateAuthority {
   /**
    * Creates a TLS certificate like {@link #issue}, but for a key held by another host.
    *
-   * @param key the public key, checked by {@link CertificateRequest#publicKey}
+   * @param key the public key, checked by {@link CertificateRequest#verifiedPublicKey}
    */
-  public X509Certificate certify(String name, Role role, PublicKey key, String... hosts)
+  public X509Certificate certifyTlsKey(String name, Role role, PublicKey key, String... hosts)
       throws IOException {
     List<String> names = Stream.concat(LOOPBACK.stream(), Stream.of(hosts)).distinct().toList();
     return issue(CertificateTemplate.ofTls(new Peer(group, name, role), key, names));
@@ -184,7 +184,8 @@ public final class CertificateAuthority {
    * and {@code NAME-signing.key} in the directory. A CATALOG key signs protection records; an
    * OPERATOR key signs grants.
    */
-  public CertificateFiles issueSigning(String name, Role role, Path directory) throws IOException {
+  public CertificateFiles issueSigningKeyAndCert(String name, Role role, Path directory)
+      throws IOException {
     KeyPair pair = generateSigningKey();
     CertificateTemplate template =
         CertificateTemplate.ofSigning(new Peer(group, name, role), pair.getPublic());
@@ -235,7 +236,7 @@ public final class CertificateAuthority {
    * @return whether the certificate was renewed
    * @throws IOException if this CA did not issue the certificate in the file
    */
-  public boolean renewIfDue(Path certificateFile, String... hosts) throws IOException {
+  public boolean renewFileIfDue(Path certificateFile, String... hosts) throws IOException {
     X509Certificate old = readCertificate(certificateFile);
     requireIssuedHere(old, certificateFile);
     Optional<X509Certificate> next = reissueIfDue(old, hosts);
@@ -244,7 +245,7 @@ public final class CertificateAuthority {
   }
 
   /**
-   * Issues the certificate that replaces this one, as in {@link #renewIfDue}. Also used when a
+   * Issues the certificate that replaces this one, as in {@link #renewFileIfDue}. Also used when a
    * server on another host presents its certificate.
    *
    * @return empty if less than half of the old certificate's lifetime has passed
@@ -303,7 +304,7 @@ public final class CertificateAuthority {
       issued.verify(certificate.getPublicKey());
       Peer peer = PeerUri.peer(issued);
       if (!peer.group().equals(group)) {
-        throw new CertificateException("it names " + PeerUri.of(peer));
+        throw new CertificateException("it names " + PeerUri.format(peer));
       }
     } catch (GeneralSecurityException e) {
       throw new IOException(
@@ -314,14 +315,14 @@ public final class CertificateAuthority {
   }
 
   /** Whole days until the certificate expires; negative once it has expired. */
-  public static long daysLeft(X509Certificate certificate, Instant now) {
+  public static long daysUntilExpiry(X509Certificate certificate, Instant now) {
     return Math.floorDiv(
         Duration.between(now, certificate.getNotAfter().toInstant()).toSeconds(),
         Duration.ofDays(1).toSeconds());
   }
 
   /** The verifier for this group's signatures. */
-  public SignatureVerifier verifier() {
+  public SignatureVerifier signatureVerifier() {
     return new SignatureVerifier(group, certificate);
   }
 

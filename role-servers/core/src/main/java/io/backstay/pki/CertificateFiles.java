@@ -36,12 +36,12 @@ public record CertificateFiles(Path certificate, Path key) {
 
   /** Reads a certificate from a directory that the server user can modify. Follows no link. */
   public static X509Certificate readCertificate(Path file) throws IOException {
-    return Pem.parseCertificate(AtomicFiles.read(file), file.toString());
+    return Pem.parseCertificate(AtomicFiles.readUntrusted(file), file.toString());
   }
 
   /** Like {@link #readCertificate}, for a private key. */
   public static PrivateKey readKey(Path file) throws IOException {
-    return Pem.parsePrivateKey(AtomicFiles.read(file), file.toString());
+    return Pem.parsePrivateKey(AtomicFiles.readUntrusted(file), file.toString());
   }
 
   /**

@@ -28,19 +28,19 @@ public final class CertificateRequest {
    * Returns the server's request. The key and the request are created only once, as {@code
    * NAME.key} and {@code NAME.csr} in the directory.
    */
-  public static byte[] of(String server, Path directory) throws IOException {
-    return of(server, directory, CertificateAuthority::generateEcKey);
+  public static byte[] create(String server, Path directory) throws IOException {
+    return create(server, directory, CertificateAuthority::generateEcKey);
   }
 
-  /** Like {@link #of(String, Path)}, for the signing key of a catalog node. */
-  public static byte[] ofSigning(String server, Path directory) throws IOException {
-    return of(
+  /** Like {@link #create(String, Path)}, for the signing key of a catalog node. */
+  public static byte[] createForSigningKey(String server, Path directory) throws IOException {
+    return create(
         server + CertificateAuthority.SIGNING_SUFFIX,
         directory,
         CertificateAuthority::generateSigningKey);
   }
 
-  private static byte[] of(String server, Path directory, Supplier<KeyPair> keys)
+  private static byte[] create(String server, Path directory, Supplier<KeyPair> keys)
       throws IOException {
     Path request = directory.resolve(server + ".csr");
     Path key = CertificateFiles.of(server, directory).key();
@@ -82,7 +82,7 @@ public final class CertificateRequest {
    * @throws IOException if this is not a request, or if it was not signed with the key that it
    *     contains
    */
-  public static PublicKey publicKey(byte[] request) throws IOException {
+  public static PublicKey verifiedPublicKey(byte[] request) throws IOException {
     try {
       JcaPKCS10CertificationRequest read = new JcaPKCS10CertificationRequest(request);
       PublicKey key = read.getPublicKey();

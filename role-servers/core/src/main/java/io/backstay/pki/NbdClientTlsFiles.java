@@ -61,7 +61,7 @@ public record NbdClientTlsFiles(Path directory) {
       Peer named = PeerUri.peer(old);
       return named.equals(client)
           ? Optional.empty()
-          : Optional.of("it belongs to " + PeerUri.of(named));
+          : Optional.of("it belongs to " + PeerUri.format(named));
     } catch (IOException | CertificateException e) {
       return Optional.of(e.getMessage());
     }

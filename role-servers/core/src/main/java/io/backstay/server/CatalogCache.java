@@ -136,7 +136,7 @@ final class CatalogCache {
   }
 
   /**
-   * See {@link RemoteServerClient#adoptHistory}: an operator has declared the catalog's state
+   * See {@link RemoteServerClient#adoptGroupHistory}: an operator has declared the catalog's state
    * correct.
    */
   void adoptHistory(String history, RemoteServerClient.HistorySwitchListener listener)

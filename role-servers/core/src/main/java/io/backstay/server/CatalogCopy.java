@@ -52,7 +52,7 @@ public record CatalogCopy(Instant confirmed, Reply.CatalogRecords records) {
     if (!directory.exists(FILE)) return Optional.empty();
     byte[] file = directory.read(FILE);
     requireSupportedFormat(file, FILE + " in " + directory.description());
-    return read(file, directory.description());
+    return decodeIfValid(file, directory.description());
   }
 
   /** Refuses an intact copy of another version. A damaged copy passes this check. */
@@ -71,7 +71,7 @@ public record CatalogCopy(Instant confirmed, Reply.CatalogRecords records) {
    *
    * @param where the location, for log messages
    */
-  public static Optional<CatalogCopy> read(byte[] file, String where) {
+  public static Optional<CatalogCopy> decodeIfValid(byte[] file, String where) {
     try {
       return Optional.of(decode(file));
     } catch (DamagedCopyException e) {

@@ -100,7 +100,7 @@ final class CatalogLeaderClient {
       throws BackstayException, UnreachableException, InterruptedException {
     Membership known = group.get();
     List<String> nodes = known.catalogNodes().stream().map(ServerRecord::address).toList();
-    if (known.isReplicated()) return new LeaderSearch(command, timeout, known, nodes).run();
+    if (known.isCatalogReplicated()) return new LeaderSearch(command, timeout, known, nodes).run();
     Reply reply =
         connections.call(
             "the catalog at " + current, () -> recordName(openAny(known)), command, timeout);
@@ -146,7 +146,8 @@ final class CatalogLeaderClient {
             known.catalogNodes().stream().map(ServerRecord::address),
             hosts.map(host -> host + port))
         .distinct()
-        .filter(other -> !ServerRecord.hostOf(other).equals(ServerRecord.hostOf(address)))
+        .filter(
+            other -> !ServerRecord.hostOfAddress(other).equals(ServerRecord.hostOfAddress(address)))
         .toList();
   }
 
@@ -204,7 +205,7 @@ final class CatalogLeaderClient {
       this.known = known;
       if (command instanceof Command.ReadCatalog && isOlder(firstAskedNanos, FIRST_NODE_INTERVAL)) {
         firstAskedNanos = startNanos;
-        known.firstHostNode().ifPresent(first -> addresses.add(first.address()));
+        known.catalogNodeOnFirstHost().ifPresent(first -> addresses.add(first.address()));
       }
       // An address that is no longer a node's must not delay every request.
       if (nodes.contains(current) || nodes.isEmpty()) addresses.add(current);
@@ -231,7 +232,7 @@ final class CatalogLeaderClient {
     private void addSuccessors() {
       addresses.add(current);
       known
-          .firstHostNode()
+          .catalogNodeOnFirstHost()
           .ifPresent(first -> addresses.addAll(otherAddresses(known, first.address())));
     }
 
@@ -283,7 +284,7 @@ final class CatalogLeaderClient {
               env.nanoTime(),
               Optional.ofNullable(attempts.get(address)).flatMap(Attempt::leaderHint));
       attempts.put(address, attempt);
-      env.fork(
+      env.startVirtualThread(
           "ask the catalog at " + address,
           () -> {
             attempt.outcome = Optional.of(callAt(address));

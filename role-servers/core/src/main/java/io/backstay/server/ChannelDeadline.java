@@ -20,7 +20,7 @@ final class ChannelDeadline implements AutoCloseable {
 
   static ChannelDeadline start(Channel channel, Duration timeout, Env env) {
     ChannelDeadline deadline = new ChannelDeadline(channel, timeout, env);
-    env.fork("deadline of " + channel.peer().name(), deadline::watch);
+    env.startVirtualThread("deadline of " + channel.peer().name(), deadline::watch);
     return deadline;
   }
 

@@ -62,7 +62,8 @@ public final class CommandAuthoriser {
   public void authorise(Peer peer, Command command)
       throws BackstayException, IOException, InterruptedException {
     requireRole(peer, command);
-    if (command instanceof Command.BetweenServers about) requireAssigned(peer, about.volume());
+    if (command instanceof Command.BetweenServers about)
+      requireAssignedToVolume(peer, about.volume());
     if (peer.role() == Role.GATEWAY && command instanceof Command.ExamineDevice examine)
       requireSource(examine.path());
   }
@@ -70,7 +71,7 @@ public final class CommandAuthoriser {
   /** Keeps a compromised gateway from exploring the host's file system. */
   private void requireSource(String path)
       throws BackstayException, IOException, InterruptedException {
-    if (servers.catalog().volumes().values().stream()
+    if (servers.fetchCatalog().volumes().values().stream()
         .noneMatch(record -> record.device().equals(path)))
       throw ErrorCode.NOT_AUTHORISED.exception("a gateway may examine only the source of a volume");
   }
@@ -219,12 +220,13 @@ public final class CommandAuthoriser {
    *
    * @throws BackstayException {@code not-authorised} if the peer is an unrelated server
    */
-  public void requireAssigned(Peer peer, String volume)
+  public void requireAssignedToVolume(Peer peer, String volume)
       throws BackstayException, IOException, InterruptedException {
     Optional<VolumeRecord> here = recordLookup.apply(volume);
     if (here.isEmpty() || isAssigned(here.get(), peer)) return;
     // The peer may have received a newer record before this server did.
-    Optional<VolumeRecord> newest = Optional.ofNullable(servers.catalog().volumes().get(volume));
+    Optional<VolumeRecord> newest =
+        Optional.ofNullable(servers.fetchCatalog().volumes().get(volume));
     if (newest.filter(record -> isAssigned(record, peer)).isPresent()) return;
     throw ErrorCode.NOT_AUTHORISED
         .exception("the requesting server is not assigned to the volume")

@@ -57,7 +57,7 @@ public final class ConnectionAcceptor implements AutoCloseable {
 
   /** Starts accepting connections. */
   public void start() {
-    env.fork("accept at " + listener.address(), this::acceptAll);
+    env.startVirtualThread("accept at " + listener.address(), this::acceptAll);
   }
 
   /** The address that other servers connect to, with the actual port. */
@@ -89,7 +89,7 @@ public final class ConnectionAcceptor implements AutoCloseable {
       // {@code close} sets this flag before closing the open connections, so any connection added
       // after that must be closed here.
       if (closed) channel.close();
-      env.fork("conversation with " + channel.peer().name(), () -> serve(channel));
+      env.startVirtualThread("conversation with " + channel.peer().name(), () -> serve(channel));
     } catch (ChannelClosedException e) {
       LOG.debug("no longer accepting connections: {}", e.getMessage());
       closed = true;

@@ -125,7 +125,7 @@ public final class CrashLoopBreaker {
   }
 
   /** Resets all crash counts, because the process is about to stop cleanly. */
-  public void stop() {
+  public void recordCleanShutdown() {
     try (var _ = lock.acquire()) {
       tracked.forEach((id, work) -> records.put(id, new CrashRecord(0, work.record.position())));
       if (!tracked.isEmpty()) publish();
@@ -140,13 +140,13 @@ public final class CrashLoopBreaker {
 
   static Duration delay(int crashes) {
     if (crashes < CRASHES_MIN) return Duration.ZERO;
-    return ExponentialBackoff.exponential(FIRST_DELAY, crashes - CRASHES_MIN, DELAY_MAX);
+    return ExponentialBackoff.delayAfterDoublings(FIRST_DELAY, crashes - CRASHES_MIN, DELAY_MAX);
   }
 
   private void publish() {
     if (stopped) return;
     try {
-      file.publish(new CrashRecords(records));
+      file.writeDurably(new CrashRecords(records));
     } catch (IOException e) {
       LOG.warn("crash loops cannot be detected: {}", e.toString());
     }

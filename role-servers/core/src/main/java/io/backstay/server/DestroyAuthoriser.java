@@ -68,7 +68,7 @@ public final class DestroyAuthoriser {
    * Whether the run cancelled this operation while the server was down. False if the catalog is
    * unavailable.
    */
-  public boolean isCancelled(String operation, RequestingRun requester)
+  public boolean isOperationCancelled(String operation, RequestingRun requester)
       throws InterruptedException {
     if (requester.workflowId().isEmpty()) return false;
     try {
@@ -102,7 +102,7 @@ public final class DestroyAuthoriser {
    */
   static Reply queryCatalog(ServerRpc serverRpc, Command.ForCatalog query)
       throws BackstayException, IOException, InterruptedException {
-    serverRpc.catalog();
+    serverRpc.fetchCatalog();
     Reply reply = serverRpc.call(ServerRpc.CATALOG, query);
     if (reply instanceof Reply.Refused refused) throw new BackstayException(refused.error());
     return reply;

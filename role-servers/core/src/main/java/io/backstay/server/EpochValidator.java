@@ -42,7 +42,7 @@ public final class EpochValidator {
           new Command.CheckDestroyAllowed(reserved, OperationKind.FULL_BACKUP, run, epoch, null));
     } catch (UnreachableException unreachable) {
       boolean isKnown =
-          servers.catalog().reservations().stream()
+          servers.fetchCatalog().reservations().stream()
               .filter(held -> held.volume().equals(reserved) && held.epoch() == epoch)
               .anyMatch(held -> held.originalRunId().equals(run));
       if (isKnown) return;

@@ -25,7 +25,7 @@ public interface GrantVerifier {
    *
    * @throws BackstayException {@code not-authorised}, describing the mismatch
    */
-  default void verifyPath(SignedContent signed, String volume, String path)
+  default void verifyPathApproval(SignedContent signed, String volume, String path)
       throws BackstayException {
     throw ErrorCode.NOT_AUTHORISED.exception("this server does not accept path permissions");
   }

@@ -89,13 +89,13 @@ public final class GroupSignatureVerifier implements RecordVerifier, GrantVerifi
   }
 
   @Override
-  public void verifyPath(SignedContent signed, String volume, String path)
+  public void verifyPathApproval(SignedContent signed, String volume, String path)
       throws BackstayException {
     PathPermission permission = signatureVerifier.verifyPathPermission(signed);
     if (permission.covers(volume, host, path)) return;
     throw ErrorCode.NOT_AUTHORISED
         .exception("no operator has approved this path")
-        .attempted("use %s for %s".formatted(PathPermission.hostPath(host, path), volume))
+        .attempted("use %s for %s".formatted(PathPermission.formatHostPath(host, path), volume))
         .found(
             "a permission for %s to use %s"
                 .formatted(permission.volume(), String.join(", ", permission.paths())))
@@ -106,7 +106,7 @@ public final class GroupSignatureVerifier implements RecordVerifier, GrantVerifi
   public RetentionPolicy verifyRetentionPolicy(SignedContent signed, String volume)
       throws BackstayException {
     SharedRetention shared = signatureVerifier.verifyRetention(signed);
-    if (shared.covers(volume)) return shared.policy();
+    if (shared.coversVolume(volume)) return shared.policy();
     throw ErrorCode.NOT_AUTHORISED
         .exception("the policy applies to other volumes")
         .attempted("remove old points of " + volume)

@@ -110,7 +110,7 @@ public final class HeartbeatSender {
     Queue<BackstayException> rejections = new ConcurrentLinkedQueue<>();
     List<Runnable> heartbeats =
         asked.stream().<Runnable>map(other -> () -> sendTo(other, heartbeat, rejections)).toList();
-    env.forkAll("heartbeat", heartbeats).await(REPLY_TIMEOUT);
+    env.startVirtualThreads("heartbeat", heartbeats).await(REPLY_TIMEOUT);
     boolean isSuspected = false;
     for (BackstayException rejection : rejections) {
       if (rejection.error().code() == ErrorCode.ALREADY_RUNNING) throw rejection;

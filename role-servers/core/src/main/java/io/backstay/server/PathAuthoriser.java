@@ -33,7 +33,7 @@ public final class PathAuthoriser {
       throws BackstayException, IOException, InterruptedException {
     if (context.pathClaims().isClaimed(claim)
         || isBelow(context.config().volumeRoots(), claim.path())) return;
-    requireApproved(claim);
+    requireOperatorApproval(claim);
   }
 
   /**
@@ -41,9 +41,9 @@ public final class PathAuthoriser {
    *
    * @throws BackstayException {@code path-not-approved}
    */
-  public void requireApproved(PathClaim claim)
+  public void requireOperatorApproval(PathClaim claim)
       throws BackstayException, IOException, InterruptedException {
-    for (SignedContent permission : context.servers().catalog().paths())
+    for (SignedContent permission : context.servers().fetchCatalog().paths())
       if (covers(permission, claim.volume(), claim.path())) return;
     if (context.devices().isPathApproved(claim.volume(), claim.path())) return;
     throw ErrorCode.PATH_NOT_APPROVED
@@ -54,8 +54,9 @@ public final class PathAuthoriser {
   }
 
   /** Whether an operator has approved a matching path on this host, for any volume or cluster. */
-  public boolean isApproved(Predicate<String> fits) throws IOException, InterruptedException {
-    for (SignedContent permission : context.servers().catalog().paths()) {
+  public boolean isAnyMatchingPathApproved(Predicate<String> fits)
+      throws IOException, InterruptedException {
+    for (SignedContent permission : context.servers().fetchCatalog().paths()) {
       PathPermission named = SignatureVerifier.decodePathsUnverified(permission);
       for (String place : named.paths()) {
         String path = place.substring(place.indexOf(':') + 1);
@@ -70,7 +71,7 @@ public final class PathAuthoriser {
     PathPermission paths = SignatureVerifier.decodePathsUnverified(permission);
     if (!paths.covers(volume, context.config().host(), path)) return false;
     try {
-      context.grantVerifier().verifyPath(permission, volume, path);
+      context.grantVerifier().verifyPathApproval(permission, volume, path);
       return true;
     } catch (BackstayException e) {
       return false; // not signed by an operator

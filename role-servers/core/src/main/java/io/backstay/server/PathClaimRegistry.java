@@ -151,7 +151,7 @@ public final class PathClaimRegistry {
    *
    * @throws BackstayException {@code in-use}
    */
-  public void requireFree(PathClaim wanted) throws BackstayException, IOException {
+  public void requireClaimable(PathClaim wanted) throws BackstayException, IOException {
     Optional<String> other = findConflict(wanted);
     if (other.isPresent()) throw inUseError(wanted, other.get());
   }
@@ -171,7 +171,7 @@ public final class PathClaimRegistry {
   }
 
   /** Paths of the plain volumes that this server backs up. */
-  public List<String> sourcePaths() {
+  public List<String> plainVolumePaths() {
     try (var _ = lock.acquire()) {
       return self.uses().stream()
           .filter(claim -> claim.kind() == PathClaim.Kind.SOURCE)
@@ -181,7 +181,7 @@ public final class PathClaimRegistry {
   }
 
   private void publish(Owner next) throws IOException {
-    file.publish(next);
+    file.writeDurably(next);
     self = next;
   }
 

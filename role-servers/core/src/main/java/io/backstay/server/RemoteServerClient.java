@@ -32,7 +32,7 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
 
   private final GroupDialer dialer;
   private final ConnectionPool connections;
-  private final CatalogCache catalog;
+  private final CatalogCache fetchCatalog;
 
   /**
    * @param catalogAddress host:port
@@ -50,7 +50,7 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
       throws IOException {
     this.dialer = dialer;
     this.connections = new ConnectionPool(env);
-    this.catalog =
+    this.fetchCatalog =
         new CatalogCache(group, catalogAddress, dialer, connections, records, directory, env);
   }
 
@@ -59,9 +59,9 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
       throws UnreachableException, InterruptedException {
     try {
       if (server.equals(CATALOG) || command instanceof Command.ForCatalog) {
-        Reply reply = catalog.call(command, REPLY_TIMEOUT);
+        Reply reply = fetchCatalog.call(command, REPLY_TIMEOUT);
         return ConnectionPool.isClosingReply(reply) && refreshHistory()
-            ? catalog.call(command, REPLY_TIMEOUT)
+            ? fetchCatalog.call(command, REPLY_TIMEOUT)
             : reply;
       }
       String address = addressOf(server);
@@ -89,23 +89,23 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
   /** Whether the catalog has started a new history that this side did not know about. */
   private boolean refreshHistory() throws UnreachableException, InterruptedException {
     Optional<String> before = groupHistoryId();
-    catalog.read();
+    fetchCatalog.read();
     return !groupHistoryId().equals(before);
   }
 
   /** The group's history according to the newest copy of the catalog. */
   public Optional<String> groupHistoryId() {
-    return catalog.cachedView().map(view -> view.version().history().id());
+    return fetchCatalog.cachedView().map(view -> view.version().history().id());
   }
 
   /** Who does what, according to the newest known records. Makes no remote call. */
   public Membership membership() {
-    return catalog.membership();
+    return fetchCatalog.membership();
   }
 
   /** The newest known records. Makes no remote call. */
   Optional<CatalogView> cachedCatalog() {
-    return catalog.cachedView();
+    return fetchCatalog.cachedView();
   }
 
   /**
@@ -113,21 +113,21 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
    * its copy only when a command runs, whereas servers refresh theirs continuously.
    */
   public void setCatalogFallback(Supplier<Optional<CatalogCopy>> copies) {
-    catalog.setFallback(copies);
+    fetchCatalog.setFallback(copies);
   }
 
   /** The catalog's last known address. */
   public String catalogAddress() {
-    return catalog.address();
+    return fetchCatalog.address();
   }
 
   void recordCatalogHost(String host) {
-    catalog.recordCatalogHost(host);
+    fetchCatalog.recordCatalogHost(host);
   }
 
   /** What is known locally about the catalog. Makes no remote call. */
-  public Optional<CatalogCopyStatus> catalogInfo() {
-    return catalog.catalogInfo();
+  public Optional<CatalogCopyStatus> catalogCopyStatus() {
+    return fetchCatalog.catalogInfo();
   }
 
   /**
@@ -136,9 +136,9 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
    * @param history the history that the catalog must be in
    * @param listener called before the copy is replaced
    */
-  public void adoptHistory(String history, HistorySwitchListener listener)
+  public void adoptGroupHistory(String history, HistorySwitchListener listener)
       throws BackstayException, IOException, InterruptedException {
-    catalog.adoptHistory(history, listener);
+    fetchCatalog.adoptHistory(history, listener);
   }
 
   /** The steps required before a server switches to another history. */
@@ -170,15 +170,15 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
 
   private String addressOf(String server)
       throws BackstayException, UnreachableException, InterruptedException {
-    Optional<String> known = catalog.cachedView().flatMap(view -> addressIn(view, server));
+    Optional<String> known = fetchCatalog.cachedView().flatMap(view -> addressIn(view, server));
     if (known.isPresent()) return known.get();
-    CatalogView view = catalog.read();
+    CatalogView view = fetchCatalog.read();
     Optional<String> found = addressIn(view, server);
     if (found.isPresent()) return found.get();
-    if (catalog.isUnreachable()) {
+    if (fetchCatalog.isUnreachable()) {
       throw new UnreachableException(
           "the catalog at %s cannot be reached, and its copy from %s does not contain %s"
-              .formatted(catalog.address(), view.confirmed(), server),
+              .formatted(fetchCatalog.address(), view.confirmed(), server),
           null);
     }
     throw ErrorCode.UNKNOWN_SERVER
@@ -193,31 +193,31 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
     List<String> nodes = view.membership().catalogNodes().stream().map(ServerRecord::name).toList();
     boolean isOnlyNode =
         nodes.isEmpty()
-            ? catalog.singleNodeName().equals(Optional.of(server))
+            ? fetchCatalog.singleNodeName().equals(Optional.of(server))
             : nodes.equals(List.of(server));
     return isOnlyNode
-        ? Optional.of(catalog.address())
-        : view.server(server).map(ServerRecord::address);
+        ? Optional.of(fetchCatalog.address())
+        : view.findServer(server).map(ServerRecord::address);
   }
 
   private Optional<String> newAddressOf(String server, String address) throws InterruptedException {
     if (membership().catalogNodes().stream().anyMatch(node -> node.name().equals(server)))
       return Optional.empty();
     try {
-      return addressIn(catalog.read(), server).filter(found -> !found.equals(address));
+      return addressIn(fetchCatalog.read(), server).filter(found -> !found.equals(address));
     } catch (UnreachableException e) {
       return Optional.empty();
     }
   }
 
   @Override
-  public CatalogView catalog() throws UnreachableException, InterruptedException {
-    return catalog.read();
+  public CatalogView fetchCatalog() throws UnreachableException, InterruptedException {
+    return fetchCatalog.read();
   }
 
   /** This server's copy of the catalog, without asking the catalog. */
-  public Optional<CatalogCopy> catalogCopy() {
-    return catalog.localCopy();
+  public Optional<CatalogCopy> localCatalogCopy() {
+    return fetchCatalog.localCopy();
   }
 
   /** Closes the idle connections. Connections in use are closed after their reply. */

@@ -167,7 +167,7 @@ final class RequestDispatcher {
         }
         case Command.RenewCertificate(Bytes certificate) -> {
           CommandAuthoriser.requireRole(peer, command);
-          self.renewCertificate(certificate.toArray());
+          self.installRenewedCertificate(certificate.toArray());
           yield new Reply.Done();
         }
         case Command.StoreKit(Bytes kit) -> {
@@ -181,7 +181,7 @@ final class RequestDispatcher {
         }
         case Command.ChangeOperators(SignedContent list) -> {
           CommandAuthoriser.requireRole(peer, command);
-          self.changeOperators(list);
+          self.replaceOperators(list);
           yield new Reply.Done();
         }
         case Command.ListAuditEntries(int newest) -> {

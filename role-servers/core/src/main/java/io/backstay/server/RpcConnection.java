@@ -37,7 +37,7 @@ final class RpcConnection implements AutoCloseable {
     this.channel = channel;
     this.env = env;
     this.changed = env.newSignal();
-    env.fork("replies of " + channel.peer().name(), this::readLoop);
+    env.startVirtualThread("replies of " + channel.peer().name(), this::readLoop);
   }
 
   boolean isAlive() {

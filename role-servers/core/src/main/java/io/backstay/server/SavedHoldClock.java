@@ -32,7 +32,7 @@ public record SavedHoldClock(String boot, Instant zero, Instant written) {
       // Some hosts boot with the clock set to 1970. Do not store the corrected time: the comparison
       // runs again after each restart.
       clock.resumeFrom(clock.origin().plus(Duration.between(now, known.get().written())));
-    else file.publish(new SavedHoldClock(boot, clock.origin(), now));
+    else file.writeDurably(new SavedHoldClock(boot, clock.origin(), now));
   }
 
   private static Optional<SavedHoldClock> load(MetadataFile<SavedHoldClock> file)

@@ -17,7 +17,7 @@ public interface ServerAdmin {
    *
    * @param certificate PEM
    */
-  default void renewCertificate(byte[] certificate) throws BackstayException, IOException {
+  default void installRenewedCertificate(byte[] certificate) throws BackstayException, IOException {
     throw ErrorCode.UNSUPPORTED.exception("this server has no certificate");
   }
 
@@ -37,7 +37,7 @@ public interface ServerAdmin {
    * @param list an {@link io.backstay.model.OperatorList}
    * @throws BackstayException if no current operator has signed the list
    */
-  default void changeOperators(SignedContent list) throws BackstayException, IOException {
+  default void replaceOperators(SignedContent list) throws BackstayException, IOException {
     throw ErrorCode.UNSUPPORTED.exception("this server has no list of operators");
   }
 

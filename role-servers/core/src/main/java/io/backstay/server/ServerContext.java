@@ -123,7 +123,7 @@ public record ServerContext(
         crashLoopBreaker);
   }
 
-  public boolean isInPool() {
+  public boolean usesDiskPool() {
     return !dataDirectory.equals(directory);
   }
 
@@ -134,7 +134,7 @@ public record ServerContext(
    */
   public void requireRedundancy() throws IOException {
     try {
-      if (isInPool()) dataDirectory.requireSpace(0);
+      if (usesDiskPool()) dataDirectory.requireSpace(0);
     } catch (NoSpaceException e) {
       // The caller may use the reserve.
     }
@@ -154,8 +154,8 @@ public record ServerContext(
   public Channel dial(String server) throws IOException, InterruptedException {
     ServerRecord record =
         servers
-            .catalog()
-            .server(server)
+            .fetchCatalog()
+            .findServer(server)
             .orElseThrow(
                 () -> new UnreachableException("the catalog has no server named " + server, null));
     return dialer.dial(server, record.address());

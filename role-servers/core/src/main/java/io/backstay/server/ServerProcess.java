@@ -155,7 +155,8 @@ public final class ServerProcess implements AutoCloseable {
     this.network = network;
     this.reached = reached;
     SignatureVerifier ca =
-        SignatureVerifier.load(config.group(), Path.of(config.caFile())).withOperators(operators);
+        SignatureVerifier.load(config.group(), Path.of(config.caFile()))
+            .restrictedToOperators(operators);
     this.verifier = new GroupSignatureVerifier(ca, config.name(), config.host(), env);
     this.hello =
         new HelloHandshake(config.group(), config.name(), software, new CatalogGroupState(), env);
@@ -164,12 +165,13 @@ public final class ServerProcess implements AutoCloseable {
         new RemoteServerClient(config.group(), config.catalog(), dialer, verifier, directory, env);
     this.metrics = new ServerMetrics(config, this::certificateDaysLeft);
     Tags own = config.pool().isEmpty() ? Tags.empty() : Tags.of("store", "directory");
-    this.ownDisk = DiskUsageMonitor.of(() -> Optional.of(directory), env, metrics.registry(), own);
+    this.ownDisk =
+        DiskUsageMonitor.start(() -> Optional.of(directory), env, metrics.registry(), own);
     this.poolDisks =
         config
             .pool()
             .map(_ ->
-                DiskUsageMonitor.of(
+                DiskUsageMonitor.start(
                     this::poolRoot, env, metrics.registry(), Tags.of("store", "pool")));
     this.heartbeatTracker = new HeartbeatTracker(env);
     this.heartbeatSender =
@@ -300,7 +302,7 @@ public final class ServerProcess implements AutoCloseable {
   }
 
   /** Tests whether a key belongs to a current operator. Used by all listeners. */
-  public Predicate<String> operators() {
+  public Predicate<String> operatorKeyFilter() {
     return operators;
   }
 
@@ -358,7 +360,7 @@ public final class ServerProcess implements AutoCloseable {
    */
   private void refreshCatalog(ConnectionAcceptor taking) throws IOException, InterruptedException {
     try {
-      if (keepsCopy()) serverClient.catalog();
+      if (keepsCopy()) serverClient.fetchCatalog();
     } catch (UnreachableException e) {
       LOG.debug("the catalog cannot be reached: {}", e.getMessage());
     }
@@ -370,7 +372,7 @@ public final class ServerProcess implements AutoCloseable {
     if (!keepsCopy()) return CATALOG_ITSELF_INTERVAL;
     boolean isUrgent =
         config.role() == Role.CATALOG
-            || config.role() == Role.WORKER && membership().isReplicated();
+            || config.role() == Role.WORKER && membership().isCatalogReplicated();
     return isUrgent ? REPLICATED_INTERVAL : CATALOG_INTERVAL;
   }
 
@@ -474,10 +476,10 @@ public final class ServerProcess implements AutoCloseable {
         started,
         software,
         network.certificate().getNotAfter().toInstant(),
-        poolDisks.orElse(ownDisk).info(),
+        poolDisks.orElse(ownDisk).measureSpace(),
         catalogMark()
             .map(mark -> new CatalogCopyStatus(mark, Optional.empty()))
-            .or(serverClient::catalogInfo),
+            .or(serverClient::catalogCopyStatus),
         heartbeatTracker.detectedClones(),
         new CrashStatus(
             crashes.get(),
@@ -487,7 +489,9 @@ public final class ServerProcess implements AutoCloseable {
                 .toList(),
             failingTasks(),
             Runtime.getRuntime().maxMemory()),
-        service.flatMap(RoleService::poolInfo).map(pool -> pool.withOwnDisk(ownDisk.info())));
+        service
+            .flatMap(RoleService::poolInfo)
+            .map(pool -> pool.withOwnDisk(ownDisk.measureSpace())));
   }
 
   private List<TaskFailure> failingTasks() {
@@ -514,7 +518,7 @@ public final class ServerProcess implements AutoCloseable {
 
     @Override
     public boolean hasMember(Channel other) {
-      X509Certificate shown = other.certificate().orElseThrow();
+      X509Certificate shown = other.peerCertificate().orElseThrow();
       // On a joined host, commands use the certificate of one of that host's servers.
       if (PeerUri.keyHash(shown).equals(PeerUri.keyHash(network.certificate()))) return true;
       return new GroupMembers(group(), operators).contains(other.peer(), shown);
@@ -540,7 +544,7 @@ public final class ServerProcess implements AutoCloseable {
       // A node would have to wait for other nodes, which may be waiting for this Hello.
       if (config.role() == Role.CATALOG) return;
       try {
-        serverClient.catalog();
+        serverClient.fetchCatalog();
       } catch (UnreachableException e) {
         LOG.debug("the catalog cannot be reached: {}", e.getMessage());
       }
@@ -560,7 +564,8 @@ public final class ServerProcess implements AutoCloseable {
     }
 
     @Override
-    public void renewCertificate(byte[] certificate) throws BackstayException, IOException {
+    public void installRenewedCertificate(byte[] certificate)
+        throws BackstayException, IOException {
       Path own = Path.of(config.certificateFile());
       // A node also looks after the certificate of the Temporal server on its host.
       boolean isOfTemporal =
@@ -590,7 +595,7 @@ public final class ServerProcess implements AutoCloseable {
     }
 
     @Override
-    public void changeOperators(SignedContent list) throws BackstayException, IOException {
+    public void replaceOperators(SignedContent list) throws BackstayException, IOException {
       operators.updateIfNewer(verifier.signatureVerifier().verifyOperatorList(list));
       LOG.info("the group's list of operators has changed");
     }
@@ -611,13 +616,13 @@ public final class ServerProcess implements AutoCloseable {
     @Override
     public void adoptGroupHistory(String history)
         throws BackstayException, IOException, InterruptedException {
-      serverClient.adoptHistory(history, role::beforeHistorySwitch);
+      serverClient.adoptGroupHistory(history, role::beforeHistorySwitch);
       LOG.warn("{} now follows history {} of the group", config.name(), history);
     }
   }
 
   private long certificateDaysLeft() {
-    return CertificateAuthority.daysLeft(network.certificate(), env.now());
+    return CertificateAuthority.daysUntilExpiry(network.certificate(), env.now());
   }
 
   /** Makes SIGTERM and SIGINT stop the process cleanly. */

@@ -41,10 +41,10 @@ public final class DiskUsageMonitor {
    * @param measured the directory with the server's data; empty while it is not available
    * @param tags distinguish the disks of a server that has several
    */
-  public static DiskUsageMonitor of(
+  public static DiskUsageMonitor start(
       Supplier<Optional<Directory>> measured, Env env, MeterRegistry registry, Tags tags) {
     DiskUsageMonitor disk = new DiskUsageMonitor(measured, env);
-    disk.info();
+    disk.measureSpace();
     Gauge.builder("backstay.disk.free", disk, use -> use.meter(DiskSpaceInfo::freeBytes))
         .description("free space on the server's data disk")
         .baseUnit("bytes")
@@ -84,11 +84,11 @@ public final class DiskUsageMonitor {
   }
 
   private double meter(ToDoubleFunction<DiskSpaceInfo> measure) {
-    return info().map(measure::applyAsDouble).orElse(Double.NaN);
+    return measureSpace().map(measure::applyAsDouble).orElse(Double.NaN);
   }
 
   /** Empty if the disk does not respond. */
-  public Optional<DiskSpaceInfo> info() {
+  public Optional<DiskSpaceInfo> measureSpace() {
     return measured.get().flatMap(this::sample);
   }
 
@@ -98,7 +98,7 @@ public final class DiskUsageMonitor {
       long free = directory.usableBytes();
       long total = directory.totalBytes();
       rate.addSample(total - free, env.nanoTime());
-      long forBulk = Math.max(0, free - DiskSpaceInfo.freeBytesMin(total));
+      long forBulk = Math.max(0, free - DiskSpaceInfo.requiredFreeBytes(total));
       Optional<InodeCounts> inodes = directory.inodes();
       inodes.ifPresent(
           counts -> inodeRate.addSample(counts.total() - counts.free(), env.nanoTime()));

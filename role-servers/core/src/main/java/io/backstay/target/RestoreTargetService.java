@@ -81,7 +81,7 @@ public final class RestoreTargetService {
    * Deletes the files that were restored through the console a week ago, because its users cannot
    * delete them. A file stays if it was modified or replaced, or is in use.
    */
-  public void deleteExpired() throws IOException {
+  public void deleteExpiredConsoleFiles() throws IOException {
     for (RestoreTargetRecord record : records.all()) {
       boolean isExpired =
           record.progress() == Progress.COMPLETE
@@ -99,7 +99,7 @@ public final class RestoreTargetService {
         devices.openExclusive(record.path(), record.identity(), CacheMode.CACHED)) {
       context
           .pathClaims()
-          .requireFree(new PathClaim(PathClaim.Kind.TARGET, record.volume(), record.path()));
+          .requireClaimable(new PathClaim(PathClaim.Kind.TARGET, record.volume(), record.path()));
       if (devices
           .lastModified(record.path())
           .filter(time -> !time.isAfter(record.changed()))
@@ -110,7 +110,7 @@ public final class RestoreTargetService {
   }
 
   /** Opens the target at the start, or where the last attempt stopped. The caller must close it. */
-  public RestoreTargetWriter open(RestoreTargetRequest request)
+  public RestoreTargetWriter openTargetWriter(RestoreTargetRequest request)
       throws BackstayException, IOException, InterruptedException {
     MetadataFile<RestoreTargetRecord> file = records.fileOf(request.operation());
     Optional<RestoreTargetRecord> known = records.find(request.operation());
@@ -181,13 +181,13 @@ public final class RestoreTargetService {
   // ---- checking whether the target may be written
 
   /** The state of the path as {@link #open} would find it; see {@link Command.ExamineTarget}. */
-  public Reply.DeviceFound examine(Command.ExamineTarget wanted)
+  public Reply.DeviceFound examineTarget(Command.ExamineTarget wanted)
       throws BackstayException, IOException {
     RestoreTargetRequest request = RestoreTargetRequest.forDryRun(wanted);
     try {
       context
           .pathClaims()
-          .requireFree(new PathClaim(PathClaim.Kind.TARGET, request.volume(), request.path()));
+          .requireClaimable(new PathClaim(PathClaim.Kind.TARGET, request.volume(), request.path()));
       DeviceInfo info = devices.examine(request.path());
       if (info.kind() == DeviceInfo.Kind.ABSENT) devices.fileSystemBytes(request.path());
       else if (!open.containsKey(request.path()))
@@ -262,7 +262,7 @@ public final class RestoreTargetService {
     RestoreTargetRecord record =
         earlier.isEmpty() ? wanted : takeOver(request, wanted, earlier.get());
     if (isNew && record.progress() == Progress.CREATING) requireNoForeignFile(request, record);
-    file.publish(record);
+    file.writeDurably(record);
     if (earlier.isPresent()) records.delete(earlier.get().operation());
     records.pruneCompleted();
     return record;
@@ -344,11 +344,13 @@ public final class RestoreTargetService {
   private Optional<String> authorise(RestoreTargetRequest request, DeviceInfo info, boolean empty)
       throws BackstayException, IOException, InterruptedException {
     if (request.grant().isPresent() && request.overwrite() == OverwriteMode.ONLY_EMPTY) {
-      context.grantVerifier().verifyPath(request.grant().get(), request.volume(), request.path());
+      context
+          .grantVerifier()
+          .verifyPathApproval(request.grant().get(), request.volume(), request.path());
       return Optional.empty();
     }
     if (request.grant().isPresent()) {
-      String target = PathPermission.hostPath(context.config().host(), request.path());
+      String target = PathPermission.formatHostPath(context.config().host(), request.path());
       Grant grant =
           context
               .grantVerifier()
@@ -367,7 +369,8 @@ public final class RestoreTargetService {
     boolean isNewFile = info.kind() != DeviceInfo.Kind.BLOCK_DEVICE;
     if (!isNewFile || !PathAuthoriser.isBelow(roots, request.path()))
       new PathAuthoriser(context)
-          .requireApproved(new PathClaim(PathClaim.Kind.TARGET, request.volume(), request.path()));
+          .requireOperatorApproval(
+              new PathClaim(PathClaim.Kind.TARGET, request.volume(), request.path()));
     return Optional.empty();
   }
 
@@ -430,7 +433,7 @@ public final class RestoreTargetService {
     }
     RestoreTargetRecord writing =
         record.asWriting(devices.examine(path).identity(), context.env().now());
-    file.publish(writing);
+    file.writeDurably(writing);
     return writing;
   }
 

@@ -72,7 +72,7 @@ public final class RestoreTargetWriter implements RangeSink, AutoCloseable {
   public void makeDurable(long upTo) throws IOException {
     device.orElseThrow().flush();
     record = record.durable(upTo, env.now());
-    file.publish(record);
+    file.writeDurably(record);
   }
 
   /**
@@ -85,7 +85,7 @@ public final class RestoreTargetWriter implements RangeSink, AutoCloseable {
     if (device.isPresent()) device.get().flush();
     finisher.complete(record, device);
     record = record.asComplete(env.now());
-    file.publish(record);
+    file.writeDurably(record);
     finisher.cleanUp();
   }
 

@@ -64,7 +64,7 @@ public final class ImageSender {
     long from = resume.offset();
     CompletableFuture<Message> outcome = new CompletableFuture<>();
     ReceiverHashes hashes = new ReceiverHashes();
-    env.fork("acknowledgements", () -> receive(channel, hashes, outcome));
+    env.startVirtualThread("acknowledgements", () -> receive(channel, hashes, outcome));
     try (RangePrefetcher prefetch = new RangePrefetcher(env, pool, source, from)) {
       ImageRange.Zeroes zeroes =
           new ImageRange.Zeroes(from, 0); // accumulated; sent before the next non-zero range

@@ -39,11 +39,11 @@ public final class RangeHash {
 
   /** Computes the hash of a whole range from its data blocks. */
   public static Bytes of(ImageChunk chunk, ByteBuffer dataBlocks) {
-    return of(expandRange(chunk, dataBlocks));
+    return of(rebuildRangeData(chunk, dataBlocks));
   }
 
   /** Rebuilds the whole range from its data blocks. */
-  public static ByteBuffer expandRange(ImageChunk chunk, ByteBuffer dataBlocks) {
+  public static ByteBuffer rebuildRangeData(ImageChunk chunk, ByteBuffer dataBlocks) {
     if (chunk.payloadBytes() == chunk.lengthBytes()) return dataBlocks;
     ByteBuffer whole = ByteBuffer.allocate(chunk.lengthBytes());
     int at = dataBlocks.position();

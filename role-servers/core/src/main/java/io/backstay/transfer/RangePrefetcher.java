@@ -30,7 +30,7 @@ public final class RangePrefetcher implements AutoCloseable {
     this.env = env;
     this.pool = pool;
     this.source = source;
-    env.fork("prefetch", () -> readAhead(from));
+    env.startVirtualThread("prefetch", () -> readAhead(from));
   }
 
   /** Returns the next range, which the caller then owns. Empty after the last range. */
@@ -77,7 +77,7 @@ public final class RangePrefetcher implements AutoCloseable {
     BufferPool.Lease lease = pool.acquire();
     FutureTask<Optional<ImageRange>> slot =
         new FutureTask<>(() -> Optional.of(source.read(at, lease)));
-    env.fork("read", slot);
+    env.startVirtualThread("read", slot);
     put(slot);
     return at + Message.ImageChunk.RANGE_BYTES;
   }

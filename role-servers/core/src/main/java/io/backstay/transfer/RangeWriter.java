@@ -69,7 +69,7 @@ public final class RangeWriter {
     this.completed = from;
     this.durable = from;
     this.flushNow = env.newSignal();
-    this.flusher = env.fork("flush", this::flushUntilFinished);
+    this.flusher = env.startVirtualThread("flush", this::flushUntilFinished);
   }
 
   /** The offset at which the next range must start. */
@@ -98,7 +98,7 @@ public final class RangeWriter {
       case ImageRange.Chunk data -> {
         try {
           Slot slot = reserveSlot(data);
-          env.fork("write", () -> write(slot, data));
+          env.startVirtualThread("write", () -> write(slot, data));
         } catch (IOException | InterruptedException | RuntimeException e) {
           data.payload().close();
           throw e;

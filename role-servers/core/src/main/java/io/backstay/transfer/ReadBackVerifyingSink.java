@@ -89,7 +89,7 @@ public final class ReadBackVerifyingSink implements RangeSink {
   }
 
   /** Call once the whole image is durable. Verifies that the rest of the volume is zero. */
-  public void finish(long imageBytes, long volumeBytes) throws IOException {
+  public void verifyRemainderIsZero(long imageBytes, long volumeBytes) throws IOException {
     int alignment = device.alignmentBytes();
     device.flush();
     requireZeroes((imageBytes + alignment - 1) / alignment * alignment, volumeBytes);

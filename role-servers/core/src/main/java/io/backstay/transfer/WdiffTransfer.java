@@ -41,7 +41,7 @@ public final class WdiffTransfer {
   }
 
   /** Offers a diff and sends it if the archive wants it. Returns the archive's last response. */
-  public WdiffVerdict offer(DiffSidecar sidecar, WdiffSupplier wdiffSupplier)
+  public WdiffVerdict offerAndSend(DiffSidecar sidecar, WdiffSupplier wdiffSupplier)
       throws BackstayException, IOException, InterruptedException {
     channel.send(Frame.of(new Message.WdiffOffer(Bytes.of(sidecar.encode()))));
     WdiffVerdict verdict = receiveVerdict(sidecar);

@@ -38,7 +38,7 @@ class MetadataFileTest {
 
   @Test
   void theFileMatchesTheDocumentedLayout() throws IOException {
-    file.publish(SAMPLE);
+    file.writeDurably(SAMPLE);
     assertThat(new String(directory.read("metadata"), StandardCharsets.UTF_8)).isEqualTo(GOLDEN);
   }
 

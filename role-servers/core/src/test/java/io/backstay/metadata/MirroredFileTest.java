@@ -20,8 +20,8 @@ class MirroredFileTest {
   record Sample(String volume, long gid) {}
 
   MirroredFileTest() throws IOException {
-    file.publish(new Sample("vol0", 7));
-    file.publish(NEWEST);
+    file.writeDurably(new Sample("vol0", 7));
+    file.writeDurably(NEWEST);
   }
 
   private void assertBothAreWhole() throws IOException {

@@ -116,7 +116,7 @@ class BackPressureIT {
   private static CompletableFuture<Integer> takeAll(Channel from, NettyNetwork memory) {
     CompletableFuture<Integer> most = new CompletableFuture<>();
     Env.system()
-        .fork(
+        .startVirtualThread(
             "taker",
             () -> {
               int seen = 0;
@@ -145,7 +145,7 @@ class BackPressureIT {
       ByteBuffer content = ByteBuffer.allocateDirect(FRAME_BYTES);
       thread =
           Env.system()
-              .fork(
+              .startVirtualThread(
                   "flood",
                   () -> {
                     try {

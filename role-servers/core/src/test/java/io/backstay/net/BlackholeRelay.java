@@ -54,7 +54,7 @@ final class BlackholeRelay implements AutoCloseable {
 
   private static void fork(RelayTask relayTask) {
     Env.system()
-        .fork(
+        .startVirtualThread(
             "wire",
             () -> {
               try {

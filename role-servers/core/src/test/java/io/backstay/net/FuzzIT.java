@@ -65,7 +65,7 @@ class FuzzIT {
     archive = group.network("a0", Role.ARCHIVE);
     listener = archive.listen(TlsGroupFixture.ANY_PORT);
     member = tlsOf(group.credentials("s1", Role.STORAGE));
-    Env.system().fork("accept", this::serveEverybody);
+    Env.system().startVirtualThread("accept", this::serveEverybody);
     healthy = new HealthyConnection(group.network("s0", Role.STORAGE).connect(listener.address()));
   }
 
@@ -171,7 +171,7 @@ class FuzzIT {
         new Frame(
             new Message.ImageDurable(random.nextLong()),
             Payload.of(ByteBuffer.wrap(content), () -> {}));
-    ByteBuffer prefix = FrameCodec.encodePrefix(frame);
+    ByteBuffer prefix = FrameCodec.encodeWithoutPayload(frame);
     return ByteBuffer.allocate(prefix.remaining() + content.length)
         .put(prefix)
         .put(content)
@@ -199,7 +199,7 @@ class FuzzIT {
     try {
       while (true) {
         Channel channel = listener.accept();
-        Env.system().fork("echo", () -> echo(channel));
+        Env.system().startVirtualThread("echo", () -> echo(channel));
       }
     } catch (IOException | InterruptedException closed) {
       assertThat(closed).isInstanceOf(ChannelClosedException.class);
@@ -226,7 +226,7 @@ class FuzzIT {
 
     HealthyConnection(Channel channel) {
       Env.system()
-          .fork(
+          .startVirtualThread(
               "healthy",
               () -> {
                 try {

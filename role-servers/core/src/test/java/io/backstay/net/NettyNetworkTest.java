@@ -165,7 +165,7 @@ class NettyNetworkTest {
     CompletableFuture<Throwable> failure = new CompletableFuture<>();
     Thread waiting =
         Env.system()
-            .fork(
+            .startVirtualThread(
                 "receiver",
                 () -> {
                   try {
@@ -250,7 +250,7 @@ class NettyNetworkTest {
   private static CompletableFuture<Throwable> failureOf(Channel channel) {
     CompletableFuture<Throwable> failure = new CompletableFuture<>();
     Env.system()
-        .fork(
+        .startVirtualThread(
             "receiver",
             () -> {
               try {

@@ -127,7 +127,7 @@ class TlsTest {
 
   @Test
   void aSigningCertificateIsNotValidForTls() throws Exception {
-    CertificateFiles signing = group.ca().issueSigning("ops", Role.OPERATOR, directory);
+    CertificateFiles signing = group.ca().issueSigningKeyAndCert("ops", Role.OPERATOR, directory);
     NettyNetwork wrongKey =
         group.network(
             new TlsCredentials(
@@ -215,7 +215,7 @@ class TlsTest {
             NetworkLimits.DEFAULT);
     X509Certificate old = storage.certificate();
 
-    assertThat(group.ca().renewIfDue(files.certificate())).isTrue();
+    assertThat(group.ca().renewFileIfDue(files.certificate())).isTrue();
 
     assertThat(storage.certificate()).isNotEqualTo(old);
     TlsGroupFixture.ChannelPair pair = TlsGroupFixture.ChannelPair.connect(storage, listener);

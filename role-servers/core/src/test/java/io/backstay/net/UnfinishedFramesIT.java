@@ -65,7 +65,7 @@ class UnfinishedFramesIT {
     open.add(socket);
     Frame frame =
         new Frame(new Message.ImageDurable(1), NettyNetworkTest.payload(new byte[PAYLOAD_BYTES]));
-    ByteBuffer prefix = FrameCodec.encodePrefix(frame);
+    ByteBuffer prefix = FrameCodec.encodeWithoutPayload(frame);
     byte[] bytes = new byte[prefix.remaining() + 1];
     prefix.get(bytes, 0, prefix.remaining());
     socket.getOutputStream().write(bytes);
@@ -93,7 +93,8 @@ class UnfinishedFramesIT {
   /** Otherwise, a hundred headers that announce the largest head would use up the heap. */
   @Test
   void aHeadIsStoredOnlyWhenThereIsSpaceForIt() throws Exception {
-    ByteBuf in = Unpooled.wrappedBuffer(FrameCodec.encodePrefix(NettyNetworkTest.numbered(1)));
+    ByteBuf in =
+        Unpooled.wrappedBuffer(FrameCodec.encodeWithoutPayload(NettyNetworkTest.numbered(1)));
     int headBytes = in.readableBytes() - FrameCodec.HEADER_BYTES;
     AtomicBoolean space = new AtomicBoolean();
     FrameReader reader = new FrameReader(_ -> space.get(), _ -> Optional.empty());

@@ -51,7 +51,7 @@ class VolumeMetadataStoreTest {
             disk.directory("/server"),
             SampleMetadata.class,
             name -> new SampleMetadata(name, 0, OperationLedger.EMPTY));
-    store.load();
+    store.loadAll();
     return store;
   }
 
@@ -68,7 +68,7 @@ class VolumeMetadataStoreTest {
     assertThatThrownBy(() -> store.update("vol0", before -> before.withLedger(3)))
         .isInstanceOf(IOException.class);
     assertThat(store.get("vol0").bytes()).isEqualTo(2);
-    assertThat(store.readConfirmed("vol0").bytes()).isEqualTo(2);
+    assertThat(store.ensureDurableAndGet("vol0").bytes()).isEqualTo(2);
     assertThat(loaded().get("vol0").bytes()).isEqualTo(2);
   }
 }

@@ -50,14 +50,14 @@ class CertificateAuthorityIT {
             List.of(2, "backup.example"),
             List.of(7, "10.0.0.7"));
     assertThat(certificate.getPublicKey().getAlgorithm()).isEqualTo("EC");
-    assertThat(CertificateAuthority.daysLeft(certificate, NOON)).isEqualTo(365);
+    assertThat(CertificateAuthority.daysUntilExpiry(certificate, NOON)).isEqualTo(365);
   }
 
   @Test
   void onlyTheOwnerMayReadAKey() throws IOException {
     CertificateAuthority ca = ca(NOON);
     ca.issue("a0", Role.ARCHIVE, directory);
-    ca.issueSigning("ops", Role.OPERATOR, directory);
+    ca.issueSigningKeyAndCert("ops", Role.OPERATOR, directory);
 
     try (var files = Files.list(directory)) {
       assertThat(files)
@@ -92,17 +92,17 @@ class CertificateAuthorityIT {
     CertificateFiles files = ca(NOON).issue("a0", Role.ARCHIVE, directory, "backup.example");
     X509Certificate old = CertificateAuthority.readCertificate(files.certificate());
 
-    assertThat(at(NOON.plus(Duration.ofDays(182))).renewIfDue(files.certificate())).isFalse();
+    assertThat(at(NOON.plus(Duration.ofDays(182))).renewFileIfDue(files.certificate())).isFalse();
     assertThat(CertificateAuthority.readCertificate(files.certificate())).isEqualTo(old);
 
     Instant later = NOON.plus(Duration.ofDays(183));
-    assertThat(at(later).renewIfDue(files.certificate())).isTrue();
+    assertThat(at(later).renewFileIfDue(files.certificate())).isTrue();
     X509Certificate renewed = CertificateAuthority.readCertificate(files.certificate());
     assertThat(renewed.getPublicKey()).isEqualTo(old.getPublicKey());
     assertThat(renewed.getSubjectAlternativeNames())
         .containsExactlyElementsOf(old.getSubjectAlternativeNames());
     assertThat(renewed.getExtendedKeyUsage()).isEqualTo(old.getExtendedKeyUsage());
-    assertThat(CertificateAuthority.daysLeft(renewed, later)).isEqualTo(366);
+    assertThat(CertificateAuthority.daysUntilExpiry(renewed, later)).isEqualTo(366);
   }
 
   /**
@@ -112,7 +112,7 @@ class CertificateAuthorityIT {
   void aLeftoverThatCannotBeDeletedDoesNotPreventRenewal() throws Exception {
     Path certificate = ca(NOON).issue("a0", Role.ARCHIVE, directory).certificate();
     Files.createDirectories(Path.of(certificate + ".tmp", "undeletable"));
-    assertThat(at(NOON.plus(Duration.ofDays(183))).renewIfDue(certificate)).isTrue();
+    assertThat(at(NOON.plus(Duration.ofDays(183))).renewFileIfDue(certificate)).isTrue();
     assertThat(Files.getPosixFilePermissions(certificate))
         .contains(PosixFilePermission.OTHERS_READ);
   }
@@ -122,14 +122,14 @@ class CertificateAuthorityIT {
     CertificateAuthority ca = ca(NOON);
     CertificateFiles files = ca.issue("s0", Role.STORAGE, directory);
     X509Certificate old = CertificateAuthority.readCertificate(files.certificate());
-    assertThat(ca.renewIfDue(files.certificate(), "127.0.0.1", "localhost")).isFalse();
-    assertThat(ca.renewIfDue(files.certificate(), "host.example", "10.0.0.7")).isTrue();
+    assertThat(ca.renewFileIfDue(files.certificate(), "127.0.0.1", "localhost")).isFalse();
+    assertThat(ca.renewFileIfDue(files.certificate(), "host.example", "10.0.0.7")).isTrue();
     X509Certificate renewed = CertificateAuthority.readCertificate(files.certificate());
     assertThat(renewed.getSubjectAlternativeNames())
         .containsAll(old.getSubjectAlternativeNames())
         .contains(List.of(2, "host.example"), List.of(7, "10.0.0.7"));
     assertThat(renewed.getPublicKey()).isEqualTo(old.getPublicKey());
-    assertThat(ca.renewIfDue(files.certificate(), "10.0.0.7")).isFalse();
+    assertThat(ca.renewFileIfDue(files.certificate(), "10.0.0.7")).isFalse();
   }
 
   @Test
@@ -146,7 +146,7 @@ class CertificateAuthorityIT {
     CertificateFiles foreign =
         CertificateAuthority.create(elsewhere, "home", new FixedClockEnv(NOON))
             .issue("a0", Role.ARCHIVE, elsewhere);
-    assertThatThrownBy(() -> ca(NOON).renewIfDue(foreign.certificate()))
+    assertThatThrownBy(() -> ca(NOON).renewFileIfDue(foreign.certificate()))
         .hasMessageContaining(foreign.certificate().toString())
         .hasMessageContaining("group home");
   }
@@ -154,7 +154,7 @@ class CertificateAuthorityIT {
   @Test
   void onlyACatalogOrAnOperatorGetsASigningCertificate() throws IOException {
     CertificateAuthority ca = ca(NOON);
-    assertThatThrownBy(() -> ca.issueSigning("w0", Role.WORKER, directory))
+    assertThatThrownBy(() -> ca.issueSigningKeyAndCert("w0", Role.WORKER, directory))
         .hasMessageContaining("worker");
   }
 
@@ -165,14 +165,14 @@ class CertificateAuthorityIT {
         ca(NOON).issueNbdClient("db1", Map.of("vol1", 3L, "vol0", 1L), Period.ofDays(30), files);
 
     assertThat(CertificateAuthority.readCertificate(files.certificate())).isEqualTo(issued);
-    assertThat(CertificateAuthority.daysLeft(issued, NOON)).isEqualTo(30);
+    assertThat(CertificateAuthority.daysUntilExpiry(issued, NOON)).isEqualTo(30);
     assertThat(issued.getSubjectAlternativeNames())
         .containsExactly(
             List.of(6, "backstay://home/client/db1"),
             List.of(6, "backstay-volume://home/vol0/1"),
             List.of(6, "backstay-volume://home/vol1/3"));
     assertThat(issued.getExtendedKeyUsage()).hasSize(1).doesNotContain("1.3.6.1.5.5.7.3.1");
-    CertificateSubject db1 = CertificateSubject.of(issued);
+    CertificateSubject db1 = CertificateSubject.fromCertificate(issued);
     assertThat(db1.peer()).isEqualTo(new Peer("home", "db1", Role.CLIENT));
     assertThat(db1.canUseVolume("vol1", Optional.of(3L))).isTrue();
     assertThat(db1.canUseVolume("vol1", Optional.of(4L))).as("rule U8").isFalse();
@@ -235,10 +235,10 @@ class CertificateAuthorityIT {
   @Test
   void aRequestThatAnotherUserMadeIsNeverSent() throws Exception {
     assumeTrue(System.getProperty("user.name").equals("root"), "not root");
-    byte[] his = CertificateRequest.of("a2", directory);
-    assertThat(CertificateRequest.of("a2", directory)).isEqualTo(his);
+    byte[] his = CertificateRequest.create("a2", directory);
+    assertThat(CertificateRequest.create("a2", directory)).isEqualTo(his);
     Files.setAttribute(directory.resolve("a2.csr"), "unix:uid", 65534);
-    assertThat(CertificateRequest.publicKey(CertificateRequest.of("a2", directory)))
-        .isNotEqualTo(CertificateRequest.publicKey(his));
+    assertThat(CertificateRequest.verifiedPublicKey(CertificateRequest.create("a2", directory)))
+        .isNotEqualTo(CertificateRequest.verifiedPublicKey(his));
   }
 }

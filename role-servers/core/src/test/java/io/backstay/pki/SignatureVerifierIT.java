@@ -66,8 +66,8 @@ class SignatureVerifierIT {
             directory.resolve("old"), "home", new FixedClockEnv(NOON.minus(Duration.ofDays(900))));
     SignedContent old = signer(longAgo, Role.CATALOG).sign(RECORD);
 
-    assertThat(longAgo.verifier().verifyVolumeRecord(old)).isEqualTo(RECORD);
-    assertThat(error(() -> longAgo.verifier().verify(old, Role.CATALOG, NOON)).code())
+    assertThat(longAgo.signatureVerifier().verifyVolumeRecord(old)).isEqualTo(RECORD);
+    assertThat(error(() -> longAgo.signatureVerifier().verify(old, Role.CATALOG, NOON)).code())
         .isEqualTo(ErrorCode.NOT_AUTHORISED);
   }
 
@@ -184,7 +184,7 @@ class SignatureVerifierIT {
   }
 
   private Signer signer(CertificateAuthority issuer, Role role) throws IOException {
-    CertificateFiles files = issuer.issueSigning("someone", role, directory);
+    CertificateFiles files = issuer.issueSigningKeyAndCert("someone", role, directory);
     return Signer.load(files.key(), files.certificate());
   }
 

@@ -51,7 +51,7 @@ class CommandAuthoriserTest {
         }
 
         @Override
-        public CatalogView catalog() {
+        public CatalogView fetchCatalog() {
           return RecordFixtures.catalogView(
               new CatalogVersion(new GroupHistory("0000000a", List.of()), 1),
               "g",

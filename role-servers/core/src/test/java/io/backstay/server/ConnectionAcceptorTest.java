@@ -262,7 +262,7 @@ class ConnectionAcceptorTest {
         sender.send(Frame.of(new Message.ImageDurable(1)));
         assertThat(errorCode(((Message.Response) sender.receive().message()).reply()))
             .isEqualTo(ErrorCode.UNSUPPORTED);
-        Thread clock = env.fork("clock", () -> advance(manual));
+        Thread clock = env.startVirtualThread("clock", () -> advance(manual));
         assertThatThrownBy(sender::receive).isInstanceOf(ChannelClosedException.class);
         clock.interrupt();
         clock.join();

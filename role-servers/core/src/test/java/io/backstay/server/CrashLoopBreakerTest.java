@@ -152,7 +152,7 @@ class CrashLoopBreakerTest {
     dieThreeTimes("a");
     resume("a", 0);
     for (int stops = 0; stops < 5; stops++) {
-      guard.stop();
+      guard.recordCleanShutdown();
       restart();
       assertThat(resume("a", 0).tryBeginAttempt()).isEmpty();
     }

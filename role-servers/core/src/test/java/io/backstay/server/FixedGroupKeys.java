@@ -98,7 +98,8 @@ public final class FixedGroupKeys {
     builder.addExtension(
         Extension.subjectAlternativeName,
         false,
-        new GeneralNames(new GeneralName(GeneralName.uniformResourceIdentifier, PeerUri.of(peer))));
+        new GeneralNames(
+            new GeneralName(GeneralName.uniformResourceIdentifier, PeerUri.format(peer))));
     return new Signer(own.getPrivate(), signed(builder, ca));
   }
 

@@ -68,15 +68,16 @@ class GroupSignatureVerifierTest {
             .sign(
                 new PathPermission(
                     FixedGroupKeys.GROUP, "vol0", List.of("n0:/srv/x", "n1:/srv/y")));
-    at("s0", "n0").verifyPath(signed, "vol0", "/srv/x");
-    assertRefused(() -> at("s0", "n0").verifyPath(signed, "vol0", "/srv/y"));
-    assertRefused(() -> at("s0", "n0").verifyPath(signed, "vol1", "/srv/x"));
-    assertRefused(() -> at("s0", "n0").verifyPath(signed, "vol0", "/srv/x/../z"));
+    at("s0", "n0").verifyPathApproval(signed, "vol0", "/srv/x");
+    assertRefused(() -> at("s0", "n0").verifyPathApproval(signed, "vol0", "/srv/y"));
+    assertRefused(() -> at("s0", "n0").verifyPathApproval(signed, "vol1", "/srv/x"));
+    assertRefused(() -> at("s0", "n0").verifyPathApproval(signed, "vol0", "/srv/x/../z"));
     SignedContent byCatalog =
         keys.catalogSigner()
             .sign(new PathPermission(FixedGroupKeys.GROUP, "vol0", List.of("n0:/srv/x")));
-    assertRefused(() -> at("s0", "n0").verifyPath(byCatalog, "vol0", "/srv/x"));
-    assertThatThrownBy(() -> at("s0", "n0").verifyPath(grant(Optional.empty()), "vol0", "/srv/x"))
+    assertRefused(() -> at("s0", "n0").verifyPathApproval(byCatalog, "vol0", "/srv/x"));
+    assertThatThrownBy(
+            () -> at("s0", "n0").verifyPathApproval(grant(Optional.empty()), "vol0", "/srv/x"))
         .as("a grant is no permission for paths")
         .isInstanceOf(BackstayException.class);
   }

@@ -228,7 +228,7 @@ class HelloHandshakeTest {
   private static <T> CompletableFuture<T> fork(Callable<T> body) {
     CompletableFuture<T> result = new CompletableFuture<>();
     Env.system()
-        .fork(
+        .startVirtualThread(
             "other side",
             () -> {
               try {

@@ -155,7 +155,7 @@ class RemoteServerClientTest {
   @BeforeEach
   void startTheGroup() throws Exception {
     ca = CertificateAuthority.create(keys, "g", Env.system());
-    CertificateFiles files = ca.issueSigning("c0", Role.CATALOG, keys);
+    CertificateFiles files = ca.issueSigningKeyAndCert("c0", Role.CATALOG, keys);
     signer = Signer.load(files.key(), files.certificate());
     records = records(7, "a0:1", List.of(signer.sign(RECORD)));
     catalog = new StubServer("c0", Role.CATALOG, "c0:1");
@@ -189,7 +189,7 @@ class RemoteServerClientTest {
 
   @Test
   void theCatalogsRecordsAreVerifiedAndReturnedUnchanged() throws Exception {
-    CatalogView view = servers().catalog();
+    CatalogView view = servers().fetchCatalog();
     assertThat(view.version().revision()).isEqualTo(7);
     assertThat(view.confirmed()).isEqualTo(NOON);
     assertThat(view.volumes()).containsEntry("vol0", RECORD);
@@ -202,15 +202,17 @@ class RemoteServerClientTest {
     SignedContent one = records.volumeRecords().getFirst();
     List<SignedContent> all =
         IntStream.range(0, CatalogView.VOLUMES_MAX)
-            .mapToObj(i -> Bytes.of(Cbor.write(RECORD.withName("vol" + i))))
+            .mapToObj(i -> Bytes.of(Cbor.write(RECORD.withQuarantineName("vol" + i))))
             .map(content -> new SignedContent(content, one.signature(), one.certificate()))
             .toList();
     records = records(8, "a0:1", all).withVolumes(all, all);
     assertThat(Cbor.write(records).length).isGreaterThan(4 * FrameCodec.HEAD_BYTES_MAX);
 
-    assertThat(servers(RemoteServerClientTest::unchecked).catalog().volumes()).hasSize(all.size());
+    assertThat(servers(RemoteServerClientTest::unchecked).fetchCatalog().volumes())
+        .hasSize(all.size());
     catalog.die();
-    assertThat(servers(RemoteServerClientTest::unchecked).catalog().volumes()).hasSize(all.size());
+    assertThat(servers(RemoteServerClientTest::unchecked).fetchCatalog().volumes())
+        .hasSize(all.size());
   }
 
   private static VolumeRecord unchecked(SignedContent signed) {
@@ -243,38 +245,38 @@ class RemoteServerClientTest {
   @Test
   void unchangedVolumesAreNotSentAgainAndStayInTheCopy() throws Exception {
     RemoteServerClient servers = servers();
-    servers.catalog();
+    servers.fetchCatalog();
     records = records(8, "a0:2", records.volumeRecords());
 
-    assertThat(servers.catalog().server("a0").orElseThrow().address()).isEqualTo("a0:2");
+    assertThat(servers.fetchCatalog().findServer("a0").orElseThrow().address()).isEqualTo("a0:2");
     assertThat(catalog.shortened).hasValue(1);
     assertThat(CatalogDigest.of(CatalogCopy.load(copies).orElseThrow().records()))
         .isEqualTo(CatalogDigest.of(records));
 
     records = records(9, "a0:2", List.of());
-    assertThat(servers.catalog().volumes()).isEmpty();
+    assertThat(servers.fetchCatalog().volumes()).isEmpty();
     records = records(10, "a0:2", List.of(signer.sign(RECORD)));
-    assertThat(servers.catalog().volumes()).containsEntry("vol0", RECORD);
+    assertThat(servers.fetchCatalog().volumes()).containsEntry("vol0", RECORD);
   }
 
   /** With hundreds of volumes, verifying the signatures would use most of a processor. */
   @Test
   void anUnchangedRecordIsVerifiedOnlyOnce() throws Exception {
     RemoteServerClient servers = servers();
-    VolumeRecord first = servers.catalog().volumes().get("vol0");
+    VolumeRecord first = servers.fetchCatalog().volumes().get("vol0");
     records = records(8, "a0:1", records.volumeRecords());
-    assertThat(servers.catalog().volumes().get("vol0")).isSameAs(first);
+    assertThat(servers.fetchCatalog().volumes().get("vol0")).isSameAs(first);
   }
 
   @Test
   void theLastDurableCopyIsUsedWithoutTheCatalogAndItsAgeIsShownRuleK1() throws Exception {
-    servers().catalog();
+    servers().fetchCatalog();
     catalog.die();
     time.advance(Duration.ofHours(2));
 
     RemoteServerClient later = servers();
     assertThat(later.call("a0", new Command.ListPoints("vol0"))).isEqualTo(new Reply.Done());
-    CatalogView view = later.catalog();
+    CatalogView view = later.fetchCatalog();
     assertThat(view.confirmed()).isEqualTo(NOON);
     assertThat(view.volumes()).containsEntry("vol0", RECORD);
     assertThatThrownBy(() -> later.call("a5", new Command.DescribeServer()))
@@ -282,14 +284,14 @@ class RemoteServerClientTest {
         .hasMessageContainingAll("c0:1", "cannot be reached", "does not contain a5");
 
     new StubServer("c0", Role.CATALOG, "c0:1");
-    assertThat(later.catalog().confirmed()).isEqualTo(NOON.plus(Duration.ofHours(2)));
+    assertThat(later.fetchCatalog().confirmed()).isEqualTo(NOON.plus(Duration.ofHours(2)));
   }
 
   @Test
   void theCatalogIsReportedAsUnreachableIfThereIsNoCopy() throws Exception {
     catalog.die();
     RemoteServerClient servers = servers();
-    assertThatThrownBy(servers::catalog)
+    assertThatThrownBy(servers::fetchCatalog)
         .isInstanceOf(UnreachableException.class)
         .hasMessageContainingAll("c0:1", "never reached", "refused");
     assertThatThrownBy(() -> servers.call("a0", new Command.DescribeServer()))
@@ -298,31 +300,33 @@ class RemoteServerClientTest {
 
   @Test
   void aDamagedCopyCountsAsMissing() throws Exception {
-    servers().catalog();
+    servers().fetchCatalog();
     byte[] file = copies.read(CatalogCopy.FILE);
     for (int at : new int[] {0, 5, 9, 13, 20, file.length - 1}) {
       byte[] damaged = file.clone();
       damaged[at] ^= 4;
       copies.writeAtomically(CatalogCopy.FILE, damaged);
       catalog.die();
-      assertThatThrownBy(() -> servers().catalog()).as("byte %d", at).hasMessageContaining("never");
+      assertThatThrownBy(() -> servers().fetchCatalog())
+          .as("byte %d", at)
+          .hasMessageContaining("never");
     }
     copies.writeAtomically(CatalogCopy.FILE, java.util.Arrays.copyOf(file, file.length - 1));
-    assertThatThrownBy(() -> servers().catalog()).hasMessageContaining("never");
+    assertThatThrownBy(() -> servers().fetchCatalog()).hasMessageContaining("never");
     copies.writeAtomically(CatalogCopy.FILE, file);
-    assertThat(servers().catalog().version().revision()).isEqualTo(7);
+    assertThat(servers().fetchCatalog().version().revision()).isEqualTo(7);
   }
 
   @Test
   void recordsNotSignedByTheGroupAreRefused(@TempDir Path elsewhere) throws Exception {
     CertificateAuthority otherCa = CertificateAuthority.create(elsewhere, "g", Env.system());
-    CertificateFiles files = otherCa.issueSigning("c0", Role.CATALOG, elsewhere);
+    CertificateFiles files = otherCa.issueSigningKeyAndCert("c0", Role.CATALOG, elsewhere);
     SignedContent forged = Signer.load(files.key(), files.certificate()).sign(RECORD);
     RemoteServerClient servers = servers();
-    servers.catalog();
+    servers.fetchCatalog();
     records = records(8, "a0:1", List.of(forged));
 
-    assertThat(servers.catalog().version().revision()).isEqualTo(7);
+    assertThat(servers.fetchCatalog().version().revision()).isEqualTo(7);
   }
 
   @Test
@@ -343,7 +347,7 @@ class RemoteServerClientTest {
     RemoteServerClient servers = servers();
     servers.call("a0", new Command.ListPoints("vol0"));
     Env.system()
-        .fork(
+        .startVirtualThread(
             "killer",
             () -> {
               while (archive.asked.get() < 2) Thread.yield();
@@ -360,7 +364,7 @@ class RemoteServerClientTest {
    */
   @Test
   void aCatalogThatDoesNotContinueTheCopyReplacesNothing() throws Exception {
-    servers().catalog();
+    servers().fetchCatalog();
     byte[] copy = copies.read(CatalogCopy.FILE);
     GroupHistory rehearsal = HISTORY.fork(3, new Random(2));
     for (CatalogVersion other :
@@ -371,8 +375,8 @@ class RemoteServerClientTest {
       records = RecordFixtures.catalogRecords(other, "g", List.of(), List.of(), List.of());
       time.advance(Duration.ofHours(1));
       RemoteServerClient servers = servers();
-      assertThat(servers.catalog().volumes()).containsEntry("vol0", RECORD);
-      assertThat(servers.catalogInfo().orElseThrow().other()).contains(other);
+      assertThat(servers.fetchCatalog().volumes()).containsEntry("vol0", RECORD);
+      assertThat(servers.catalogCopyStatus().orElseThrow().other()).contains(other);
       assertThat(copies.read(CatalogCopy.FILE)).isEqualTo(copy);
     }
   }
@@ -381,33 +385,34 @@ class RemoteServerClientTest {
   @Test
   void aNewHistoryThatContinuesTheCopyIsFollowed() throws Exception {
     RemoteServerClient servers = servers();
-    servers.catalog();
+    servers.fetchCatalog();
     CatalogVersion next = new CatalogVersion(HISTORY.fork(7, new Random(2)), 8);
     records = RecordFixtures.catalogRecords(next, "g", List.of(), List.of(), List.of());
-    assertThat(servers.catalog().version()).isEqualTo(next);
-    assertThat(servers.catalogInfo().orElseThrow().other()).isEmpty();
+    assertThat(servers.fetchCatalog().version()).isEqualTo(next);
+    assertThat(servers.catalogCopyStatus().orElseThrow().other()).isEmpty();
   }
 
   /** Rule J4. */
   @Test
   void anOperatorCanMakeTheServerFollowAnotherHistory() throws Exception {
     RemoteServerClient servers = servers();
-    servers.catalog();
+    servers.fetchCatalog();
     CatalogVersion other = new CatalogVersion(GroupHistory.initial(new Random(3)), 5);
     records = RecordFixtures.catalogRecords(other, "g", List.of(), List.of(), List.of());
-    servers.catalog();
-    assertThatThrownBy(() -> servers.adoptHistory(HISTORY.id(), view -> {}))
+    servers.fetchCatalog();
+    assertThatThrownBy(() -> servers.adoptGroupHistory(HISTORY.id(), view -> {}))
         .isInstanceOf(BackstayException.class);
     assertThatThrownBy(() ->
-            servers.adoptHistory(
+            servers.adoptGroupHistory(
                 other.history().id(),
                 view -> {
                   throw new IOException("not put aside");
                 }))
         .hasMessageContaining("not put aside");
-    assertThat(servers.catalog().version().history()).isEqualTo(HISTORY);
-    servers.adoptHistory(other.history().id(), view -> assertThat(view.version()).isEqualTo(other));
-    assertThat(servers().catalog().version()).isEqualTo(other);
+    assertThat(servers.fetchCatalog().version().history()).isEqualTo(HISTORY);
+    servers.adoptGroupHistory(
+        other.history().id(), view -> assertThat(view.version()).isEqualTo(other));
+    assertThat(servers().fetchCatalog().version()).isEqualTo(other);
   }
 
   @Test
@@ -431,13 +436,13 @@ class RemoteServerClientTest {
   @Test
   void anUnchangedCopyIsNotRewrittenForEveryRequest() throws Exception {
     RemoteServerClient servers = servers();
-    servers.catalog();
+    servers.fetchCatalog();
     byte[] first = copies.read(CatalogCopy.FILE);
     time.advance(Duration.ofSeconds(30));
-    servers.catalog();
+    servers.fetchCatalog();
     assertThat(copies.read(CatalogCopy.FILE)).isEqualTo(first);
     time.advance(Duration.ofSeconds(31));
-    servers.catalog();
+    servers.fetchCatalog();
     assertThat(copies.read(CatalogCopy.FILE)).isNotEqualTo(first);
   }
 
@@ -446,7 +451,7 @@ class RemoteServerClientTest {
   }
 
   private RemoteServerClient servers() throws IOException {
-    return servers(new GroupSignatureVerifier(ca.verifier(), "s0", "n0", time));
+    return servers(new GroupSignatureVerifier(ca.signatureVerifier(), "s0", "n0", time));
   }
 
   private RemoteServerClient servers(RecordVerifier check) throws IOException {

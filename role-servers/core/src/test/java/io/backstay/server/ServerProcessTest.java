@@ -79,7 +79,7 @@ class ServerProcessTest {
   @BeforeEach
   void openTheCatalog() throws Exception {
     ca = CertificateAuthority.create(directory, "home", Env.system());
-    CertificateFiles signing = ca.issueSigning("c0", Role.CATALOG, directory);
+    CertificateFiles signing = ca.issueSigningKeyAndCert("c0", Role.CATALOG, directory);
     signer = Signer.load(signing.key(), signing.certificate());
     catalog = open("c0", Role.CATALOG, "127.0.0.1:1");
   }
@@ -115,7 +115,7 @@ class ServerProcessTest {
       assertThat(info.role()).isEqualTo(Role.CATALOG);
       assertThat(info.pid()).isEqualTo(ProcessHandle.current().pid());
       assertThat(info.software()).isEqualTo("backstay test");
-      assertThat(storage.serverClient().catalog().version().revision()).isEqualTo(1);
+      assertThat(storage.serverClient().fetchCatalog().version().revision()).isEqualTo(1);
       assertThat(storage.serverClient().call("c0", new Command.Unknown()))
           .isInstanceOf(Reply.Refused.class);
     }
@@ -126,7 +126,7 @@ class ServerProcessTest {
     mayStart.countDown();
     String address = serve().get();
     try (ServerProcess storage = open("s0", Role.STORAGE, address)) {
-      storage.serverClient().catalog();
+      storage.serverClient().fetchCatalog();
       String metrics = get("/metrics").body();
       assertThat(metrics)
           .contains(
@@ -145,7 +145,7 @@ class ServerProcessTest {
     mayStart.countDown();
     String address = serve().get();
     try (ServerProcess storage = open("s0", Role.STORAGE, address)) {
-      storage.serverClient().catalog();
+      storage.serverClient().fetchCatalog();
       catalog.close();
       catalog.close();
       catalog.awaitStop();
@@ -170,7 +170,7 @@ class ServerProcessTest {
   private CompletableFuture<String> serve() {
     CompletableFuture<String> serving = new CompletableFuture<>();
     Env.system()
-        .fork(
+        .startVirtualThread(
             "serve",
             () -> {
               try {

@@ -25,13 +25,13 @@ class DiskUsageMonitorTest {
     ManualEnv time = new ManualEnv(Instant.EPOCH, 1);
     SimpleMeterRegistry registry = new SimpleMeterRegistry();
     DiskUsageMonitor use =
-        DiskUsageMonitor.of(() -> Optional.of(directory), time, registry, Tags.empty());
+        DiskUsageMonitor.start(() -> Optional.of(directory), time, registry, Tags.empty());
     for (int hour = 0; hour < 48; hour++) {
       for (int i = 0; i < 10; i++) directory.openForAppend("file-%d-%d".formatted(hour, i)).close();
       time.advance(Duration.ofHours(1));
-      use.info();
+      use.measureSpace();
     }
-    DiskSpaceInfo info = use.info().orElseThrow();
+    DiskSpaceInfo info = use.measureSpace().orElseThrow();
     assertThat(info.secondsToFull()).isEmpty();
     assertThat(Duration.ofSeconds(info.secondsUntilExhausted().orElseThrow()).toHours())
         .isBetween(49L, 50L);

@@ -32,14 +32,14 @@ public final class DiffApplier {
    *     not written
    */
   public void writeAll(MergingDiffReader diffs) throws IOException {
-    while (diffs.next()) writeCurrent(diffs);
+    while (diffs.next()) writeCurrentExtent(diffs);
     finish();
   }
 
   /** Writes the current extent of the diffs, for callers that report progress. */
-  public void writeCurrent(MergingDiffReader diffs) throws IOException {
+  public void writeCurrentExtent(MergingDiffReader diffs) throws IOException {
     long from = diffs.offsetSectors() * LogLayout.SECTOR_BYTES;
-    long end = from + (long) diffs.sectors() * LogLayout.SECTOR_BYTES;
+    long end = from + (long) diffs.extentLengthSectors() * LogLayout.SECTOR_BYTES;
     if (end > target.sizeBytes())
       throw new DiffBeyondImageException(
           "the diff has %s from byte %d to %d, but %s has only %d bytes"
@@ -47,7 +47,7 @@ public final class DiffApplier {
     switch (diffs.kind()) {
       case NORMAL -> {
         finish();
-        write(from, diffs.rawData());
+        write(from, diffs.decompressedData());
       }
       case ALLZERO, DISCARD -> {
         // A long discard consists of many extents. They are zeroed together.

@@ -48,10 +48,10 @@ public final class DiffBuilder {
    *     builder is cleared
    */
   public void add(PackHeader pack, ByteBuffer data) {
-    if (data.remaining() != (long) pack.dataBlocks() * pack.blockBytes())
+    if (data.remaining() != (long) pack.dataBlockCount() * pack.blockBytes())
       throw new IllegalArgumentException(
           "%d bytes of data do not match a pack of %d blocks"
-              .formatted(data.remaining(), pack.dataBlocks()));
+              .formatted(data.remaining(), pack.dataBlockCount()));
     ByteBuffer blocks = data.slice();
     for (LogRecord record : pack.records())
       add(record, blocks, (record.lsidLocal() - 1) * pack.blockBytes());

@@ -38,7 +38,7 @@ public final class DiffChecksums {
     this.name = sidecar.fileName();
     this.fileBytes = sidecar.fileBytes();
     this.listed = sidecar.checksums().view().order(ByteOrder.LITTLE_ENDIAN);
-    this.tabled = (int) (sidecar.tableOffset() / Payload.CHECKSUM_BLOCK);
+    this.tabled = (int) (sidecar.checksummedStartOffset() / Payload.CHECKSUM_BLOCK);
   }
 
   /** The maximum memory that this object uses. */
@@ -47,7 +47,7 @@ public final class DiffChecksums {
   }
 
   /** The table block that holds this block's checksum; empty if the sidecar holds it. */
-  public Optional<Integer> tableBlock(int block) {
+  public Optional<Integer> findChecksumTableBlock(int block) {
     return block >= tabled ? Optional.empty() : Optional.of(tabled + block / CHECKSUMS_PER_BLOCK);
   }
 

@@ -99,7 +99,7 @@ public final class DiffDraft implements DiffOutput, Closeable {
   }
 
   /** Opens the finished draft for reading. */
-  public BlockDevice open() throws IOException {
+  public BlockDevice openFinishedForReading() throws IOException {
     return directory.openDevice(name);
   }
 

@@ -122,7 +122,7 @@ final class DiffPackBuilder implements AutoCloseable {
   void encode() {
     for (Part part : parts) encode(part);
     parts.clear();
-    new DiffPack(records, bodyBytes()).write(pack.duplicate().position(0));
+    new DiffPack(records, bodyBytes()).writeHeader(pack.duplicate().position(0));
     records.clear();
     pack.flip();
   }
@@ -143,7 +143,7 @@ final class DiffPackBuilder implements AutoCloseable {
       case Part.Raw raw when raw.kind == Kind.NORMAL -> compress(raw);
       case Part.Raw zeroes ->
           records.add(
-              DiffRecord.withoutData(
+              DiffRecord.createWithoutPayload(
                   zeroes.offsetSectors, zeroes.sectors, zeroes.kind, bodyBytes()));
       case Part.Stored stored -> {
         ensureCapacity(stored.record.dataBytes());

@@ -12,7 +12,7 @@ public interface DiffSource extends Closeable {
   String name();
 
   /** Identifies the session of the log from which the diff was made. */
-  SessionUuid uuid();
+  SessionUuid sessionUuid();
 
   /**
    * The next extent; empty at the end.
@@ -35,5 +35,5 @@ public interface DiffSource extends Closeable {
    * The decompressed data, trimmed to the current extent. A direct buffer, valid until {@link
    * #next()}. Only for normal extents.
    */
-  ByteBuffer rawData(CodecSet codecs) throws IOException;
+  ByteBuffer decompressedData(CodecSet codecs) throws IOException;
 }

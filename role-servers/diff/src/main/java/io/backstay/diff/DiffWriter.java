@@ -28,7 +28,7 @@ public sealed interface DiffWriter extends AutoCloseable
    *
    * @param stored the stored payload from position to limit, with its checksum already verified
    */
-  void addStored(DiffRecord record, ByteBuffer stored) throws IOException;
+  void addEncodedRecord(DiffRecord record, ByteBuffer stored) throws IOException;
 
   /** Writes any buffered data, followed by the end of the file. */
   void finish() throws IOException;
@@ -37,7 +37,7 @@ public sealed interface DiffWriter extends AutoCloseable
   Compression.Type compression();
 
   /** Number of bytes written so far. */
-  long fileBytes();
+  long bytesWritten();
 
   /** Releases the memory of the codecs. Does not finish the file. */
   @Override

@@ -99,7 +99,7 @@ public final class IndexedDiffReader implements DiffSource {
   }
 
   @Override
-  public SessionUuid uuid() {
+  public SessionUuid sessionUuid() {
     return header.uuid();
   }
 
@@ -133,7 +133,8 @@ public final class IndexedDiffReader implements DiffSource {
     if (record.kind() != Kind.NORMAL)
       return Optional.of(
           DiffExtent.of(
-              DiffRecord.withoutData(record.offsetSectors(), record.sectors(), record.kind(), 0)));
+              DiffRecord.createWithoutPayload(
+                  record.offsetSectors(), record.sectors(), record.kind(), 0)));
     PayloadSlice payloadSlice = record.data();
     if (payloadSlice.fileOffset() > end.indexOffset() - payloadSlice.dataBytes())
       throw malformed(
@@ -173,7 +174,7 @@ public final class IndexedDiffReader implements DiffSource {
   }
 
   @Override
-  public ByteBuffer rawData(CodecSet codecs) throws IOException {
+  public ByteBuffer decompressedData(CodecSet codecs) throws IOException {
     PayloadSlice payloadSlice = record.data();
     return unpacked(codecs)
         .slice(

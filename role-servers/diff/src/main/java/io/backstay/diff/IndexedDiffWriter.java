@@ -91,7 +91,7 @@ public final class IndexedDiffWriter implements DiffWriter {
     payload.clear();
     Compression.Type type = codecs.compress(compression, CodecSet.toDirect(raw), payload);
     payload.flip();
-    addStored(
+    addEncodedRecord(
         new DiffRecord(
             offsetSectors,
             sectors,
@@ -104,7 +104,7 @@ public final class IndexedDiffWriter implements DiffWriter {
   }
 
   @Override
-  public void addStored(DiffRecord record, ByteBuffer stored) throws IOException {
+  public void addEncodedRecord(DiffRecord record, ByteBuffer stored) throws IOException {
     if (stored.remaining() != record.dataBytes())
       throw new IllegalArgumentException("%d bytes for %s".formatted(stored.remaining(), record));
     advance(record.offsetSectors(), record.sectors());
@@ -163,7 +163,7 @@ public final class IndexedDiffWriter implements DiffWriter {
   }
 
   @Override
-  public long fileBytes() {
+  public long bytesWritten() {
     return bytes;
   }
 

@@ -120,7 +120,7 @@ public final class MergingDiffReader implements Closeable {
     return current.offsetSectors();
   }
 
-  public int sectors() {
+  public int extentLengthSectors() {
     return current.sectors();
   }
 
@@ -129,15 +129,15 @@ public final class MergingDiffReader implements Closeable {
   }
 
   /** The data of the current extent, as a direct buffer. Valid until {@link #next()}. */
-  public ByteBuffer rawData() throws IOException {
-    ByteBuffer whole = winner.source.rawData(codecs);
+  public ByteBuffer decompressedData() throws IOException {
+    ByteBuffer whole = winner.source.decompressedData(codecs);
     int from = (int) (current.offsetSectors() - winner.diffExtent.offsetSectors());
     return whole.slice(from * LogLayout.SECTOR_BYTES, current.sectors() * LogLayout.SECTOR_BYTES);
   }
 
   /** The merged diff's session, taken from the newest input. Requires at least one input. */
-  public SessionUuid uuid() {
-    return cursors.getLast().source.uuid();
+  public SessionUuid sessionUuid() {
+    return cursors.getLast().source.sessionUuid();
   }
 
   /**
@@ -151,13 +151,13 @@ public final class MergingDiffReader implements Closeable {
   /** Writes the current extent, for callers that report progress. */
   public void writeCurrentTo(DiffWriter out) throws IOException {
     if (kind() != Kind.NORMAL) {
-      out.add(offsetSectors(), sectors(), kind(), NO_DATA);
+      out.add(offsetSectors(), extentLengthSectors(), kind(), NO_DATA);
     } else if (current.isWhole()
         && current.record().compression() == out.compression()
         && current.sectors() <= DiffRecord.WRITTEN_SECTORS_MAX) {
-      out.addStored(current.record(), winner.source.storedPayload());
+      out.addEncodedRecord(current.record(), winner.source.storedPayload());
     } else {
-      out.add(offsetSectors(), sectors(), kind(), rawData());
+      out.add(offsetSectors(), extentLengthSectors(), kind(), decompressedData());
     }
   }
 

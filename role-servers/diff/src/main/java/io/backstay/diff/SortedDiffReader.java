@@ -34,7 +34,7 @@ public final class SortedDiffReader implements DiffSource {
   private ByteBuffer storedPayload;
   private long endSectors;
   private boolean atEnd;
-  private int packCount;
+  private int packsReadCount;
 
   /** The position of the input relative to the last record's payload. */
   private enum PayloadState {
@@ -69,13 +69,13 @@ public final class SortedDiffReader implements DiffSource {
   }
 
   @Override
-  public SessionUuid uuid() {
+  public SessionUuid sessionUuid() {
     return header.uuid();
   }
 
   /** Number of packs read so far, not counting the end pack. */
-  public int packCount() {
-    return packCount;
+  public int packsReadCount() {
+    return packsReadCount;
   }
 
   @Override
@@ -103,7 +103,7 @@ public final class SortedDiffReader implements DiffSource {
     if (head.remaining() < DiffPack.HEADER_BYTES) throw truncatedError();
     switch (DiffPack.read(head)) {
       case ReadResult.Pack(DiffPack pack) -> {
-        packCount++;
+        packsReadCount++;
         records = pack.records().iterator();
       }
       case ReadResult.End() -> {
@@ -149,7 +149,7 @@ public final class SortedDiffReader implements DiffSource {
   }
 
   @Override
-  public ByteBuffer rawData(CodecSet codecs) throws IOException {
+  public ByteBuffer decompressedData(CodecSet codecs) throws IOException {
     ByteBuffer bytes = storedPayload();
     if (record.compression() == Compression.Type.NONE) return bytes;
     return unpacked.decompress(name(), codecs, record, bytes);

@@ -114,11 +114,11 @@ public final class SortedDiffWriter implements DiffWriter {
     long bytes = written.sizeBytes();
     DiffInput in = DraftInputSource.input(written, checksums);
     try (SortedDiffReader reader = new SortedDiffReader(in)) {
-      for (int packs = 0; reader.position() < bytes; packs = reader.packCount()) {
+      for (int packs = 0; reader.position() < bytes; packs = reader.packsReadCount()) {
         DiffExtent diffExtent =
             reader.next().orElseThrow(() -> new IOException(in.name() + " is whole"));
         if (diffExtent.record().dataBytes() > 0) reader.storedPayload();
-        if (reader.packCount() > packs) addPack(diffExtent.offsetSectors());
+        if (reader.packsReadCount() > packs) addPack(diffExtent.offsetSectors());
         endSectors = diffExtent.endSectors();
       }
     }
@@ -175,7 +175,7 @@ public final class SortedDiffWriter implements DiffWriter {
   }
 
   @Override
-  public void addStored(DiffRecord record, ByteBuffer stored) throws IOException {
+  public void addEncodedRecord(DiffRecord record, ByteBuffer stored) throws IOException {
     if (stored.remaining() != record.dataBytes())
       throw new IllegalArgumentException("%d bytes for %s".formatted(stored.remaining(), record));
     advance(record.offsetSectors(), record.sectors());
@@ -201,7 +201,7 @@ public final class SortedDiffWriter implements DiffWriter {
     advance(endSectors, 0);
     packing.finish(this::write);
     ByteBuffer end = ByteBuffer.allocateDirect(DiffPack.HEADER_BYTES);
-    DiffPack.writeEnd(end);
+    DiffPack.writeEndMarker(end);
     write(end.flip());
     finished = true;
   }
@@ -230,7 +230,7 @@ public final class SortedDiffWriter implements DiffWriter {
     draft.writeBuffered();
     BlockChecksums written = new BlockChecksums();
     ByteBuffer window = BufferPool.allocateAligned(16 * Payload.CHECKSUM_BLOCK);
-    try (BlockDevice file = draft.open()) {
+    try (BlockDevice file = draft.openFinishedForReading()) {
       for (long at = 0; at < checksums.bytes(); at += window.limit()) {
         file.read(
             at, window.clear().limit((int) Math.min(window.capacity(), checksums.bytes() - at)));
@@ -256,13 +256,13 @@ public final class SortedDiffWriter implements DiffWriter {
   }
 
   @Override
-  public long fileBytes() {
+  public long bytesWritten() {
     return checksums.bytes()
         + checksumTable.map(_ -> checksums.tableChecksums().orElseThrow().bytes()).orElse(0L);
   }
 
   /** First address of each written pack, in sectors, in sidecar format. */
-  public Bytes packAddresses() {
+  public Bytes packStartSectors() {
     return firstSectors.toBytes();
   }
 

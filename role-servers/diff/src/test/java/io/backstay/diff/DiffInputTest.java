@@ -33,7 +33,8 @@ class DiffInputTest {
     try (MergingDiffReader diffs = stored(sidecar)) {
       int extents = 0;
       while (diffs.next()) {
-        assertThat(diffs.rawData().remaining()).isEqualTo(512 * diffs.sectors());
+        assertThat(diffs.decompressedData().remaining())
+            .isEqualTo(512 * diffs.extentLengthSectors());
         extents++;
       }
       assertThat(extents).isEqualTo(300);
@@ -86,7 +87,7 @@ class DiffInputTest {
       }
       writer.finish();
       file.sync();
-      return sidecar(writer.fileBytes(), writer.packAddresses(), writer.checksums());
+      return sidecar(writer.bytesWritten(), writer.packStartSectors(), writer.checksums());
     }
   }
 

@@ -53,7 +53,7 @@ class IndexedDiffReaderTest {
     try (IndexedDiffReader reader = new IndexedDiffReader("d", new MemoryFileChannel(file));
         CodecSet codecs = new CodecSet()) {
       for (int i = 0; reader.next().isPresent(); i++)
-        assertThat(reader.rawData(codecs).get(0)).isEqualTo((byte) (1 + i % 2));
+        assertThat(reader.decompressedData(codecs).get(0)).isEqualTo((byte) (1 + i % 2));
     }
   }
 

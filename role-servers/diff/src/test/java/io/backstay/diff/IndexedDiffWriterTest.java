@@ -52,10 +52,10 @@ class IndexedDiffWriterTest {
         CodecSet codecs = new CodecSet()) {
       DiffExtent first = reader.next().orElseThrow();
       assertThat(first.sectors()).isOne();
-      assertThat(reader.rawData(codecs).get(0)).isEqualTo((byte) 1);
+      assertThat(reader.decompressedData(codecs).get(0)).isEqualTo((byte) 1);
       DiffExtent second = reader.next().orElseThrow();
       assertThat(second.fromSector()).isOne();
-      assertThat(reader.rawData(codecs).get(512)).isEqualTo((byte) 3);
+      assertThat(reader.decompressedData(codecs).get(512)).isEqualTo((byte) 3);
       assertThat(second.record().checksum()).isEqualTo(first.record().checksum());
       assertThat(reader.next()).isEmpty();
       assertThat(reader.indexFooter().ios()).isOne();

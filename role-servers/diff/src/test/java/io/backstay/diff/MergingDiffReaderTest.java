@@ -125,7 +125,7 @@ class MergingDiffReaderTest {
     }
     byte[] older = WdiffFixtures.writeSorted(Compression.NONE, writer -> {});
     try (MergingDiffReader merge = WdiffFixtures.merge(older, out.toByteArray())) {
-      assertThat(merge.uuid()).isEqualTo(newest);
+      assertThat(merge.sessionUuid()).isEqualTo(newest);
     }
   }
 
@@ -175,8 +175,8 @@ class MergingDiffReaderTest {
     }
 
     @Override
-    public SessionUuid uuid() {
-      return source.uuid();
+    public SessionUuid sessionUuid() {
+      return source.sessionUuid();
     }
 
     @Override
@@ -196,9 +196,9 @@ class MergingDiffReaderTest {
     }
 
     @Override
-    public ByteBuffer rawData(CodecSet codecs) throws IOException {
+    public ByteBuffer decompressedData(CodecSet codecs) throws IOException {
       unpacked++;
-      return source.rawData(codecs);
+      return source.decompressedData(codecs);
     }
 
     @Override
@@ -223,10 +223,11 @@ class MergingDiffReaderTest {
   private static List<String> shown(MergingDiffReader merge) throws IOException {
     List<String> shown = new ArrayList<>();
     while (merge.next()) {
-      String text = "%d+%d %s".formatted(merge.offsetSectors(), merge.sectors(), merge.kind());
+      String text =
+          "%d+%d %s".formatted(merge.offsetSectors(), merge.extentLengthSectors(), merge.kind());
       if (merge.kind() == Kind.NORMAL) {
         List<Byte> values = new ArrayList<>();
-        ByteBuffer data = merge.rawData();
+        ByteBuffer data = merge.decompressedData();
         for (int i = 0; i < data.remaining(); i += 512) values.add(data.get(i));
         text += " " + values;
       }

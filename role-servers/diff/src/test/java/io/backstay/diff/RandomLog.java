@@ -58,7 +58,7 @@ final class RandomLog {
       }
     }
     PackHeader header = pack.build();
-    lsid = header.nextLsid();
+    lsid = header.nextPackLsid();
     diff.add(header, data.flip());
   }
 

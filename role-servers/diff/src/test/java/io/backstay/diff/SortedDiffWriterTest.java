@@ -39,7 +39,7 @@ class SortedDiffWriterTest {
       writer.finish();
       byte[] file = out.toByteArray();
       assertThat(file.length).isGreaterThan(3 * 65536);
-      assertThat(writer.fileBytes()).isEqualTo(file.length);
+      assertThat(writer.bytesWritten()).isEqualTo(file.length);
       int[] expected = Payload.checksumsOf(ByteBuffer.wrap(file));
       ByteBuffer found = littleEndian(writer.checksums().toArray());
       assertThat(found.remaining()).isEqualTo(4 * expected.length);
@@ -55,7 +55,7 @@ class SortedDiffWriterTest {
       writer.finish();
       List<Long> first = new ArrayList<>();
       for (DiffPack pack : packs(out)) first.add(pack.records().getFirst().offsetSectors());
-      ByteBuffer found = littleEndian(writer.packAddresses().toArray());
+      ByteBuffer found = littleEndian(writer.packStartSectors().toArray());
       assertThat(first).hasSize(4);
       assertThat(found.remaining()).isEqualTo(8 * first.size());
       for (long sector : first) assertThat(found.getLong()).isEqualTo(sector);
@@ -145,7 +145,7 @@ class SortedDiffWriterTest {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     try (SortedDiffWriter writer = WdiffFixtures.writer(out, Compression.NONE)) {
       writer.add(0, 1, Kind.NORMAL, random(512));
-      writer.addStored(large, stored);
+      writer.addEncodedRecord(large, stored);
       writer.add(70000, 1, Kind.NORMAL, random(512));
       writer.finish();
     }
@@ -191,7 +191,7 @@ class SortedDiffWriterTest {
           case 0 -> out.add(sector, sectors, Kind.DISCARD, NO_DATA);
           case 1 -> out.addNoCopy(sector, sectors, Kind.NORMAL, ByteBuffer.wrap(content));
           case 2 ->
-              out.addStored(
+              out.addEncodedRecord(
                   new DiffRecord(
                       sector,
                       sectors,

@@ -35,12 +35,13 @@ class UnfinishedWdiffTest {
       draft.finishAndFlush();
       long bytes = interrupted(first);
       try (DiffDraft left = draft("cut", bytes);
-          SortedDiffWriter next = SortedDiffWriter.resume(left, left.open(), Compression.DEFAULT)) {
+          SortedDiffWriter next =
+              SortedDiffWriter.resume(left, left.openFinishedForReading(), Compression.DEFAULT)) {
         write(next, first, WRITES);
         next.finish();
         left.finishAndFlush();
-        assertThat(next.fileBytes()).isEqualTo(alone.fileBytes()).isEqualTo(left.sizeBytes());
-        assertThat(next.packAddresses()).isEqualTo(alone.packAddresses());
+        assertThat(next.bytesWritten()).isEqualTo(alone.bytesWritten()).isEqualTo(left.sizeBytes());
+        assertThat(next.packStartSectors()).isEqualTo(alone.packStartSectors());
         assertThat(next.checksums()).isEqualTo(alone.checksums());
       }
     }
@@ -54,7 +55,8 @@ class UnfinishedWdiffTest {
       device.write(8192, BufferPool.allocateAligned(4096));
     }
     try (DiffDraft left = draft("cut", bytes)) {
-      assertThatThrownBy(() -> SortedDiffWriter.resume(left, left.open(), Compression.DEFAULT))
+      assertThatThrownBy(() ->
+              SortedDiffWriter.resume(left, left.openFinishedForReading(), Compression.DEFAULT))
           .isInstanceOf(MalformedDiffException.class);
     }
   }
@@ -67,7 +69,7 @@ class UnfinishedWdiffTest {
       draft.writeBuffered();
       draft.flush();
       directory.sync();
-      long bytes = writer.fileBytes();
+      long bytes = writer.bytesWritten();
       write(writer, first, first + 200);
       writer.flush();
       draft.writeBuffered();

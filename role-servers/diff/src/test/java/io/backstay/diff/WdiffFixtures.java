@@ -63,9 +63,9 @@ final class WdiffFixtures {
   static void apply(MergingDiffReader diffs, byte[] image) throws IOException {
     while (diffs.next()) {
       int from = (int) Math.min(512 * diffs.offsetSectors(), image.length);
-      int length = (int) Math.min(512L * diffs.sectors(), image.length - from);
+      int length = (int) Math.min(512L * diffs.extentLengthSectors(), image.length - from);
       switch (diffs.kind()) {
-        case NORMAL -> diffs.rawData().get(0, image, from, length);
+        case NORMAL -> diffs.decompressedData().get(0, image, from, length);
         case ALLZERO, DISCARD -> Arrays.fill(image, from, from + length, (byte) 0);
       }
     }

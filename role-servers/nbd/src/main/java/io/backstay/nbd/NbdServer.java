@@ -168,7 +168,7 @@ public final class NbdServer implements AutoCloseable {
    * Waits until the export's requests are answered and its connections are closed. Afterwards, the
    * server no longer calls the export.
    */
-  public void remove(String export) {
+  public void removeExport(String export) {
     Optional<ServedExport> removed = exports.remove(export);
     if (removed.isEmpty()) return;
     removed.get().close().join();
@@ -391,7 +391,7 @@ public final class NbdServer implements AutoCloseable {
   public void close() {
     watcher.stop();
     for (NbdListener listener : listeners) listener.close();
-    for (ServedExport served : exports.all()) remove(served.export().name());
+    for (ServedExport served : exports.all()) removeExport(served.export().name());
     for (Channel socket : sockets) socket.close().awaitUninterruptibly();
     for (EventLoopContext loop : loops) {
       loop.eventLoop().submit(loop.reads()::close).awaitUninterruptibly();

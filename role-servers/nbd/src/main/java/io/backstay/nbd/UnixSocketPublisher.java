@@ -68,7 +68,7 @@ public final class UnixSocketPublisher implements ExportPublisher, AutoCloseable
       listeners.put(export.name(), listener);
       return listener.uri(server.find(export.name()).orElseThrow().exportName());
     } catch (IOException e) {
-      server.remove(export.name());
+      server.removeExport(export.name());
       throw e;
     }
   }
@@ -81,7 +81,7 @@ public final class UnixSocketPublisher implements ExportPublisher, AutoCloseable
           "cannot serve %s in %s: a socket path is limited to %d characters. Use a group directory with a shorter path"
               .formatted(volume, directory, PATH_BYTES_MAX));
     }
-    return directory.resolve(Names.shorten(volume, space) + SUFFIX);
+    return directory.resolve(Names.shortenWithChecksum(volume, space) + SUFFIX);
   }
 
   @Override
@@ -89,7 +89,7 @@ public final class UnixSocketPublisher implements ExportPublisher, AutoCloseable
     NbdListener listener = listeners.remove(volume);
     if (listener == null) return;
     listener.close();
-    server.remove(volume);
+    server.removeExport(volume);
   }
 
   @Override
@@ -130,7 +130,7 @@ public final class UnixSocketPublisher implements ExportPublisher, AutoCloseable
   }
 
   /** Makes the volume's attached device reconnect. */
-  public void disconnectDevice(String volume, String reason) {
+  public void forceDeviceReconnect(String volume, String reason) {
     server.find(volume).ifPresent(served -> served.disconnect(NbdPeer.ATTACHED_DEVICE, reason));
   }
 

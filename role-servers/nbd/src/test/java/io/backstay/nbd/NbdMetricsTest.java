@@ -87,7 +87,7 @@ class NbdMetricsTest {
   @Test
   void everyRequestOfABatchIsCounted() throws IOException {
     int depth = 64;
-    served.server.remove(NbdServerFixture.NAME);
+    served.server.removeExport(NbdServerFixture.NAME);
     served.server.add(
         new MemoryExport(NbdServerFixture.NAME, NbdServerFixture.SIZE_BYTES),
         WriteCacheMode.DURABLE);
@@ -132,7 +132,7 @@ class NbdMetricsTest {
   void failedAndRejectedRequestsAreCountedSeparately() throws IOException {
     GatedExport gated = new GatedExport();
     gated.fail(Errno.EIO);
-    served.server.remove(NbdServerFixture.NAME);
+    served.server.removeExport(NbdServerFixture.NAME);
     served.server.add(gated, WriteCacheMode.DURABLE);
     try (RawClient client = RawClient.openSimple(NbdServerFixture.NAME, served.tcpAddress())) {
       client.write(0, 1, 0, new byte[BLOCK]);
@@ -154,7 +154,7 @@ class NbdMetricsTest {
       other.writeAndWait(0, new byte[BLOCK]);
       assertThat(served.meters.get("backstay.nbd.connections").gauge().value()).isEqualTo(2);
     }
-    served.server.remove(NbdServerFixture.NAME);
+    served.server.removeExport(NbdServerFixture.NAME);
     assertThat(served.meters.getMeters())
         .extracting(Meter::getId)
         .extracting(id -> id.getTag("volume"))

@@ -197,7 +197,8 @@ class TransmissionHandlerTest {
       client.write(0, 1, 0, pattern(512, 1));
       export.awaitPending(1);
     }
-    Thread removal = Thread.startVirtualThread(() -> served.server.remove(NbdServerFixture.NAME));
+    Thread removal =
+        Thread.startVirtualThread(() -> served.server.removeExport(NbdServerFixture.NAME));
     assertThat(export.pendingCount()).isEqualTo(1);
     export.open();
     removal.join();

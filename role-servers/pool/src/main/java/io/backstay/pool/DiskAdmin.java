@@ -42,7 +42,7 @@ final class DiskAdmin {
         .next(next);
   }
 
-  /** See {@link Pool#create}. */
+  /** See {@link Pool#createOnBlankDisks}. */
   void create(Pool.Definition definition) throws BackstayException, IOException {
     List<String> paths = definition.paths();
     if (Set.copyOf(paths).size() < Math.max(paths.size(), definition.scheme().shardCount()))

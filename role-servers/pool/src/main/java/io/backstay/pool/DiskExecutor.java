@@ -42,7 +42,7 @@ final class DiskExecutor {
     int wanted = Math.min(THREADS_MAX, unfinished.incrementAndGet());
     queue.add(Optional.of(task));
     if (threads.getAndUpdate(now -> now < wanted ? now + 1 : now) < wanted)
-      env.forkPlatform("disk " + path, this::runWorker);
+      env.startPlatformThread("disk " + path, this::runWorker);
   }
 
   private void runWorker() {

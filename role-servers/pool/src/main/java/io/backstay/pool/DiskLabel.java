@@ -103,6 +103,6 @@ record DiskLabel(
 
   /** Both copies are durable when this returns. */
   void write(Directory directory) throws IOException {
-    new MirroredFile<>(directory, FILES.getFirst(), DiskLabel.class).publish(this);
+    new MirroredFile<>(directory, FILES.getFirst(), DiskLabel.class).writeDurably(this);
   }
 }

@@ -78,7 +78,7 @@ final class MountPointRegistry {
   void writeState(Directory own, long pool) throws IOException {
     SavedState state = new SavedState(pool, paths());
     if (!readState(own).equals(Optional.of(state)))
-      new MirroredFile<>(own, FILE, SavedState.class).publish(state);
+      new MirroredFile<>(own, FILE, SavedState.class).writeDurably(state);
   }
 
   List<String> paths() {
@@ -116,7 +116,7 @@ final class MountPointRegistry {
 
   private MountProbe probe(DiskExecutor executor) {
     try {
-      Optional<Directory> directory = mounts.open(executor.path());
+      Optional<Directory> directory = mounts.openPoolDirectory(executor.path());
       Optional<DiskLabel> label =
           directory.isEmpty() ? Optional.empty() : DiskLabel.read(directory.get());
       return label.isPresent()
@@ -167,13 +167,13 @@ final class MountPointRegistry {
             label.write(
                 seen.directory().isPresent()
                     ? seen.directory().get()
-                    : mounts.create(seen.path())));
+                    : mounts.createPoolDirectory(seen.path())));
   }
 
-  /** See {@link PoolMounts#smartWarning}. */
+  /** See {@link PoolMounts#readSmartWarning}. */
   Optional<String> smartWarning(String path) throws IOException {
     AtomicReference<Optional<String>> warning = new AtomicReference<>(Optional.empty());
-    DiskFanOut.run(executor(path), env, scratch -> warning.set(mounts.smartWarning(path)));
+    DiskFanOut.run(executor(path), env, scratch -> warning.set(mounts.readSmartWarning(path)));
     return warning.get();
   }
 

@@ -110,7 +110,7 @@ public final class Pool implements Closeable {
    * Creates a pool on blank disks. Changes nothing unless all of them are acceptable. Can be
    * repeated after a crash. Does nothing if the disks already hold this owner's pool.
    */
-  public static void create(Definition definition, PoolMounts mounts, Env env)
+  public static void createOnBlankDisks(Definition definition, PoolMounts mounts, Env env)
       throws BackstayException, IOException {
     MountPointRegistry mountPoints = new MountPointRegistry(mounts, env, definition.paths());
     try {
@@ -215,7 +215,7 @@ public final class Pool implements Closeable {
    *
    * @throws IOException if the pool is closed first
    */
-  public Directory awaitRoot() throws IOException, InterruptedException {
+  public Directory awaitRootDirectory() throws IOException, InterruptedException {
     decided.await();
     return new PoolDirectory(
         open.orElseThrow(() -> new IOException("the pool was closed")), List.of());
@@ -361,7 +361,7 @@ public final class Pool implements Closeable {
   }
 
   /** Reads every shard of a file and checks the parity. Changes no shard. */
-  public PoolFileCheckReport verify(String path, CheckListener listener)
+  public PoolFileCheckReport verifyFile(String path, CheckListener listener)
       throws BackstayException, IOException, InterruptedException {
     PoolContext context = requireOpen().context();
     return report(
@@ -375,8 +375,8 @@ public final class Pool implements Closeable {
         });
   }
 
-  /** Like {@link #verify}, but rewrites bad units, and moves missing shards to spare disks. */
-  public PoolFileCheckReport repair(String path, CheckListener listener)
+  /** Like {@link #verifyFile}, but rewrites bad units, and moves missing shards to spare disks. */
+  public PoolFileCheckReport repairFile(String path, CheckListener listener)
       throws BackstayException, IOException, InterruptedException {
     ShardRepairer repairer = requireOpen().repairer();
     return report(path, listener, file -> repairer.repair(file, listener));
@@ -422,7 +422,7 @@ public final class Pool implements Closeable {
    * Checks about 1 MiB of data and parity, and repairs what it can. The first step checks every
    * copy of the names and labels instead.
    */
-  public ScrubStepResult scrub(ScrubCursor cursor) throws IOException {
+  public ScrubStepResult scrubStep(ScrubCursor cursor) throws IOException {
     OpenPool pool = open.orElseThrow(() -> new IOException(whileClosed.reason()));
     if (cursor.equals(ScrubCursor.START)) {
       pool.requestOrphanSweep();
@@ -461,7 +461,7 @@ public final class Pool implements Closeable {
   }
 
   /** The total size of the pool's striped files, including holes. */
-  public long fileBytes() {
+  public long totalStripedFileBytes() {
     return open.map(pool -> pool.tree().shardCounts().count(layout -> true).bytes()).orElse(0L);
   }
 

@@ -316,8 +316,8 @@ final class ShardRepairer {
   }
 
   /**
-   * Unlike {@link Env#forkAll}, this runs the first repair in the calling thread. A large file is
-   * repaired alone, so interrupting the caller stops its repair.
+   * Unlike {@link Env#startVirtualThreads}, this runs the first repair in the calling thread. A
+   * large file is repaired alone, so interrupting the caller stops its repair.
    */
   private void runAll(List<BackgroundTask.Body> all) throws IOException {
     List<BackgroundTask> others =

@@ -80,7 +80,7 @@ class PoolFaultsIT {
   @Test
   void aDiskInAnOlderFormatIsNotTakenForABlankOne() throws Exception {
     pool.mounts.mount("/old").capacity(256 * MIB);
-    var disk = pool.mounts.create("/old");
+    var disk = pool.mounts.createPoolDirectory("/old");
     byte[] label =
         "backstay-metadata 1 crc32c=297bd0aa bytes=2\n{}".getBytes(StandardCharsets.US_ASCII);
     disk.writeAtomically("label", label);
@@ -95,9 +95,9 @@ class PoolFaultsIT {
     pool.mounts.mount("/d6").capacity(256 * MIB);
     pool.pool.initDisk("/d6");
     pool.mounts.mount("/copy").capacity(256 * MIB);
-    DiskLabel.read(pool.mounts.open("/d6").orElseThrow())
+    DiskLabel.read(pool.mounts.openPoolDirectory("/d6").orElseThrow())
         .orElseThrow()
-        .write(pool.mounts.create("/copy"));
+        .write(pool.mounts.createPoolDirectory("/copy"));
     pool.pool.addDisk("/d6");
     assertThatThrownBy(() -> pool.pool.addDisk("/copy")).hasMessageContaining("a copy");
     pool.unplug("/d6");
@@ -273,14 +273,14 @@ class PoolFaultsIT {
     String shard = pool.shards("/d0").getFirst();
     for (int disk = 0; disk < 6; disk++)
       pool.corrupt("/d" + disk, shard, 4096 + disk / 2 * StripeUnitBuffer.BYTES);
-    assertThat(pool.pool.verify("image", FAST).shards())
+    assertThat(pool.pool.verifyFile("image", FAST).shards())
         .allMatch(checked ->
             checked.state() == PoolFileCheckReport.ShardState.CORRUPT
                 && checked.detail().contains("expected"));
 
     assertContent("image", image);
 
-    assertThat(pool.pool.verify("image", FAST).shards())
+    assertThat(pool.pool.verifyFile("image", FAST).shards())
         .allMatch(checked -> checked.state() == PoolFileCheckReport.ShardState.OK);
     assertThat(pool.pool.info().disks())
         .allMatch(disk -> disk.state() == PoolInfo.DiskState.SUSPECT);
@@ -290,12 +290,12 @@ class PoolFaultsIT {
   void aRepairedShardHasTheChecksumThatItHadBefore() throws Exception {
     pool.write("image", MIB);
     List<Integer> before =
-        pool.pool.verify("image", FAST).shards().stream()
+        pool.pool.verifyFile("image", FAST).shards().stream()
             .map(PoolFileCheckReport.Shard::crc32c)
             .toList();
     pool.corrupt("/d0", pool.shards("/d0").getFirst(), 4096);
 
-    List<PoolFileCheckReport.Shard> repaired = pool.pool.repair("image", FAST).shards();
+    List<PoolFileCheckReport.Shard> repaired = pool.pool.repairFile("image", FAST).shards();
 
     assertThat(repaired)
         .anyMatch(shard -> shard.state() == PoolFileCheckReport.ShardState.REPAIRED);
@@ -314,7 +314,7 @@ class PoolFaultsIT {
       assertThat(pool.scrub().repairedUnits()).as(kind).isEqualTo(1);
       assertThat(pool.scrub().repairedUnits()).as(kind).isZero();
     }
-    assertThat(pool.scrub().fileBytes()).isEqualTo(pool.pool.fileBytes());
+    assertThat(pool.scrub().fileBytes()).isEqualTo(pool.pool.totalStripedFileBytes());
     assertContent("image", image);
   }
 
@@ -327,7 +327,7 @@ class PoolFaultsIT {
             .filter(name -> name.startsWith("table-"))
             .findFirst()
             .orElseThrow();
-    pool.mounts.open("/d0").orElseThrow().delete(table);
+    pool.mounts.openPoolDirectory("/d0").orElseThrow().delete(table);
     pool.open();
     pool.await("a new copy", info -> has("/d0", table));
   }
@@ -345,10 +345,15 @@ class PoolFaultsIT {
     byte[] image = pool.write("image", 9 * MIB);
     String[] shard = pool.shards("/d0").getFirst().split("/");
     pool.close();
-    pool.mounts.open("/d0").orElseThrow().child(shard[0]).child(shard[1]).delete(shard[2]);
+    pool.mounts
+        .openPoolDirectory("/d0")
+        .orElseThrow()
+        .child(shard[0])
+        .child(shard[1])
+        .delete(shard[2]);
     try (AppendFile file =
         pool.mounts
-            .open("/d1")
+            .openPoolDirectory("/d1")
             .orElseThrow()
             .child(shard[0])
             .child(shard[1])
@@ -369,7 +374,7 @@ class PoolFaultsIT {
     String shard = pool.shards("/d0").getFirst();
     for (int disk = 0; disk < 3; disk++) pool.corrupt("/d" + disk, shard, 5000);
 
-    assertThat(pool.pool.repair("image", FAST).lostStripes()).isEqualTo(1);
+    assertThat(pool.pool.repairFile("image", FAST).lostStripes()).isEqualTo(1);
     assertThatThrownBy(() -> pool.root.read("image")).hasMessageContaining("pool:/image");
     pool.restart().await("the report", info -> info.repair().lostPaths().equals(List.of("image")));
 

@@ -60,7 +60,7 @@ public final class TestPool implements AutoCloseable {
   public static TestPool create(String scheme, int disks) {
     TestPool pool = new TestPool(scheme, disks);
     try {
-      Pool.create(pool.definition, pool.mounts, Env.system());
+      Pool.createOnBlankDisks(pool.definition, pool.mounts, Env.system());
       return pool.open();
     } catch (IOException | BackstayException e) {
       throw new AssertionError(e);
@@ -90,7 +90,7 @@ public final class TestPool implements AutoCloseable {
   TestPool awaitRoot() throws IOException {
     await("the pool to open", info -> info.state() != PoolInfo.State.UNAVAILABLE);
     try {
-      root = pool.awaitRoot();
+      root = pool.awaitRootDirectory();
       return this;
     } catch (InterruptedException e) {
       throw new AssertionError(e);
@@ -159,7 +159,7 @@ public final class TestPool implements AutoCloseable {
 
   /** The paths of all files on a disk, below the pool's directory. */
   List<String> files(String path) throws IOException {
-    Directory top = mounts.open(path).orElseThrow();
+    Directory top = mounts.openPoolDirectory(path).orElseThrow();
     List<String> files =
         new ArrayList<>(top.list().stream().filter(name -> !name.equals("shards")).toList());
     if (top.exists("shards"))
@@ -182,7 +182,7 @@ public final class TestPool implements AutoCloseable {
     Pool.ScrubStepResult sum =
         new Pool.ScrubStepResult(Optional.of(Pool.ScrubCursor.START), 0, 0, 0, 0);
     while (sum.next().isPresent()) {
-      Pool.ScrubStepResult step = pool.scrub(sum.next().get());
+      Pool.ScrubStepResult step = pool.scrubStep(sum.next().get());
       sum =
           new Pool.ScrubStepResult(
               step.next(),

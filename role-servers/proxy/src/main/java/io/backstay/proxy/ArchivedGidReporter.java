@@ -38,7 +38,7 @@ final class ArchivedGidReporter implements AutoCloseable {
       Env env, VolumeForwarder volume, LogSession session, Channel channel) {
     ArchivedGidReporter archived =
         new ArchivedGidReporter(volume, session, channel, volume.progressSignal());
-    env.fork("archived " + volume.name(), archived::run);
+    env.startVirtualThread("archived " + volume.name(), archived::run);
     return archived;
   }
 

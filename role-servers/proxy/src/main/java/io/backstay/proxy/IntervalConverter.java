@@ -77,11 +77,11 @@ final class IntervalConverter {
               LogLayout.LOG_BLOCK, interval.salt(), PackHeaderReader.PaddingMode.FILLED);
       for (long lsid = interval.begin().lsid(); lsid < interval.end().lsid(); ) {
         PackHeader pack = pack(interval, packs, lsid);
-        ByteBuffer data = blocks(interval, lsid + 1, pack.dataBlocks());
+        ByteBuffer data = blocks(interval, lsid + 1, pack.dataBlockCount());
         for (LogRecord log : pack.records()) verifyChecksums(interval, pack, log, data);
         builder.add(pack, data);
         if (builder.extentCount() > extentsMax) spill(interval, memory, builder, runs);
-        lsid = pack.nextLsid();
+        lsid = pack.nextPackLsid();
       }
       if (runs.isEmpty()) return write(interval, memory, builder::writeTo);
       spill(interval, memory, builder, runs);
@@ -138,8 +138,8 @@ final class IntervalConverter {
         interval.end().volumeBytes().orElse(record.sizeBytes()),
         record.version(),
         record.archives(),
-        writer.fileBytes(),
-        writer.packAddresses(),
+        writer.bytesWritten(),
+        writer.packStartSectors(),
         writer.checksums());
   }
 
@@ -148,8 +148,8 @@ final class IntervalConverter {
     PackReadResult reading = packs.read(blocks(interval, lsid, 1), lsid);
     if (!(reading instanceof PackReadResult.Pack(PackHeader pack)))
       throw damagedError(interval, lsid, reading.toString());
-    if (pack.nextLsid() > interval.end().lsid())
-      throw damagedError(interval, lsid, "a pack that ends at " + pack.nextLsid());
+    if (pack.nextPackLsid() > interval.end().lsid())
+      throw damagedError(interval, lsid, "a pack that ends at " + pack.nextPackLsid());
     return pack;
   }
 

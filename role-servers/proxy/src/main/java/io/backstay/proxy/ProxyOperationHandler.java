@@ -46,7 +46,8 @@ final class ProxyOperationHandler
       ProxyVolumeMetadata before, Command.StartOperation start, Collection<OperationKind> running)
       throws BackstayException, IOException {
     BoundTask<ProxyVolumeMetadata, ?> boundTask = taskFor(start.work());
-    ProxyVolumeMetadata.TABLE.admit(start.volume(), before.state(), start.work().kind(), running);
+    ProxyVolumeMetadata.TABLE.requireAllowedTransition(
+        start.volume(), before.state(), start.work().kind(), running);
     return boundTask.admit(before, start);
   }
 

@@ -65,7 +65,7 @@ public final class ProxyService implements RoleService {
 
   @Override
   public void start() throws IOException {
-    store.load();
+    store.loadAll();
     context.crashLoopBreaker().load();
     context.pathClaims().replaceAll(List.of());
     volumes.start();
@@ -85,8 +85,8 @@ public final class ProxyService implements RoleService {
 
   @Override
   public void stop() throws InterruptedException {
-    context.crashLoopBreaker().stop();
-    operations.stop();
+    context.crashLoopBreaker().recordCleanShutdown();
+    operations.suspendAllOperations();
     for (VolumeForwarder volume : volumes.all()) ingests.stopTransfers(volume.name());
     volumes.close();
   }
@@ -100,7 +100,7 @@ public final class ProxyService implements RoleService {
       case Command.ListVolumes list ->
           new Reply.Volumes(
               store.all().stream()
-                  .filter(volume -> list.includes(volume.volume()))
+                  .filter(volume -> list.includesVolume(volume.volume()))
                   .filter(volume -> volume.state() == ProxyVolumeMetadata.State.STARTED)
                   .map(this::info)
                   .toList());

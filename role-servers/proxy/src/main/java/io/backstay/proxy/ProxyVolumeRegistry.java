@@ -47,8 +47,8 @@ final class ProxyVolumeRegistry {
   void start() throws IOException {
     for (ProxyVolumeMetadata volume : store.all())
       if (volume.state() == ProxyVolumeMetadata.State.STARTED) tryToOpen(volume.volume());
-    if (!store.orphanedVolumes().isEmpty())
-      context.env().fork("find lost records", this::openOrphaned);
+    if (!store.findVolumesWithoutMetadata().isEmpty())
+      context.env().startVirtualThread("find lost records", this::openOrphaned);
   }
 
   private void tryToOpen(String volume) {
@@ -75,8 +75,8 @@ final class ProxyVolumeRegistry {
 
   private boolean tryOpenOrphaned() throws InterruptedException {
     try {
-      CatalogView view = context.servers().catalog();
-      for (String volume : store.orphanedVolumes()) {
+      CatalogView view = context.servers().fetchCatalog();
+      for (String volume : store.findVolumesWithoutMetadata()) {
         VolumeRecord record = view.volumes().get(volume);
         if (record == null || record.shipping().isEmpty()) continue;
         LOG.warn("volume {}: its metadata was lost and has been restored from the catalog", volume);
@@ -94,7 +94,7 @@ final class ProxyVolumeRegistry {
     try (var _ = lock.acquire()) {
       VolumeForwarder known = open.get(name);
       if (known == null) {
-        var directory = store.directory(name);
+        var directory = store.ensureVolumeDirectory(name);
         var spool = directory.child(SPOOL);
         directory.sync();
         known =
@@ -139,7 +139,7 @@ final class ProxyVolumeRegistry {
     try (var _ = lock.acquireInterruptibly()) {
       VolumeForwarder known = open.remove(name);
       if (known != null) known.close();
-      var directory = store.directory(name);
+      var directory = store.ensureVolumeDirectory(name);
       directory.delete(SPOOL);
       directory.sync();
     }

@@ -32,7 +32,8 @@ final class SpillFiles implements AutoCloseable {
       for (ConvertedDiff run : runs)
         sources.add(
             new SortedDiffReader(
-                DiffInput.of("a part of an interval", run.draft().open(), run.sidecar())));
+                DiffInput.of(
+                    "a part of an interval", run.draft().openFinishedForReading(), run.sidecar())));
     } catch (IOException e) {
       for (DiffSource source : sources) source.close();
       throw e;

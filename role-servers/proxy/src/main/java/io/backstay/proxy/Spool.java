@@ -245,14 +245,14 @@ final class Spool {
   void markDelivered(SpooledDiff diff, String archive, Collection<String> archives)
       throws IOException {
     try (var _ = changeLock.acquire()) {
-      Disposition disposition = disposition(diff, archive, archives);
-      if (disposition == Disposition.KEEP) {
+      SettledDiffAction diffAction = disposition(diff, archive, archives);
+      if (diffAction == SettledDiffAction.KEEP) {
         dueBookmark(archive, diff.id()).ifPresent(id -> files.writeBookmark(archive, id));
         return;
       }
       boolean gone = false;
       try {
-        if (disposition == Disposition.QUARANTINE) files.quarantineRejected(diff);
+        if (diffAction == SettledDiffAction.QUARANTINE) files.quarantineRejected(diff);
         else files.delete(diff);
         gone = true;
       } finally {
@@ -269,24 +269,25 @@ final class Spool {
     markDelivered(diff, archive, archives);
   }
 
-  private enum Disposition {
+  private enum SettledDiffAction {
     KEEP,
     DELETE,
     QUARANTINE
   }
 
-  private Disposition disposition(SpooledDiff diff, String archive, Collection<String> archives) {
+  private SettledDiffAction disposition(
+      SpooledDiff diff, String archive, Collection<String> archives) {
     try (var _ = lock.acquire()) {
       DiffId id = diff.id();
-      if (!diffs.contains(id)) return Disposition.KEEP;
+      if (!diffs.contains(id)) return SettledDiffAction.KEEP;
       ArchiveQueue archiveQueue = recipient(archive);
       if (archiveQueue.settled.add(id)) archiveQueue.settledBytes += diff.fileBytes();
       Set<String> missing = new TreeSet<>(archives);
       missing.addAll(diff.archives());
       missing.removeIf(candidate -> recipient(candidate).settled.contains(id));
       laggingArchives.addAll(missing);
-      if (!missing.isEmpty()) return Disposition.KEEP;
-      return unwanted.contains(id) ? Disposition.QUARANTINE : Disposition.DELETE;
+      if (!missing.isEmpty()) return SettledDiffAction.KEEP;
+      return unwanted.contains(id) ? SettledDiffAction.QUARANTINE : SettledDiffAction.DELETE;
     }
   }
 

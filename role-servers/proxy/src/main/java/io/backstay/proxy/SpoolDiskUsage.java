@@ -43,7 +43,7 @@ final class SpoolDiskUsage {
     try {
       long growth = volumes.stream().mapToLong(VolumeForwarder::growthRate).sum();
       if (growth <= 0) return Optional.empty();
-      long kept = DiskSpaceInfo.freeBytesMin(directory.totalBytes());
+      long kept = DiskSpaceInfo.requiredFreeBytes(directory.totalBytes());
       return FillForecast.secondsToFull(directory.usableBytes() - kept, growth);
     } catch (IOException e) {
       return Optional.empty();

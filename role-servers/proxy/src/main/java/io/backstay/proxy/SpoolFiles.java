@@ -86,7 +86,7 @@ final class SpoolFiles {
     DiffIdSet wdiffs = new DiffIdSet();
     AtomicLong bytes = new AtomicLong();
     directory.scan(name -> {
-      Optional<Diff> diff = Diff.parse(name);
+      Optional<Diff> diff = Diff.parseFileName(name);
       if (diff.isEmpty()) return;
       DiffId id = withoutSession(diff.get().to().begin());
       if (id.hasGidsOf(diff.get()) && described.contains(id)) {
@@ -175,7 +175,7 @@ final class SpoolFiles {
       names.add(SpooledDiff.of(sidecar(id)).diff().fileName());
     } catch (IOException e) {
       directory.scan(name -> {
-        if (Diff.parse(name).filter(id::hasGidsOf).isPresent()) names.add(name);
+        if (Diff.parseFileName(name).filter(id::hasGidsOf).isPresent()) names.add(name);
       });
     }
     return names;

@@ -63,7 +63,7 @@ final class WdiffSender implements Runnable {
   static WdiffSender start(ServerContext context, VolumeForwarder volume, String archive) {
     WdiffSender sender = new WdiffSender(context, volume, archive);
     String name = "send diffs of %s to %s".formatted(volume.name(), archive);
-    sender.thread = context.env().fork(name, sender);
+    sender.thread = context.env().startVirtualThread(name, sender);
     return sender;
   }
 
@@ -178,7 +178,7 @@ final class WdiffSender implements Runnable {
     WdiffVerdict verdict;
     try {
       verdict =
-          transfer.offer(
+          transfer.offerAndSend(
               volume.spool().files().sidecar(diff.id()),
               () -> {
                 volume.spool().markMissingAtArchive(archive, diff.id());

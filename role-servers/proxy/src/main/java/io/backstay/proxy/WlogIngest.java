@@ -88,7 +88,8 @@ final class WlogIngest {
     // sending any log.
     volume.spool().files().requireSpace(0);
     channel.send(Frame.of(new Message.WlogReady(newer)));
-    Thread converter = context.env().fork("convert " + volume.name(), this::convertAll);
+    Thread converter =
+        context.env().startVirtualThread("convert " + volume.name(), this::convertAll);
     try (ArchivedGidReporter archived =
         ArchivedGidReporter.start(context.env(), volume, session, channel)) {
       while (true) receive();
@@ -166,7 +167,7 @@ final class WlogIngest {
   // ---- the converting thread
 
   private void convertAll() {
-    Thread storing = context.env().fork("store " + volume.name(), this::storeAll);
+    Thread storing = context.env().startVirtualThread("store " + volume.name(), this::storeAll);
     try {
       for (Optional<LogInterval> next; (next = complete.take()).isPresent(); ) {
         try (LogInterval interval = next.get()) {

@@ -92,7 +92,7 @@ final class WlogIngestRegistry {
 
   /** A storage server may send logs only for its own volumes. */
   static void requireSender(Peer peer, VolumeRecord record) throws BackstayException {
-    if (!record.sendsLog(peer.name()))
+    if (!record.isLogSentBy(peer.name()))
       throw rejectionError(peer, record, "storage " + record.storage());
   }
 

@@ -186,6 +186,6 @@ class IntervalConverterIT {
     header.write(log.slice(log.position(), LogLayout.LOG_BLOCK), SALT);
     log.position(log.position() + LogLayout.LOG_BLOCK);
     log.put(data);
-    lsid = header.nextLsid();
+    lsid = header.nextPackLsid();
   }
 }

@@ -228,8 +228,9 @@ class SpoolTest {
   private Set<String> withoutSidecar() throws IOException {
     List<String> names = directory().list();
     Set<String> wdiffs = new HashSet<>();
-    for (String name : names) Diff.parse(name).ifPresent(diff -> wdiffs.add(diff.formatGids()));
-    for (String name : names) DiffSidecar.parseGids(name).ifPresent(wdiffs::remove);
+    for (String name : names)
+      Diff.parseFileName(name).ifPresent(diff -> wdiffs.add(diff.formatGids()));
+    for (String name : names) DiffSidecar.parseGidsFromFileName(name).ifPresent(wdiffs::remove);
     return wdiffs;
   }
 

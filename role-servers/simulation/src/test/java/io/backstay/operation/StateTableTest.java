@@ -26,9 +26,10 @@ class StateTableTest {
     for (S state : states) {
       for (OperationKind kind : OperationKind.values()) {
         if (table.findTransition(state, kind).isPresent()) {
-          assertThat(table.admit("v", state, kind, List.of()).from()).isEqualTo(state);
+          assertThat(table.requireAllowedTransition("v", state, kind, List.of()).from())
+              .isEqualTo(state);
         } else {
-          assertThatThrownBy(() -> table.admit("v", state, kind, List.of()))
+          assertThatThrownBy(() -> table.requireAllowedTransition("v", state, kind, List.of()))
               .isInstanceOf(BackstayException.class)
               .hasMessageContaining(state.name());
         }
@@ -45,7 +46,7 @@ class StateTableTest {
         boolean waits = List.of(transition.operation(), running).contains(OperationKind.RETAIN);
         ErrorCode code = waits ? ErrorCode.BUSY : ErrorCode.WRONG_STATE;
         assertThatThrownBy(() ->
-                ArchiveVolume.TABLE.admit(
+                ArchiveVolume.TABLE.requireAllowedTransition(
                     "v", transition.from(), transition.operation(), List.of(running)))
             .isInstanceOfSatisfying(
                 BackstayException.class, e -> assertThat(e.error().code()).isEqualTo(code))

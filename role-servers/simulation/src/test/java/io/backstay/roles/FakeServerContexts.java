@@ -38,7 +38,7 @@ final class FakeServerContexts {
         }
 
         @Override
-        public void verifyPath(SignedContent signed, String volume, String path)
+        public void verifyPathApproval(SignedContent signed, String volume, String path)
             throws BackstayException {
           List<String> paths = content(signed, PathPermission.class).paths();
           if (paths.stream().noneMatch(permitted -> permitted.endsWith(":" + path)))
@@ -49,7 +49,7 @@ final class FakeServerContexts {
         public RetentionPolicy verifyRetentionPolicy(SignedContent signed, String volume)
             throws BackstayException {
           SharedRetention shared = content(signed, SharedRetention.class);
-          if (shared.covers(volume)) return shared.policy();
+          if (shared.coversVolume(volume)) return shared.policy();
           throw ErrorCode.NOT_AUTHORISED.exception("a policy for " + shared);
         }
       };

@@ -80,9 +80,9 @@ class FlowRegressionTest {
         group.storage.self,
         new Command.NegotiateSession("run/b", "vol0", 1, new SessionUuid(1, 1), 1, 0));
     LoggedVolume volume = (LoggedVolume) group.storage.endpoint.export("vol0");
-    volume.openSession(1, new SessionUuid(2, 2), 0);
+    volume.startShippingSession(1, new SessionUuid(2, 2), 0);
     write(volume);
-    volume.cut();
+    volume.makeCut();
     while (!arrived(".wdiff") && !isQuarantined()) Thread.onSpinWait();
     assertThat(isQuarantined()).isFalse();
     assertThat(arrived(".wdiff")).isTrue();
@@ -108,7 +108,7 @@ class FlowRegressionTest {
   @Test
   void anAgreedSessionThatNeverStartedDoesNotBlockAnImage() throws Exception {
     LoggedVolume volume = (LoggedVolume) group.storage.endpoint.export("vol0");
-    volume.openSession(1, new SessionUuid(2, 2), 0);
+    volume.startShippingSession(1, new SessionUuid(2, 2), 0);
     group.archive.service.handle(
         group.storage.self,
         new Command.NegotiateSession("run/b", "vol0", 1, new SessionUuid(1, 1), 1, 0));
@@ -144,17 +144,17 @@ class FlowRegressionTest {
     group.archive.kill();
     group.archive.disk.clearFaults();
     write(volume);
-    long lost = volume.cut().gid();
+    long lost = volume.makeCut().gid();
     while (sentGid() < lost) InMemoryGroup.pause();
     group.proxy.kill();
     group.proxy.loseDisk();
     group.proxy.start();
     group.archive.start();
     write(volume);
-    long behind = volume.cut().gid();
+    long behind = volume.makeCut().gid();
     while (!arrived("-%d.wdiff".formatted(behind))) InMemoryGroup.pause();
     group.backUp("run/second", 3);
-    long last = volume.cut().gid();
+    long last = volume.makeCut().gid();
     while (group.points().stream().noneMatch(point -> point.gid() == last)) InMemoryGroup.pause();
   }
 

@@ -40,7 +40,7 @@ class GapsIT extends LogGapFixture {
     Matcher tail = Pattern.compile("\"tail\" : \"([^\"]+)\"").matcher(state);
     assertThat(tail.find()).isTrue();
     group.storage.kill();
-    group.storage.disk.sharedMemoryStore().delete(tail.group(1));
+    group.storage.disk.sharedMemoryStore().deleteSegment(tail.group(1));
     group.storage.start();
     group.storage.service.handle(OPERATOR, new Command.AcceptLoss("vol0"));
     source.fill();

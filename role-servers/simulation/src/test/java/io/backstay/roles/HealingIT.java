@@ -148,7 +148,7 @@ class HealingIT extends ReplicationFixture {
   }
 
   private String sidecarOf(String diff) throws Exception {
-    long gid = Diff.parse(name(diff)).orElseThrow().from().begin();
+    long gid = Diff.parseFileName(name(diff)).orElseThrow().from().begin();
     return VOLUME
         + "diffs/"
         + group.archive.disk.directory(VOLUME + "diffs").list().stream()

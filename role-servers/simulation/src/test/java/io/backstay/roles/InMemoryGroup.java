@@ -197,7 +197,7 @@ final class InMemoryGroup implements AfterEachCallback {
       next.start();
       service = next; // like a real server, it answers only after it has read its metadata
       Network.Listener listener = network.listen(address);
-      time.fork("accept " + address, () -> acceptAll(listener));
+      time.startVirtualThread("accept " + address, () -> acceptAll(listener));
     }
 
     private Channel dial(String server, String at) throws IOException, InterruptedException {
@@ -229,7 +229,7 @@ final class InMemoryGroup implements AfterEachCallback {
         while (true) {
           Channel channel = listener.accept();
           Channel overheard = new ObservedChannel(channel, message -> saying.accept(message));
-          time.fork("conversation", () -> converse(overheard));
+          time.startVirtualThread("conversation", () -> converse(overheard));
         }
       } catch (IOException | InterruptedException e) {
         // the process has died
@@ -414,7 +414,8 @@ final class InMemoryGroup implements AfterEachCallback {
     List<PointRemovalDecision> decisions = new ArrayList<>();
     for (PointRemovalPreview.Row row : ((Reply.RemovalDecisionList) plan).summary().rows())
       for (Point point : points())
-        if (row.covers(point.gid())) decisions.add(PointRemovalDecision.of(point, row.reasons()));
+        if (row.containsGid(point.gid()))
+          decisions.add(PointRemovalDecision.of(point, row.reasons()));
     return decisions;
   }
 

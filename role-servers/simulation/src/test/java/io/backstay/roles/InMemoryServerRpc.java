@@ -49,7 +49,7 @@ record InMemoryServerRpc(Peer self, InMemoryGroup group) implements ServerRpc {
   }
 
   @Override
-  public CatalogView catalog() {
+  public CatalogView fetchCatalog() {
     List<ServerRecord> records = new ArrayList<>();
     records.add(new ServerRecord("c0", Role.CATALOG, "n0", "c0:1", ""));
     for (InMemoryGroup.Server server : group.servers())

@@ -222,7 +222,7 @@ class InPlaceRestoreIT extends LogGapFixture {
     back = next;
     server.kill();
     Env.system()
-        .fork(
+        .startVirtualThread(
             "start again",
             () -> {
               try {

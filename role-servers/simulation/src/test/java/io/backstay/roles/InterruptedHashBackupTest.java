@@ -73,7 +73,8 @@ class InterruptedHashBackupTest {
         message -> {
           if (message instanceof Message.ImageResume resume) begins.add(resume.offset());
           boolean isMiddle = message instanceof Message.ImageDurable(long upTo) && upTo == MIDDLE;
-          if (isMiddle && over.getCount() > 0) Env.system().fork("cut", () -> run(interrupter));
+          if (isMiddle && over.getCount() > 0)
+            Env.system().startVirtualThread("cut", () -> run(interrupter));
         };
   }
 

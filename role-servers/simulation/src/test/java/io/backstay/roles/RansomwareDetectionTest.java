@@ -61,7 +61,7 @@ class RansomwareDetectionTest {
             ReserveBackedDirectory.wrap(group.archive.disk.directory("/state"), 0),
             ArchiveVolume.class,
             ArchiveVolume::empty);
-    store.load();
+    store.loadAll();
     List<ImageRecord> images = store.get("vol0").images();
     return images.getLast();
   }

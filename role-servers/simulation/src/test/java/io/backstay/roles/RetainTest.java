@@ -92,7 +92,8 @@ class RetainTest {
 
   private List<PointRemovalDecision> planned() throws Exception {
     Reply reply =
-        group.archive.service.handle(InMemoryGroup.WORKER, Command.PlanRetention.of("vol0"));
+        group.archive.service.handle(
+            InMemoryGroup.WORKER, Command.PlanRetention.forCurrentPolicy("vol0"));
     return group.decisions(reply);
   }
 

@@ -86,9 +86,10 @@ class ScrubIT extends ReplicationFixture {
       if (name.endsWith(".wdiff")
           && (largest.isEmpty() || diffs.sizeBytes(name) > diffs.sizeBytes(largest)))
         largest = name;
-    Optional<String> gids = Diff.parse(largest).map(Diff::formatGids);
+    Optional<String> gids = Diff.parseFileName(largest).map(Diff::formatGids);
     for (String name : diffs.list())
-      if (sidecar && DiffSidecar.parseGids(name).equals(gids)) return VOLUME + "diffs/" + name;
+      if (sidecar && DiffSidecar.parseGidsFromFileName(name).equals(gids))
+        return VOLUME + "diffs/" + name;
     return VOLUME + "diffs/" + largest;
   }
 

@@ -176,7 +176,7 @@ class ServingIT {
     String state = new String(own.read("log-state"), StandardCharsets.UTF_8);
     Matcher tail = Pattern.compile("\"tail\" : \"([^\"]+)\"").matcher(state);
     assertThat(tail.find()).isTrue();
-    group.storage.disk.sharedMemoryStore().delete(tail.group(1));
+    group.storage.disk.sharedMemoryStore().deleteSegment(tail.group(1));
     group.storage.killAndRestart();
     assertThat(volume().findProblem(ReportedProblem.Kind.WRITES_MISSING)).isPresent();
     assertThat(one(ask(OPERATOR, new Command.StartVolume("vol0"))).log()).isEmpty();

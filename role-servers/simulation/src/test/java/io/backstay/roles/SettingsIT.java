@@ -274,7 +274,8 @@ class SettingsIT {
     VolumeRecord record = source.record(version, bytes, ShippingSettings.defaults(List.of("p0")));
     WriteLogConfig log = record.log().orElseThrow();
     return record
-        .withLogSettings(log.withOptions(log.onFull(), seconds), record.shipping().orElseThrow())
+        .withLogSettings(
+            log.withPolicyAndCutInterval(log.onFull(), seconds), record.shipping().orElseThrow())
         .withVersion(version);
   }
 }

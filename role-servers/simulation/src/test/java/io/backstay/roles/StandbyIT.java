@@ -108,7 +108,7 @@ class StandbyIT {
 
   /** Makes the standby the target by a hash backup. Returns the gid of its point. */
   private long succeed() throws Exception {
-    Standby next = record.standby("s1").orElseThrow().withSuccessor(true);
+    Standby next = record.findStandby("s1").orElseThrow().withSuccessorFlag(true);
     goBy(record.withStandbys(List.of(next)), group.archive, group.otherStorage);
     var backup = new Work.HashBackup("a0", group.archive.address, 0);
     long gid = ((WorkResult.BackedUp) done(group.otherStorage, backup)).gid();

@@ -73,7 +73,7 @@ public final class FakeWorkflowEngine {
     Worker by = worker;
     long attempt = run.nextAttempt();
     RunAttempt runAttempt = new RunAttempt(group, this, run, attempt, by);
-    by.env().fork(run.runId() + "." + attempt, () -> execute(run, runAttempt));
+    by.env().startVirtualThread(run.runId() + "." + attempt, () -> execute(run, runAttempt));
   }
 
   private void execute(StoredRun run, RunAttempt runAttempt) {

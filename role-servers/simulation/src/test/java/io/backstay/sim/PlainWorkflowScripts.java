@@ -216,7 +216,7 @@ final class PlainWorkflowScripts {
     return steps -> {
       Optional<SignedContent> grant =
           overwrite == Work.OverwriteMode.OVERWRITE
-              ? Optional.of(grant(steps, "restore", PathPermission.hostPath(host, path)))
+              ? Optional.of(grant(steps, "restore", PathPermission.formatHostPath(host, path)))
               : Optional.empty();
       Work work = new Work.Restore(gid, host, receiver, path, overwrite, bytesPerSecondMax, grant);
       return steps.executeWithHold(

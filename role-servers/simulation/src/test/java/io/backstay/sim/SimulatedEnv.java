@@ -49,7 +49,7 @@ public final class SimulatedEnv implements Env {
   }
 
   @Override
-  public Thread fork(String name, Runnable body) {
+  public Thread startVirtualThread(String name, Runnable body) {
     return scheduler.fork(process, name, body);
   }
 

@@ -117,13 +117,14 @@ public final class SimulatedPool {
               server.kill();
               SeededScheduler.parkForever();
             });
-    env.fork("attendant", () -> attend(poolOf(pooled), env));
+    env.startVirtualThread("attendant", () -> attend(poolOf(pooled), env));
     return pooled;
   }
 
   private void create(Env env) throws IOException {
     try {
-      Pool.create(Pool.Definition.of(config(), FixedGroupKeys.GROUP, server.name()), mounts, env);
+      Pool.createOnBlankDisks(
+          Pool.Definition.of(config(), FixedGroupKeys.GROUP, server.name()), mounts, env);
       created = true;
     } catch (BackstayException e) {
       throw new AssertionError(e);
@@ -206,7 +207,7 @@ public final class SimulatedPool {
     int before = faults;
     if (before == faultsRepaired || !isHealthy(pool)) return;
     for (var next = Optional.of(Pool.ScrubCursor.START); next.isPresent(); ) {
-      Pool.ScrubStepResult step = pool.scrub(next.get());
+      Pool.ScrubStepResult step = pool.scrubStep(next.get());
       if (step.lostStripes() > 0 && before == faults)
         throw new InvariantViolation("Q17", "the pool has lost stripes at " + next.get());
       next = step.next();

@@ -109,7 +109,7 @@ public final class SimulatedServer {
     incarnation = Optional.of(begun);
     group.notifyStarted(this);
     stopping = false;
-    begun.env().fork("main", () -> main(begun));
+    begun.env().startVirtualThread("main", () -> main(begun));
   }
 
   private void main(Incarnation mine) {
@@ -191,7 +191,7 @@ public final class SimulatedServer {
     Incarnation ending = incarnation.orElseThrow();
     ending
         .env()
-        .fork(
+        .startVirtualThread(
             "stop",
             () -> {
               try {

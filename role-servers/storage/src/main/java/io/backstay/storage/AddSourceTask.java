@@ -100,12 +100,13 @@ final class AddSourceTask implements OperationTask<StorageVolumeMetadata, Work.A
   }
 
   private ManagedVolumeFiles managedFiles(String volume) throws IOException {
-    return new ManagedVolumeFiles(store.directory(volume));
+    return new ManagedVolumeFiles(store.ensureVolumeDirectory(volume));
   }
 
   private void requireSpace(String what, String volume, long sizeBytes)
       throws BackstayException, IOException {
-    VolumeSizeCheck.requirePlausibleSize(what, sizeBytes, store.directory(volume).usableBytes());
+    VolumeSizeCheck.requirePlausibleSize(
+        what, sizeBytes, store.ensureVolumeDirectory(volume).usableBytes());
   }
 
   /** Refuses a log device that is not empty, because its data would be lost. */
@@ -130,12 +131,12 @@ final class AddSourceTask implements OperationTask<StorageVolumeMetadata, Work.A
     logged.paths().requirePermitted(record);
     if (hasLog
         && isNew
-        && isNew(record, operation.entry().epoch())
+        && isNew(record, operation.ledgerEntry().epoch())
         && !logged.hasManagedDataFile(record)) requireNoOtherUser(record);
     logged.paths().claim(record);
     if (isNew && logged.hasManagedDataFile(record))
       managedFiles(record.volume()).reinstateData(record);
-    boolean wasServed = hasLog && isNew && wasServed(record, operation.entry().epoch());
+    boolean wasServed = hasLog && isNew && wasServed(record, operation.ledgerEntry().epoch());
     if (hasLog && isNew && !wasServed) createFiles(operation, record);
     boolean isFollowed = wasServed && OfflineLog.wasShipping(logged.files().logContext(record));
     return new Completion<>(
@@ -178,7 +179,7 @@ final class AddSourceTask implements OperationTask<StorageVolumeMetadata, Work.A
    * the data and log are used as they are: a new log would destroy client writes.
    */
   private boolean wasServed(VolumeRecord record, long epoch) throws IOException {
-    Directory own = store.directory(record.volume());
+    Directory own = store.ensureVolumeDirectory(record.volume());
     return own.exists(LoggedVolume.STATE_FILE)
         || own.exists(LoggedVolume.STATE_FILE + MirroredFile.COPY)
         || !isNew(record, epoch) && OfflineLog.belongsToVolume(logged.files().logContext(record));
@@ -197,17 +198,17 @@ final class AddSourceTask implements OperationTask<StorageVolumeMetadata, Work.A
    */
   private void createFiles(RunningOperation operation, VolumeRecord record)
       throws BackstayException, IOException, InterruptedException {
-    boolean isNew = isNew(record, operation.entry().epoch());
+    boolean isNew = isNew(record, operation.ledgerEntry().epoch());
     boolean isBlank = isBlank(record);
     ExistingBackupCheck elsewhere = new ExistingBackupCheck(context, record);
     Optional<String> lacking = Optional.empty();
     // A standby's copy is overwritten with the target's data, so an outdated copy is harmless.
-    if (record.sendsLog(context.config().name())) {
+    if (record.isLogSentBy(context.config().name())) {
       if (isBlank) elsewhere.requireNoPoints(operation, isNew);
       else if (!isNew) lacking = elsewhere.findMissingWrites(operation);
     }
     // If the server has lost its files, it does not know which writes it had acknowledged.
-    boolean hasLostFiles = !isNew && record.sendsLog(context.config().name());
+    boolean hasLostFiles = !isNew && record.isLogSentBy(context.config().name());
     if (hasLostFiles || logged.wasEverServed(record.volume()))
       logged.renewContentId(record.volume(), "adding the volume again");
     try {

@@ -39,7 +39,7 @@ final class BackupTask<W extends Work.Backup> implements OperationTask<StorageVo
       StorageVolumeMetadata before, Command.StartOperation start, W backup)
       throws BackstayException {
     VolumeRecord record = before.record().orElseThrow();
-    if (!record.sendsLog(context.config().name()))
+    if (!record.isLogSentBy(context.config().name()))
       throw ErrorCode.WRONG_STATE
           .exception("this storage server is a standby for the volume")
           .attempted("back up %s from %s".formatted(start.volume(), context.config().name()))
@@ -78,7 +78,7 @@ final class BackupTask<W extends Work.Backup> implements OperationTask<StorageVo
       return new Completion<>(
           done, before -> before.withBackup(done.gid(), sender.sentStamp(), done.time()));
     }
-    LoggedVolume served = logged.served(operation.volume(), volume);
+    LoggedVolume served = logged.requireServed(operation.volume(), volume);
     return new Completion<>(
         new LoggedBackupSender(context, record, backup, served, comparison(operation, backup))
             .send(operation),

@@ -101,7 +101,7 @@ final class CommonSnapshotService {
     CompletableFuture<SnapshotParticipant> ready = new CompletableFuture<>();
     // A platform thread ends the hold on time even if all virtual threads are busy.
     if (open.putIfAbsent(key, ready) == null)
-      context.env().forkPlatform(key.volume() + "/common-snapshot", () -> run(key, ready));
+      context.env().startPlatformThread(key.volume() + "/common-snapshot", () -> run(key, ready));
   }
 
   private void run(Key key, CompletableFuture<SnapshotParticipant> ready) {
@@ -119,7 +119,7 @@ final class CommonSnapshotService {
   private void join(String volume, CompletableFuture<SnapshotParticipant> ready)
       throws InterruptedException {
     try (var _ = context.devices().quiesce(volume)) {
-      logged.served(volume, store.get(volume)).joinCommonSnapshot(ready::complete);
+      logged.requireServed(volume, store.get(volume)).joinMultiVolumeSnapshot(ready::complete);
     } catch (CannotFreezeException e) {
       ready.completeExceptionally(SnapshotTask.hookError(volume, e));
     } catch (BackstayException | IOException e) {

@@ -46,11 +46,11 @@ final class ContentIdStore {
 
   private ContentId create(String volume, Optional<String> lastChange) throws IOException {
     ContentId id = ContentId.random(env.random(), lastChange);
-    file(volume).publish(id);
+    file(volume).writeDurably(id);
     return id;
   }
 
   private MirroredFile<ContentId> file(String volume) throws IOException {
-    return new MirroredFile<>(store.directory(volume), FILE, ContentId.class);
+    return new MirroredFile<>(store.ensureVolumeDirectory(volume), FILE, ContentId.class);
   }
 }

@@ -74,7 +74,8 @@ final class DataFilePurger {
   private List<ManagedVolumeFiles.DeletedFile> oldestFirst() throws IOException {
     List<ManagedVolumeFiles.DeletedFile> files = new ArrayList<>();
     for (StorageVolumeMetadata volume : store.all())
-      files.addAll(new ManagedVolumeFiles(store.directory(volume.volume())).listDeleted());
+      files.addAll(
+          new ManagedVolumeFiles(store.ensureVolumeDirectory(volume.volume())).listDeleted());
     files.sort(Comparator.comparing(ManagedVolumeFiles.DeletedFile::day));
     return files;
   }

@@ -79,7 +79,7 @@ final class DeleteSourceTask implements OperationTask<StorageVolumeMetadata, Wor
             ? withoutLog(operation, record, deletion)
             : Optional.of(record.device());
     context.devices().removeHostConfig(record.volume());
-    logged.attachments().remove(record.volume());
+    logged.attachments().removeDeviceAndConfig(record.volume());
     return new Completion<>(
         new WorkResult.VolumeDeleted(data),
         StorageVolumeMetadata::clear,
@@ -99,7 +99,7 @@ final class DeleteSourceTask implements OperationTask<StorageVolumeMetadata, Wor
       RunningOperation operation, VolumeRecord record, Work.DeleteVolume deletion)
       throws BackstayException, IOException, InterruptedException {
     logged.requireUnused(record.volume());
-    ManagedVolumeFiles files = new ManagedVolumeFiles(store.directory(record.volume()));
+    ManagedVolumeFiles files = new ManagedVolumeFiles(store.ensureVolumeDirectory(record.volume()));
     boolean isOwn = logged.hasManagedDataFile(record);
     // After an incomplete restore, the log no longer matches the data.
     boolean isInPart = store.get(record.volume()).state() == StorageVolumeMetadata.State.RESTORING;

@@ -144,7 +144,7 @@ final class DeletedFileRescuer {
       Map<String, Replacement> all =
           new TreeMap<>(replacementsFile().load().map(Replacements::byPath).orElse(Map.of()));
       all.put(path, replacement);
-      replacementsFile().publish(new Replacements(all));
+      replacementsFile().writeDurably(new Replacements(all));
     } finally {
       recordLock.unlock();
     }

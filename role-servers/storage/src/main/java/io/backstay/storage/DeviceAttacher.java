@@ -34,7 +34,7 @@ public interface DeviceAttacher {
   }
 
   /** Called when a volume is served again or has grown. Returns once its device has caught up. */
-  default void refresh(String volume) {}
+  default void reconnectAndResize(String volume) {}
 
   /**
    * Creates the device of a volume whose attachment the administrator has just configured on this
@@ -47,10 +47,10 @@ public interface DeviceAttacher {
   /**
    * Removes the volume's device, whose requests fail. A new one appears when it is served again.
    */
-  default void disconnect(String volume) throws IOException, InterruptedException {}
+  default void removeDeviceKeepConfig(String volume) throws IOException, InterruptedException {}
 
   /** Removes the volume's device and its configuration. */
-  default void remove(String volume) throws IOException, InterruptedException {}
+  default void removeDeviceAndConfig(String volume) throws IOException, InterruptedException {}
 
   /** The state of the attached ones among these volumes. Performs no I/O on their devices. */
   default Map<String, AttachmentStatus> status(Predicate<String> volumes) throws IOException {

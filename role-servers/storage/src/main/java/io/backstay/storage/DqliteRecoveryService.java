@@ -59,7 +59,7 @@ final class DqliteRecoveryService {
     return switch (command) {
       case DqliteCommand.RollBackDqlite _ -> true;
       case DqliteCommand.InstallDqlite install ->
-          !NodeDirectory.of(Path.of(install.path()), WriterDetector::findWriter)
+          !NodeDirectory.resolveAllowingMissing(Path.of(install.path()), WriterDetector::findWriter)
               .isInstallPending(install.run());
       default -> false;
     };
@@ -73,7 +73,7 @@ final class DqliteRecoveryService {
 
   private static Path home(String path) {
     try {
-      return NodeDirectory.of(Path.of(path), WriterDetector::findWriter).path();
+      return NodeDirectory.resolveAllowingMissing(Path.of(path), WriterDetector::findWriter).path();
     } catch (IOException e) {
       return Path.of(path);
     }

@@ -56,13 +56,14 @@ final class FinalPointCreator {
     if (opened.isEmpty()) return Optional.empty();
     LoggedVolume volume = opened.get();
     WlogSender sender = new WlogSender(context, logged.recordStore(record.volume()), volume);
-    Thread sending = context.env().fork("send the end of the log of " + record.volume(), sender);
+    Thread sending =
+        context.env().startVirtualThread("send the end of the log of " + record.volume(), sender);
     try {
       if (!volume.sessionStatus().isRetainingLog()) return Optional.empty();
       Cut last = lastCut(volume);
       List<String> archives =
           record.archives().contains(archive) ? List.of(archive) : record.archives();
-      operation.step(
+      operation.setStep(
           "waiting for %s to receive all writes".formatted(String.join(" or ", archives)),
           record.sizeBytes());
       while (!isRestorable(record.volume(), last.gid(), archives)) {
@@ -105,9 +106,11 @@ final class FinalPointCreator {
         history.cuts().stream()
             .skip(Math.max(0, history.cuts().size() - 1))
             .filter(cut -> cut.label().equals(Optional.of(LABEL)))
-            .filter(cut -> cut.lsid() == volume.position().latest())
+            .filter(cut -> cut.lsid() == volume.logWatermarks().latest())
             .findFirst();
-    return known.isPresent() ? known.get() : volume.snapshot(Optional.of(LABEL), Optional.empty());
+    return known.isPresent()
+        ? known.get()
+        : volume.takeSnapshot(Optional.of(LABEL), Optional.empty());
   }
 
   /**
@@ -118,7 +121,7 @@ final class FinalPointCreator {
     int lost = 0;
     for (String archive : archives) {
       try {
-        Reply reply = context.servers().call(archive, Command.ListPoints.of(volume, gid));
+        Reply reply = context.servers().call(archive, Command.ListPoints.forGid(volume, gid));
         if (reply instanceof Reply.Points found
             && found.points().stream().filter(Point::clean).anyMatch(point -> point.gid() == gid))
           return true;

@@ -124,7 +124,7 @@ final class InPlaceRestoreTask
     StorageVolumeMetadata volume = store.update(name, StorageVolumeMetadata::asOffline);
     VolumeRecord record = volume.record().orElseThrow();
     boolean isLogged = record.kind() == VolumeKind.LOGGED;
-    operation.step("stopping the volume", record.sizeBytes());
+    operation.setStep("stopping the volume", record.sizeBytes());
     logged.paths().requirePermitted(record);
     logged.paths().claim(record);
     if (isLogged) logged.forceStop(name);
@@ -203,7 +203,7 @@ final class InPlaceRestoreTask
     Optional<Long> gid = work.gid().or(() -> progress(volume).gid());
     var list =
         gid.isPresent()
-            ? Command.ListPoints.of(volume, gid.get())
+            ? Command.ListPoints.forGid(volume, gid.get())
             : new Command.ListPoints(volume, 0, 1);
     Reply reply = context.servers().call(work.archive(), list);
     if (reply instanceof Reply.Refused refused) throw new BackstayException(refused.error());
@@ -233,7 +233,7 @@ final class InPlaceRestoreTask
           .exception("the point is larger than the volume")
           .attempted("restore %s to gid %d".formatted(record.volume(), point.gid()))
           .found("%d bytes, but the volume needs %d".formatted(point.sizeBytes(), sizeBytes));
-    operation.step("connecting to " + work.archive(), sizeBytes);
+    operation.setStep("connecting to " + work.archive(), sizeBytes);
     try (BlockDevice device = context.devices().openExclusive(record.device(), CacheMode.DIRECT);
         Channel channel = context.dialer().dial(work.archive(), work.archiveAddress())) {
       operation.closeOnStop(channel);
@@ -253,8 +253,8 @@ final class InPlaceRestoreTask
       // previous data is saved in a point or a copy, unless there was no space or the user opted
       // out.
       updateProgress(record.volume(), stored -> stored.withTarget(point.gid(), identity));
-      operation.step("writing gid %d from %s".formatted(point.gid(), work.archive()), sizeBytes);
-      operation.beginAttemptAt(from);
+      operation.setStep("writing gid %d from %s".formatted(point.gid(), work.archive()), sizeBytes);
+      operation.beginAttemptAtOffset(from);
       ReadBackVerifyingSink sink = new ReadBackVerifyingSink(device, operation);
       if (from == 0) sink.zeroRemainder(point.sizeBytes(), sizeBytes);
       new ImageReceiver(context.env(), context.bufferPool(), context.config().transfers())
@@ -264,7 +264,7 @@ final class InPlaceRestoreTask
               new Message.ImageResume(from, Optional.empty()),
               point.sizeBytes(),
               _ -> {});
-      sink.finish(point.sizeBytes(), sizeBytes);
+      sink.verifyRemainderIsZero(point.sizeBytes(), sizeBytes);
       channel.send(
           Frame.of(
               new Message.Committed(

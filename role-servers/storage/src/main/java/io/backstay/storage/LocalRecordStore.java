@@ -47,7 +47,7 @@ final class LocalRecordStore {
 
   /** Whether this server sends its log to the archives. If not, it is a standby. */
   boolean sendsLog() {
-    return record().filter(record -> record.sendsLog(context.config().name())).isPresent();
+    return record().filter(record -> record.isLogSentBy(context.config().name())).isPresent();
   }
 
   /**
@@ -75,14 +75,17 @@ final class LocalRecordStore {
   private boolean hasSameDevice(VolumeRecord known, VolumeRecord newest) {
     String self = context.config().name();
     return !newest.storages().contains(self)
-        || known.forStorage(self).device().equals(newest.forStorage(self).device());
+        || known
+            .withDevicesOfStorage(self)
+            .device()
+            .equals(newest.withDevicesOfStorage(self).device());
   }
 
   /** If the volume has standbys, asks the catalog whether the target has changed. */
   void refresh() throws InterruptedException {
     if (!store.get(volume).hasStandbys()) return;
     try {
-      updateFromCatalog(context.servers().catalog());
+      updateFromCatalog(context.servers().fetchCatalog());
     } catch (IOException e) {
       LOG.debug("volume {}: cannot query the catalog: {}", volume, e.getMessage());
     }

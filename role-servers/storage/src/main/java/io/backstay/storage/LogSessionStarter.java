@@ -70,7 +70,7 @@ final class LogSessionStarter {
     if (unbroken.isPresent()) return unbroken.get();
     RandomGenerator random = context.env().random();
     SessionUuid uuid = new SessionUuid(random.nextLong(), random.nextLong());
-    Optional<Long> lastGid = volume.cutFeed().lastGid();
+    Optional<Long> lastGid = volume.cutFeed().highestIssuedGid();
     number = volume.sessionStatus().session().number() + 1;
     firstGid = lastGid.orElse(-1L) + 1;
     List<String> reached = queryAll(uuid, archive, lastGid.isPresent());
@@ -81,7 +81,7 @@ final class LogSessionStarter {
             "%s expects session %d from gid %d, but the others expect session %d from gid %d"
                 .formatted(candidate, agreed.number(), agreed.firstGid(), number, firstGid));
     }
-    LogSession begun = volume.openSession(number, uuid, firstGid);
+    LogSession begun = volume.startShippingSession(number, uuid, firstGid);
     LOG.info(
         "volume {}: keeping its log for {}, starting at gid {} in session {}",
         record.volume(),

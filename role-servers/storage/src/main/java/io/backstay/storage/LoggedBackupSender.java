@@ -90,12 +90,12 @@ final class LoggedBackupSender {
 
   private WorkResult.BackedUp sendPass(RunningOperation operation)
       throws BackstayException, IOException, InterruptedException {
-    operation.step("starting to track the log", volume.sizeBytes());
+    operation.setStep("starting to track the log", volume.sizeBytes());
     LogSession session =
-        new LogSessionStarter(context, record, operation.entry())
+        new LogSessionStarter(context, record, operation.ledgerEntry())
             .ensureSession(volume, work.archive());
-    Cut begin = volume.cut();
-    operation.step("connecting to " + work.archive(), volume.sizeBytes());
+    Cut begin = volume.makeCut();
+    operation.setStep("connecting to " + work.archive(), volume.sizeBytes());
     try (Channel channel = context.dialer().dial(work.archive(), work.archiveAddress())) {
       operation.closeOnStop(channel);
       return transfer(operation, channel, new Message.LogOrigin(session, begin));
@@ -111,15 +111,15 @@ final class LoggedBackupSender {
             new Message.OpenImage(
                 operation.operationId(),
                 record.volume(),
-                operation.entry().epoch(),
+                operation.ledgerEntry().epoch(),
                 sizeBytes,
                 new ChangeStamp("session " + origin.session().uuid()),
                 new ImageSource.Logged(origin),
                 comparison)));
     Message.ImageResume resume = PlainBackupSender.receiveResume(channel);
     if (resume.committed().isPresent()) return result(operation, resume.committed().get());
-    operation.step("sending", sizeBytes);
-    operation.beginAttemptAt(resume.offset());
+    operation.setStep("sending", sizeBytes);
+    operation.beginAttemptAtOffset(resume.offset());
     GapCheckingSource source =
         new GapCheckingSource(
             volume, origin.session(), new LiveRangeSource(volume.liveImage(), sizeBytes));
@@ -133,7 +133,7 @@ final class LoggedBackupSender {
   private Message.ImageEnd endMessage(RunningOperation operation, GapCheckingSource source)
       throws BackstayException, IOException, InterruptedException {
     source.requireNoGap();
-    Cut end = volume.cut();
+    Cut end = volume.makeCut();
     source.requireNoGap();
     return new Message.ImageEnd(
         Point.ConsistencyProof.FROZEN,

@@ -41,7 +41,7 @@ final class LoggedVolumeCommandHandler {
       throws BackstayException, IOException, InterruptedException {
     if (command instanceof Command.TakeSnapshot take) {
       return new Reply.SnapshotTaken(
-          requireServed(take.volume()).snapshot(take.label(), Optional.empty()));
+          requireServed(take.volume()).takeSnapshot(take.label(), Optional.empty()));
     }
     execute(command);
     return replySupplier.get();
@@ -80,13 +80,14 @@ final class LoggedVolumeCommandHandler {
   private VolumeRecord change(String volume, OperationKind kind)
       throws BackstayException, IOException {
     return store
-        .change(
+        .updateOrRefuse(
             volume,
             before -> {
               VolumeKind of = before.record().map(VolumeRecord::kind).orElse(VolumeKind.LOGGED);
               StorageVolumeMetadata.State to =
                   StorageVolumeMetadata.stateTable(of)
-                      .admit(volume, before.state(), kind, operations.runningKinds(volume))
+                      .requireAllowedTransition(
+                          volume, before.state(), kind, operations.runningKinds(volume))
                       .to();
               return before.withState(to);
             })
@@ -95,6 +96,6 @@ final class LoggedVolumeCommandHandler {
   }
 
   private LoggedVolume requireServed(String volume) throws BackstayException {
-    return logged.served(volume, store.get(volume));
+    return logged.requireServed(volume, store.get(volume));
   }
 }

@@ -43,7 +43,7 @@ final class LoggedVolumeFiles {
     return new LogContext(
         record.volume(),
         record.createdVersion().orElse(0L),
-        store.directory(record.volume()),
+        store.ensureVolumeDirectory(record.volume()),
         context.devices(),
         memories,
         context.env(),
@@ -59,7 +59,8 @@ final class LoggedVolumeFiles {
 
   /** Creates the data device and log. Safe to retry, because the volume is not served yet. */
   void create(VolumeRecord record) throws BackstayException, IOException {
-    new ManagedVolumeFiles(store.directory(record.volume())).deleteUnused(record.volume());
+    new ManagedVolumeFiles(store.ensureVolumeDirectory(record.volume()))
+        .deleteUnused(record.volume());
     createMissing(record.device(), record.sizeBytes());
     createLog(record, Optional.empty());
   }
@@ -72,13 +73,13 @@ final class LoggedVolumeFiles {
    */
   void createLog(VolumeRecord record, Optional<String> lacking) throws IOException {
     WriteLogConfig plan = record.log().orElseThrow();
-    OfflineLog.delete(logContext(record));
+    OfflineLog.deleteTailAndStateFiles(logContext(record));
     createMissing(plan.path(), plan.sizeBytes() / LogLayout.LOG_BLOCK * LogLayout.LOG_BLOCK);
     // Check that no mount, volume group or virtual machine uses the data device. The log device is
     // checked when it is formatted.
     context.devices().openExclusive(record.device(), CacheMode.DIRECT).close();
-    if (lacking.isEmpty()) LoggedVolume.format(logContext(record), record.sizeBytes());
-    else LoggedVolume.formatRolledBack(logContext(record), record.sizeBytes(), lacking.get());
+    if (lacking.isEmpty()) LoggedVolume.formatLog(logContext(record), record.sizeBytes());
+    else LoggedVolume.formatLogAsRolledBack(logContext(record), record.sizeBytes(), lacking.get());
   }
 
   private void createMissing(String path, long sizeBytes) throws IOException {
@@ -95,15 +96,15 @@ final class LoggedVolumeFiles {
    */
   void restartLog(VolumeRecord record) throws IOException {
     WriteLogConfig plan = record.log().orElseThrow();
-    ManagedVolumeFiles own = new ManagedVolumeFiles(store.directory(record.volume()));
+    ManagedVolumeFiles own = new ManagedVolumeFiles(store.ensureVolumeDirectory(record.volume()));
     if (plan.path().equals(own.location().log()) && !OfflineLog.exists(logContext(record)))
       own.quarantineLog();
     createMissing(plan.path(), plan.sizeBytes() / LogLayout.LOG_BLOCK * LogLayout.LOG_BLOCK);
-    LogRestarter.restart(logContext(record), record.sizeBytes());
+    LogRestarter.discardLogAndRestart(logContext(record), record.sizeBytes());
   }
 
   void deleteLog(VolumeRecord record) throws IOException {
-    new ManagedVolumeFiles(store.directory(record.volume())).deleteLog();
-    OfflineLog.delete(logContext(record));
+    new ManagedVolumeFiles(store.ensureVolumeDirectory(record.volume())).deleteLog();
+    OfflineLog.deleteTailAndStateFiles(logContext(record));
   }
 }

@@ -88,7 +88,7 @@ final class LoggedVolumeService {
       if (volume.state().isServed()) opening.add(volume.volume());
     WakeSignal opened = context.env().newSignal();
     for (String name : opening.stream().sorted().toList())
-      context.env().fork("open " + name, () -> openAtStart(name, opened));
+      context.env().startVirtualThread("open " + name, () -> openAtStart(name, opened));
     maintenance.start();
     try {
       if (!opening.isEmpty()) opened.await(OPEN_TIMEOUT);
@@ -143,7 +143,7 @@ final class LoggedVolumeService {
   }
 
   Reply.DefaultPaths managedLocation(String volume) throws IOException {
-    return new ManagedVolumeFiles(store.directory(volume)).location();
+    return new ManagedVolumeFiles(store.ensureVolumeDirectory(volume)).location();
   }
 
   /** Does nothing if the volume has since been stopped or is already being served. */
@@ -234,7 +234,7 @@ final class LoggedVolumeService {
       LiveVolumeHasher hasher = new LiveVolumeHasher(volume);
       String uri = openExport(record, volume, contentId);
       WlogSender sender = new WlogSender(context, recordStore(name), volume);
-      Thread sending = context.env().fork("send the log of " + name, sender);
+      Thread sending = context.env().startVirtualThread("send the log of " + name, sender);
       served.put(
           name,
           new ServedVolume(volume, hasher, uri, exposedUntil, new FillForecast(), sender, sending));
@@ -246,7 +246,7 @@ final class LoggedVolumeService {
           .ifPresent(this::applyRecord);
       errors.remove(name);
       LOG.info("serving volume {} at {}", name, uri);
-      attachments.refresh(name);
+      attachments.reconnectAndResize(name);
       if (!hasManagedDataFile(record)) hideDevice(record);
     } catch (IOException e) {
       errors.putAndLog(name, e);
@@ -287,7 +287,7 @@ final class LoggedVolumeService {
    */
   void renewContentId(String volume, String cause) throws IOException, InterruptedException {
     contentIds.renew(volume, cause);
-    attachments.disconnect(volume);
+    attachments.removeDeviceKeepConfig(volume);
   }
 
   /** Whether this server has ever served a volume with this name. */
@@ -308,11 +308,11 @@ final class LoggedVolumeService {
     ReentrantLock lock = lock(record.volume());
     lock.lockInterruptibly();
     try {
-      LoggedVolume volume = served(record.volume(), known);
+      LoggedVolume volume = requireServed(record.volume(), known);
       if (hasManagedDataFile(record)) volume.extendDataDevice(record.sizeBytes());
       volume.resize(record.sizeBytes());
       LOG.info("volume {} has {} bytes", record.volume(), record.sizeBytes());
-      attachments.refresh(record.volume());
+      attachments.reconnectAndResize(record.volume());
     } finally {
       lock.unlock();
     }
@@ -414,7 +414,7 @@ final class LoggedVolumeService {
   /**
    * @throws BackstayException if the volume is not served
    */
-  LoggedVolume served(String name, StorageVolumeMetadata known) throws BackstayException {
+  LoggedVolume requireServed(String name, StorageVolumeMetadata known) throws BackstayException {
     ServedVolume volume = served.get(name);
     if (volume != null) return volume.volume();
     boolean plain = known.record().isPresent() && known.record().get().kind() == VolumeKind.PLAIN;
@@ -447,7 +447,7 @@ final class LoggedVolumeService {
    * @throws BackstayException if the volume is not served
    */
   LiveVolumeHasher hasher(String volume) throws BackstayException {
-    served(volume, store.get(volume));
+    requireServed(volume, store.get(volume));
     ServedVolume servedVolume = served.get(volume);
     if (servedVolume == null) throw ErrorCode.STARTING.exception("it was just stopped");
     return servedVolume.hasher();

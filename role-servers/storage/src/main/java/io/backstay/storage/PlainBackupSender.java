@@ -67,7 +67,7 @@ final class PlainBackupSender {
   WorkResult.BackedUp send(RunningOperation operation)
       throws BackstayException, IOException, InterruptedException {
     try (Source source = openSource()) {
-      operation.step("connecting to " + work.archive(), record.sizeBytes());
+      operation.setStep("connecting to " + work.archive(), record.sizeBytes());
       try (Channel channel = context.dialer().dial(work.archive(), work.archiveAddress())) {
         operation.closeOnStop(channel);
         WorkResult.BackedUp done = transfer(operation, source, channel);
@@ -113,7 +113,7 @@ final class PlainBackupSender {
             new Message.OpenImage(
                 operation.operationId(),
                 record.volume(),
-                operation.entry().epoch(),
+                operation.ledgerEntry().epoch(),
                 record.sizeBytes(),
                 source.stamp(),
                 new ImageSource.Plain(source.time()),
@@ -123,8 +123,8 @@ final class PlainBackupSender {
     Message.ImageResume resume = receiveResume(channel);
     if (resume.committed().isPresent())
       return result(context, operation, resume.committed().get(), record.sizeBytes());
-    operation.step("sending", record.sizeBytes());
-    operation.beginAttemptAt(resume.offset());
+    operation.setStep("sending", record.sizeBytes());
+    operation.beginAttemptAtOffset(resume.offset());
     RangeSource ranges = source.ranges(resume, last);
     ImageSender sender =
         new ImageSender(
@@ -216,7 +216,7 @@ final class PlainBackupSender {
     private static Source opened(ServerContext context, VolumeRecord record) throws IOException {
       ChangeStamp before = context.devices().changeStamp(record.device());
       Optional<FrozenDisk> frozen =
-          context.devices().freeze(record.device(), context.pathClaims().sourcePaths());
+          context.devices().freeze(record.device(), context.pathClaims().plainVolumePaths());
       Optional<FrozenDisk.FreezeInfo> moment = frozen.flatMap(FrozenDisk::freezeInfo);
       if (moment.isPresent()) return new Source(context, record, moment.get().stamp(), frozen);
       boolean ofBefore =
@@ -260,7 +260,7 @@ final class PlainBackupSender {
     /** Evidence of whether clients wrote during the read. Call after all data has been read. */
     ConsistencyProof consistencyProof() throws BackstayException, IOException {
       if (frozen.isPresent())
-        return switch (frozen.get().consistency()) {
+        return switch (frozen.get().checkConsistency()) {
           case UNKNOWN -> ConsistencyProof.FROZEN;
           case CRASH_CONSISTENT -> ConsistencyProof.CRASH_CONSISTENT;
           case COMPLETE -> ConsistencyProof.CONSISTENT;

@@ -51,7 +51,7 @@ final class PreRestoreCopier {
         unusedPath(isFile ? record.device() : logged.managedLocation(record.volume()).data());
     String partial = path + ".partial";
     devices.delete(partial);
-    operation.step("copying the volume's current data to " + path, record.sizeBytes());
+    operation.setStep("copying the volume's current data to " + path, record.sizeBytes());
     boolean exists =
         isFile && devices.cloneFile(record.device(), partial) || copy(operation, record, partial);
     if (!exists) {

@@ -71,7 +71,7 @@ final class ServedVolume {
   }
 
   void sampleGrowth(long nowNanos) {
-    LogWatermarks position = volume.position();
+    LogWatermarks position = volume.logWatermarks();
     forecast.addSample(
         position.latest() * LogLayout.LOG_BLOCK, position.oldest() * LogLayout.LOG_BLOCK, nowNanos);
   }
@@ -82,7 +82,7 @@ final class ServedVolume {
   }
 
   Reply.LogInfo logInfo(List<String> clients, Optional<String> hideFailure) {
-    LogWatermarks position = volume.position();
+    LogWatermarks position = volume.logWatermarks();
     LogSessionStatus history = volume.sessionStatus();
     long used = (position.latest() - position.oldest()) * LogLayout.LOG_BLOCK;
     long capacity = position.capacityBlocks() * LogLayout.LOG_BLOCK;

@@ -57,7 +57,7 @@ final class SessionConflictTracker {
     queriedNanos = context.env().nanoTime();
     context
         .env()
-        .fork(
+        .startVirtualThread(
             "compare the log of " + log.name(),
             () -> {
               try {

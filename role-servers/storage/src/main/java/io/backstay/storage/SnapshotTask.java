@@ -44,8 +44,8 @@ final class SnapshotTask implements OperationTask<StorageVolumeMetadata, Work.Sn
       return new Completion<>(
           new WorkResult.SnapshotMade(
               logged
-                  .served(volume, store.get(volume))
-                  .snapshot(snapshot.label(), Optional.of(operation.operationId()))),
+                  .requireServed(volume, store.get(volume))
+                  .takeSnapshot(snapshot.label(), Optional.of(operation.operationId()))),
           before -> before);
     } catch (CannotFreezeException e) {
       throw hookError(volume, e);

@@ -55,7 +55,7 @@ final class StorageMaintenance {
         store.all().stream().filter(StorageVolumeMetadata::isLogged).toList();
     if (all.isEmpty()) return;
     try {
-      CatalogView view = context.servers().catalog();
+      CatalogView view = context.servers().fetchCatalog();
       for (StorageVolumeMetadata volume : all)
         logged.recordStore(volume.volume()).updateFromCatalog(view);
     } catch (IOException e) {

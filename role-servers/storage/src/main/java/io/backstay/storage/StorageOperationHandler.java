@@ -74,7 +74,7 @@ final class StorageOperationHandler implements OperationHandler<StorageVolumeMet
     if (kind == VolumeKind.PLAIN && start.work() instanceof Work.Snapshot)
       throw needsLogError(start);
     StorageVolumeMetadata.stateTable(kind)
-        .admit(start.volume(), before.state(), start.work().kind(), running);
+        .requireAllowedTransition(start.volume(), before.state(), start.work().kind(), running);
     return boundTask.admit(before, start);
   }
 

@@ -97,7 +97,7 @@ final class StorageRollbackDetector {
         found,
         volume.name(),
         volume.name());
-    volume.cutFeed().markRolledBack(session.number(), found);
+    volume.cutFeed().markServerRolledBack(session.number(), found);
   }
 
   /** Queries all proxies and archives, but does not wait for slow responses. */
@@ -118,7 +118,7 @@ final class StorageRollbackDetector {
     for (String other : others)
       context
           .env()
-          .fork(
+          .startVirtualThread(
               "ask %s for the newest cut of %s".formatted(other, record.volume()),
               () -> {
                 replies.put(other, queryPeers(other, session));

@@ -138,7 +138,7 @@ public final class StorageService implements RoleService {
       throws BackstayException {
     VolumeRecord record = context.recordVerifier().verify(signed);
     String self = context.config().name();
-    if (record.storages().contains(self)) return record.forStorage(self);
+    if (record.storages().contains(self)) return record.withDevicesOfStorage(self);
     // Accept the record anyway: a plain volume's source has moved to another storage server.
     if (record.kind() == VolumeKind.PLAIN && store.get(record.volume()).record().isPresent())
       return record;
@@ -151,13 +151,13 @@ public final class StorageService implements RoleService {
   @Override
   public void start() throws IOException {
     SavedHoldClock.restore(context.directory(), memories.bootId(), context.holdClock());
-    store.load();
+    store.loadAll();
     context.crashLoopBreaker().load();
     context.pathClaims().replaceAll(pathClaims());
     logged.attachments().start();
     logged.start();
     targets.pruneOldRecords();
-    vms.start(this::records);
+    vms.recoverAtStartup(this::records);
     operations.resume();
   }
 
@@ -193,8 +193,8 @@ public final class StorageService implements RoleService {
 
   @Override
   public void stop() throws InterruptedException {
-    context.crashLoopBreaker().stop();
-    operations.stop();
+    context.crashLoopBreaker().recordCleanShutdown();
+    operations.suspendAllOperations();
     logged.attachments().stop();
     logged.stop();
     vms.stop();
@@ -209,7 +209,7 @@ public final class StorageService implements RoleService {
       case Command.ListVolumes list -> volumes(list);
       case VmCommand vm -> vms.handle(vm);
       case Command.ExamineDevice examine -> examineDevice(examine);
-      case Command.ExamineTarget target -> targets.examine(target);
+      case Command.ExamineTarget target -> targets.examineTarget(target);
       case Command.ForLoggedVolume change ->
           loggedCommands.handle(change, () -> volumes(new Command.ListVolumes(change.volume())));
 
@@ -220,7 +220,7 @@ public final class StorageService implements RoleService {
           new DqliteRecoveryService(
                   context.config().name(),
                   context.grantVerifier(),
-                  new PathAuthoriser(context)::isApproved)
+                  new PathAuthoriser(context)::isAnyMatchingPathApproved)
               .handle(dqlite);
       case Command.FindDefaultPaths find -> logged.managedLocation(find.volume());
       case Command.Kick kick -> {
@@ -246,20 +246,20 @@ public final class StorageService implements RoleService {
   /** Asks libvirt once for all VM disks, because a call for each would take too long. */
   private Reply.Volumes volumes(Command.ListVolumes list) throws IOException, InterruptedException {
     Map<String, ReportedProblem> ofDisks =
-        vms.problems(
+        vms.findDiskProblems(
             records().stream()
-                .filter(record -> list.includes(record.volume()) && isVmDisk(record))
+                .filter(record -> list.includesVolume(record.volume()) && isVmDisk(record))
                 .toList());
-    Map<String, AttachmentStatus> attached = logged.attachments().status(list::includes);
+    Map<String, AttachmentStatus> attached = logged.attachments().status(list::includesVolume);
     return new Reply.Volumes(
         store.all().stream()
-            .filter(volume -> list.includes(volume.volume()))
+            .filter(volume -> list.includesVolume(volume.volume()))
             .map(volume -> info(volume, ofDisks, attached))
             .toList());
   }
 
   private static boolean isVmDisk(VolumeRecord record) {
-    return VmDisk.parse(record.device()).isPresent();
+    return VmDisk.parsePseudoPath(record.device()).isPresent();
   }
 
   private Reply.VolumeInfo info(
@@ -344,7 +344,7 @@ public final class StorageService implements RoleService {
           "a storage server does not accept a " + opening.getClass().getSimpleName());
     }
     RoleCheck.require(channel.peer(), "write a restore target", Role.ARCHIVE);
-    authoriser.requireAssigned(channel.peer(), open.volume());
+    authoriser.requireAssignedToVolume(channel.peer(), open.volume());
     RestoreTargetRequest targetRequest =
         new RestoreTargetRequest(
             open.operation(),
@@ -354,7 +354,7 @@ public final class StorageService implements RoleService {
             open.path(),
             open.overwrite(),
             open.grant());
-    try (RestoreTargetWriter target = targets.open(targetRequest)) {
+    try (RestoreTargetWriter target = targets.openTargetWriter(targetRequest)) {
       Message.Committed committed =
           new Message.Committed(open.gid(), context.env().now(), Point.ConsistencyProof.FROZEN);
       if (target.isComplete()) {

@@ -125,7 +125,7 @@ public record StorageVolumeMetadata(
           before, true, former, copy, Optional.of(point), identity, Optional.empty());
     }
 
-    RestoreProgress whole(SourceIdentity source) {
+    RestoreProgress asComplete(SourceIdentity source) {
       return new RestoreProgress(before, isBegun, former, copy, gid, device, Optional.of(source));
     }
   }
@@ -268,7 +268,7 @@ public record StorageVolumeMetadata(
   StorageVolumeMetadata withRecordIfNewer(
       SignedContent newSigned, VolumeRecord newRecord, String self) {
     if (record.isEmpty() || record.get().version() >= newRecord.version()) return this;
-    State next = newRecord.sendsLog(self) ? state : stateWithoutShipping();
+    State next = newRecord.isLogSentBy(self) ? state : stateWithoutShipping();
     StorageVolumeMetadata after =
         new StorageVolumeMetadata(
             volume,
@@ -301,7 +301,7 @@ public record StorageVolumeMetadata(
 
   /** Called when an archive has the volume's image and receives its log. Ignored on a standby. */
   StorageVolumeMetadata asShipping(String self) {
-    return record.filter(volumeRecord -> volumeRecord.sendsLog(self)).isPresent()
+    return record.filter(volumeRecord -> volumeRecord.isLogSentBy(self)).isPresent()
         ? withState(State.TARGET)
         : this;
   }
@@ -353,7 +353,9 @@ public record StorageVolumeMetadata(
    * @param other the device's identity, if it differs from the one in the record
    */
   StorageVolumeMetadata asRestored(Optional<SourceIdentity> other) {
-    return other.isEmpty() ? asRestored() : withLedger(restoring.orElseThrow().whole(other.get()));
+    return other.isEmpty()
+        ? asRestored()
+        : withLedger(restoring.orElseThrow().asComplete(other.get()));
   }
 
   StorageVolumeMetadata asRestored() {

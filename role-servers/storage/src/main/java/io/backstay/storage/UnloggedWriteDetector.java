@@ -48,17 +48,17 @@ final class UnloggedWriteDetector {
     if (stamp.isKnown() && before.map(State::closedWith).filter(stamp::equals).isPresent())
       return before.get().exposedUntil();
     State exposed = new State(stamp, Optional.of(env.now()));
-    file(record).publish(exposed);
+    file(record).writeDurably(exposed);
     return exposed.exposedUntil();
   }
 
   /** Call after the volume has been closed cleanly. */
   void afterClose(VolumeRecord record) throws IOException {
     Optional<Instant> exposedUntil = file(record).load().flatMap(State::exposedUntil);
-    file(record).publish(new State(devices.changeStamp(record.device()), exposedUntil));
+    file(record).writeDurably(new State(devices.changeStamp(record.device()), exposedUntil));
   }
 
   private MirroredFile<State> file(VolumeRecord record) throws IOException {
-    return new MirroredFile<>(store.directory(record.volume()), FILE, State.class);
+    return new MirroredFile<>(store.ensureVolumeDirectory(record.volume()), FILE, State.class);
   }
 }

@@ -83,7 +83,7 @@ final class UpdateSourceTask<W extends Work.RecordUpdate>
     change.requireNoShrink();
     if (logged.hasManagedDataFile(next))
       VolumeSizeCheck.requirePlausibleSize(
-          volume, next.sizeBytes(), store.directory(volume).usableBytes());
+          volume, next.sizeBytes(), store.ensureVolumeDirectory(volume).usableBytes());
     else
       change.requireDeviceLargeEnough(
           next.device(), context.devices().examine(next.device()).sizeBytes());

@@ -22,7 +22,7 @@ public interface VmHost {
    *
    * @param records supplies the volumes that the server has
    */
-  default void start(Supplier<List<VolumeRecord>> records) throws IOException {}
+  default void recoverAtStartup(Supplier<List<VolumeRecord>> records) throws IOException {}
 
   /** Restored VMs that still read from an archive wait until the server is back. */
   default void stop() {}
@@ -40,7 +40,7 @@ public interface VmHost {
   }
 
   /** What is wrong with the given VM disks, by volume. Does not wait long for libvirt. */
-  default Map<String, ReportedProblem> problems(List<VolumeRecord> disks)
+  default Map<String, ReportedProblem> findDiskProblems(List<VolumeRecord> disks)
       throws InterruptedException {
     return Map.of();
   }

@@ -57,7 +57,7 @@ final class VolumePathRegistry {
    */
   void requireFree(VolumeRecord record) throws BackstayException, IOException {
     List<PathClaim> claims = claims(record);
-    for (PathClaim claim : claims) context.pathClaims().requireFree(claim);
+    for (PathClaim claim : claims) context.pathClaims().requireClaimable(claim);
     if (claims.size() == 2 && claims.get(0).path().equals(claims.get(1).path()))
       throw ErrorCode.BAD_INPUT
           .exception("a volume's data and log must be on different devices")
@@ -231,7 +231,7 @@ final class VolumePathRegistry {
   /** Whether the file or device at the path is the one in the volume's record. */
   boolean matchesRecordedSource(VolumeRecord record) throws IOException {
     if (record.kind() == VolumeKind.PLAIN)
-      return record.source().matchesPath(context.devices(), record.device());
+      return record.source().matchesDeviceOrCopyAt(context.devices(), record.device());
     return logged.hasManagedDataFile(record)
         || record.source().matchesDeviceAt(context.devices(), record.device())
         || logged.rescuer().isReplacement(record);

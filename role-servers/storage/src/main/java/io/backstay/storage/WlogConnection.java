@@ -122,7 +122,7 @@ final class WlogConnection {
       case Message other ->
           throw new IOException("unexpected reply when opening a log: " + other.description());
     }
-    env.fork("wlog answers", this::receive);
+    env.startVirtualThread("wlog answers", this::receive);
   }
 
   /**
@@ -134,7 +134,7 @@ final class WlogConnection {
   boolean sendUntilDone(String proxy) throws IOException, InterruptedException {
     WakeSignal ended = env.newSignal();
     if (records.shippingSettings().proxies().size() > 1)
-      env.fork("choose a proxy for " + log.name(), () -> watchProxies(proxy, ended));
+      env.startVirtualThread("choose a proxy for " + log.name(), () -> watchProxies(proxy, ended));
     try {
       sendAll();
     } finally {
@@ -207,7 +207,7 @@ final class WlogConnection {
     long next;
     try {
       List<PackHeader> packs = reader.read(lsid, endLsid, lease.buffer());
-      next = packs.getLast().nextLsid();
+      next = packs.getLast().nextPackLsid();
       payload = Payload.of(lease.buffer(), lease::close);
     } catch (IOException | RuntimeException e) {
       lease.close();
@@ -225,12 +225,12 @@ final class WlogConnection {
 
   /** Whether to pause for a write burst. Pausing is allowed only while the log has ample space. */
   private boolean shouldYieldToWriters() {
-    return log.isUnderPressure() && !isLogHalfFull();
+    return log.isLogDeviceSaturated() && !isLogHalfFull();
   }
 
   /** Whether the log is so full that it must be sent without a rate limit. */
   private boolean isLogHalfFull() {
-    LogWatermarks now = log.position();
+    LogWatermarks now = log.logWatermarks();
     return now.latest() - now.oldest() >= now.capacityBlocks() / 2;
   }
 
@@ -276,7 +276,7 @@ final class WlogConnection {
   private void sendIdle() throws IOException, InterruptedException {
     if (env.nanoTime() - idleNanos < IDLE_INTERVAL.toNanos()) return;
     if (!nothingInFlight()) return;
-    Optional<Instant> quiet = feed.quietSince(last);
+    Optional<Instant> quiet = feed.idlePeriodEndAfter(last);
     if (quiet.isEmpty()) return;
     idleNanos = env.nanoTime();
     sendMessage(Frame.of(new Message.WlogIdle(session.number(), last.gid(), quiet.get())));
@@ -304,7 +304,7 @@ final class WlogConnection {
         onAccepted();
         state.confirmSent(cut);
         if (records.shippingSettings().releaseOn() == LogReleasePolicy.PROXY)
-          log.releaseLog(cut.lsid());
+          log.releaseLogBelow(cut.lsid());
       }
       case Message.WlogArchived(int number, long gid) -> onArchived(number, gid);
       case Message.Response(Reply.Refused refused) -> {
@@ -352,7 +352,7 @@ final class WlogConnection {
     }
     if (newest.isEmpty()) return;
     state.confirmArchived(newest.get());
-    log.releaseLog(newest.get().lsid());
+    log.releaseLogBelow(newest.get().lsid());
   }
 
   private void end(IOException cause) {

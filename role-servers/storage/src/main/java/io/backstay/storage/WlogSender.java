@@ -191,7 +191,7 @@ final class WlogSender implements Runnable {
     if (!state.transitionTo(new LinkState.Opening(channel))) return false;
     try {
       LogRangeReader reader = log.newLogReader();
-      if (!reader.uuid().equals(session.uuid())) return false;
+      if (!reader.sessionUuid().equals(session.uuid())) return false;
       WlogConnection connection =
           new WlogConnection(connectionContext, channel, reader, session, resumeAt(session));
       connection.open();
@@ -205,7 +205,7 @@ final class WlogSender implements Runnable {
   /** Releases log that a proxy has stored, in case new settings allow releasing it now. */
   private void releaseSent() {
     if (records.shippingSettings().releaseOn() == LogReleasePolicy.PROXY)
-      state.lastSentCut().ifPresent(cut -> log.releaseLog(cut.lsid()));
+      state.lastSentCut().ifPresent(cut -> log.releaseLogBelow(cut.lsid()));
   }
 
   /**
@@ -218,7 +218,7 @@ final class WlogSender implements Runnable {
         records.shippingSettings().releaseOn() == LogReleasePolicy.ARCHIVE
             ? state.lastArchivedCut()
             : state.lastSentCut();
-    Optional<Cut> oldest = feed.oldest();
+    Optional<Cut> oldest = feed.oldestUnsent();
     return known
         .filter(cut -> cut.session() == session.number())
         .filter(cut -> oldest.isEmpty() || cut.gid() >= oldest.get().gid())
@@ -247,9 +247,9 @@ final class WlogSender implements Runnable {
 
   Optional<ShippingInfo> shippingInfo() {
     if (feed.session().isEmpty()) return Optional.empty();
-    long durable = log.position().durable();
+    long durable = log.logWatermarks().durable();
     long block = LogLayout.LOG_BLOCK;
-    long oldest = feed.oldest().map(Cut::lsid).orElse(durable);
+    long oldest = feed.oldestUnsent().map(Cut::lsid).orElse(durable);
     Optional<Cut> sent = state.lastSentCut();
     Optional<WlogSenderState.Failure> failure = state.failure();
     return Optional.of(
@@ -262,8 +262,8 @@ final class WlogSender implements Runnable {
             records.shippingSettings().proxies().isEmpty()
                 ? Optional.of("the volume has no proxy configured, so its log is not sent")
                 : failure.map(WlogSenderState.Failure::reason),
-            sent.or(feed::oldest).flatMap(this::firstWriteAfter),
-            sent.filter(this::isReleased).or(feed::oldest).map(Cut::gid)));
+            sent.or(feed::oldestUnsent).flatMap(this::firstWriteAfter),
+            sent.filter(this::isReleased).or(feed::oldestUnsent).map(Cut::gid)));
   }
 
   private Optional<Instant> firstWriteAfter(Cut cut) {
@@ -279,6 +279,6 @@ final class WlogSender implements Runnable {
    * several cuts may share the position of the oldest stored cut.
    */
   private boolean isReleased(Cut cut) {
-    return cut.lsid() <= log.position().oldest();
+    return cut.lsid() <= log.logWatermarks().oldest();
   }
 }

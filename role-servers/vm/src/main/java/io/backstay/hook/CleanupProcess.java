@@ -55,7 +55,7 @@ public final class CleanupProcess {
   }
 
   /** Returns once the cleanup is complete. */
-  public void releaseAndWait() {
+  public void triggerCleanupAndWait() {
     try {
       process.getOutputStream().close();
       int code = process.waitFor();

@@ -124,7 +124,8 @@ public final class HookRegistry {
    */
   public QuiesceHandle runAroundCut(Predicate<Hook> which) throws IOException {
     List<CleanupProcess> running = new ArrayList<>();
-    QuiesceHandle quiesceHandle = () -> running.reversed().forEach(CleanupProcess::releaseAndWait);
+    QuiesceHandle quiesceHandle =
+        () -> running.reversed().forEach(CleanupProcess::triggerCleanupAndWait);
     for (Hook hook : all()) {
       if (!which.test(hook)) continue;
       try {

@@ -137,7 +137,7 @@ final class LvmSnapshot implements BlockDevice {
       try {
         device.close();
       } finally {
-        guard.releaseAndWait();
+        guard.triggerCleanupAndWait();
       }
     }
   }

@@ -90,7 +90,7 @@ public final class LvmSnapshotter {
             programRunner,
             GUARD,
             List.of(
-                programRunner.path("lvm"),
+                programRunner.resolveExecutable("lvm"),
                 snapshot.fullName(),
                 "--name=" + snapshot.name(),
                 "--addtag=" + tag,
@@ -100,7 +100,7 @@ public final class LvmSnapshotter {
       return LvmSnapshot.openMonitored(
           snapshot, pool, devices.openReadOnly(snapshot.path()), guard, env);
     } catch (IOException e) {
-      guard.releaseAndWait();
+      guard.triggerCleanupAndWait();
       throw e;
     }
   }

@@ -94,7 +94,7 @@ final class BackingChain implements Closeable {
                     "--output=json",
                     "-f",
                     image.format(),
-                    file.path().toString()));
+                    file.descriptorPath().toString()));
     if (layers.size() == 1) sizeBytes = header.path("virtual-size").asLong();
     if (layers.size() <= disk.backing().size())
       return Optional.of(disk.backing().get(layers.size() - 1));
@@ -118,7 +118,7 @@ final class BackingChain implements Closeable {
    */
   private static void requireSelfContained(PathHandle file, Image image) throws IOException {
     ByteBuffer header = ByteBuffer.allocate(80);
-    try (FileChannel in = FileChannel.open(file.path())) {
+    try (FileChannel in = FileChannel.open(file.descriptorPath())) {
       in.read(header, 0);
     }
     // qcow2: the version is at byte 4, and from version 3 on, bit 2 of byte 79 marks a data file.
@@ -144,7 +144,7 @@ final class BackingChain implements Closeable {
       node.put("driver", layer.format());
       node.putObject("file")
           .put("driver", layer.file().isBlockDevice() ? "host_device" : "file")
-          .put("filename", layer.file().path().toString());
+          .put("filename", layer.file().descriptorPath().toString());
       if (!layer.equals(layers.getLast())) node = node.putObject("backing");
       else if (WITH_BACKING.contains(layer.format())) node.putNull("backing");
     }
@@ -171,7 +171,8 @@ final class BackingChain implements Closeable {
     for (Layer layer : layers)
       result =
           result.replaceAll(
-              layer.file().path() + "\\b", Matcher.quoteReplacement(layer.file().toString()));
+              layer.file().descriptorPath() + "\\b",
+              Matcher.quoteReplacement(layer.file().toString()));
     return result;
   }
 

@@ -49,7 +49,7 @@ final class GuestQuiesce {
               "-c",
               SCRIPT,
               "backstay-moment",
-              libvirt.tools().path(Libvirt.PROGRAM),
+              libvirt.tools().resolveExecutable(Libvirt.PROGRAM),
               vm.uuid(),
               file.toString(),
               vm.hasAgent() ? "yes" : "no");

@@ -489,7 +489,8 @@ public final class Libvirt {
   }
 
   private String virsh(Duration timeout, String... arguments) throws IOException {
-    Stream<String> limit = Stream.of("--verbose", timeout.toSeconds() + "s", tools.path(PROGRAM));
+    Stream<String> limit =
+        Stream.of("--verbose", timeout.toSeconds() + "s", tools.resolveExecutable(PROGRAM));
     return runProgram("timeout", Stream.concat(limit, Stream.of(arguments)).toArray(String[]::new));
   }
 

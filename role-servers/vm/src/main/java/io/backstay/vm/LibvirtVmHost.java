@@ -98,11 +98,11 @@ public final class LibvirtVmHost implements VmHost {
   }
 
   @Override
-  public void start(Supplier<List<VolumeRecord>> records) throws IOException {
+  public void recoverAtStartup(Supplier<List<VolumeRecord>> records) throws IOException {
     own = records;
     restores.resume();
     List<String> sources = records.get().stream().map(VolumeRecord::device).toList();
-    env.fork("remove leftover snapshots", () -> snapshots.removeLeftovers(sources));
+    env.startVirtualThread("remove leftover snapshots", () -> snapshots.removeLeftovers(sources));
   }
 
   @Override
@@ -202,7 +202,7 @@ public final class LibvirtVmHost implements VmHost {
   }
 
   private Collection<VolumeRecord> records() throws IOException, InterruptedException {
-    return self.servers().catalog().volumes().values();
+    return self.servers().fetchCatalog().volumes().values();
   }
 
   /** Records each VM's present name, and the choices that it has inherited. */
@@ -223,7 +223,7 @@ public final class LibvirtVmHost implements VmHost {
   }
 
   @Override
-  public Map<String, ReportedProblem> problems(List<VolumeRecord> disks)
+  public Map<String, ReportedProblem> findDiskProblems(List<VolumeRecord> disks)
       throws InterruptedException {
     if (disks.isEmpty()) return Map.of();
     try {
@@ -234,7 +234,7 @@ public final class LibvirtVmHost implements VmHost {
   }
 
   private boolean isApproved(String volume, String path) throws IOException, InterruptedException {
-    Optional<VmDisk> disk = VmDisk.parse(path);
+    Optional<VmDisk> disk = VmDisk.parsePseudoPath(path);
     if (disk.isEmpty()) return restores.isPreparedRestorePath(volume, path);
     return isIncluded(inventory.listCached(), volume, disk.get())
         || isIncluded(inventory.listFresh(), volume, disk.get());
@@ -246,7 +246,7 @@ public final class LibvirtVmHost implements VmHost {
         .filter(
             vm -> vm.uuid().equals(disk.uuid()) && vm.coverage() == VmInfo.BackupInclusion.INCLUDED)
         .filter(vm -> volume.equals(VmVolumes.volumeName(vm.prefix(), disk.target())))
-        .anyMatch(vm -> disk.isDefinition() || vm.includedDisks().contains(disk));
+        .anyMatch(vm -> disk.isVmDefinition() || vm.includedDisks().contains(disk));
   }
 
   /** Checks everything before it records anything, and returns warnings. */

@@ -42,7 +42,7 @@ final class QemuNbdConnector implements NbdConnector {
     try (var _ = lock.acquire()) {
       SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);
       WakeSignal done = env.newSignal();
-      env.fork("limit a handshake with QEMU", () -> closeUnless(done, channel));
+      env.startVirtualThread("limit a handshake with QEMU", () -> closeUnless(done, channel));
       try {
         Files.createFile(flag);
         channel.connect(UnixDomainSocketAddress.of(socket));

@@ -187,7 +187,7 @@ final class RemotePointDisk implements Export {
   }
 
   private int runAsync(ArchiveReadAction readAction, ReplyCallback callback) {
-    env.fork(name, () -> callback.complete(runWithRetry(readAction)));
+    env.startVirtualThread(name, () -> callback.complete(runWithRetry(readAction)));
     return DEFERRED;
   }
 

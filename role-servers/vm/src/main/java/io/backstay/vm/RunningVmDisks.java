@@ -146,7 +146,7 @@ final class RunningVmDisks implements FrozenDiskSet {
     List<String> arguments =
         new ArrayList<>(
             List.of(
-                libvirt.tools().path(Libvirt.PROGRAM),
+                libvirt.tools().resolveExecutable(Libvirt.PROGRAM),
                 vm.uuid(),
                 "backstay-" + owner,
                 id,
@@ -303,7 +303,7 @@ final class RunningVmDisks implements FrozenDiskSet {
   @Override
   public void release() {
     bitmaps.release();
-    guard.releaseAndWait();
+    guard.triggerCleanupAndWait();
     LOG.info("{} of VM {} released", scratch.files().keySet(), vm.name());
   }
 }

@@ -111,7 +111,8 @@ final class StoppedVmDisks implements FrozenDiskSet {
     boolean wasShutDown = libvirt.wasShutDown(vm.uuid());
     Path directory = Files.createTempDirectory("backstay-vm-");
     List<String> arguments =
-        new ArrayList<>(List.of(directory.toString(), libvirt.tools().path("qemu-nbd")));
+        new ArrayList<>(
+            List.of(directory.toString(), libvirt.tools().resolveExecutable("qemu-nbd")));
     for (Map.Entry<String, BackingChain> image : images.entrySet()) {
       Files.writeString(
           directory.resolve(image.getKey() + ".key"), passphrases.get(image.getKey()));
@@ -182,6 +183,6 @@ final class StoppedVmDisks implements FrozenDiskSet {
 
   @Override
   public void release() {
-    guard.releaseAndWait();
+    guard.triggerCleanupAndWait();
   }
 }

@@ -112,7 +112,7 @@ record VmCoverageResolver(
       String target = disk.target();
       Optional<String> conflict =
           Optional.ofNullable(records.get(VmVolumes.volumeName(prefix, target)))
-              .filter(record -> VmDisk.parse(record.device()).isEmpty())
+              .filter(record -> VmDisk.parsePseudoPath(record.device()).isEmpty())
               .map(record -> "the name %s belongs to another volume".formatted(record.volume()));
       disks.add(
           new VmInfo.Disk(
@@ -163,7 +163,7 @@ record VmCoverageResolver(
     for (VolumeRecord record : own) {
       Optional<String> uuid =
           Optional.ofNullable(vms.get(VmVolumes.prefixOf(record.volume()))).map(VmVolumes::vmUuid);
-      VmDisk.parse(record.device())
+      VmDisk.parsePseudoPath(record.device())
           .flatMap(disk -> problem(disk, uuid))
           .ifPresent(problem -> problems.put(record.volume(), problem));
     }
@@ -189,7 +189,7 @@ record VmCoverageResolver(
               ReportedProblem.Kind.DEVICE_GONE,
               "libvirt no longer has the VM "
                   + choice.map(VmSettingsStore.BackupSelection::name).orElse(uuid)));
-    return disk.isDefinition() || vm.get().disk(disk.target()).isPresent()
+    return disk.isVmDefinition() || vm.get().disk(disk.target()).isPresent()
         ? Optional.empty()
         : detachedProblem("%s no longer has disk %s".formatted(vm.get().name(), disk.target()));
   }

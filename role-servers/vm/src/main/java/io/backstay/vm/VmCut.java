@@ -160,7 +160,7 @@ final class VmCut {
     }
 
     @Override
-    public Consistency consistency() throws IOException {
+    public Consistency checkConsistency() throws IOException {
       if (!disks.contains(target)) return Consistency.COMPLETE;
       frozen.requireValid();
       return frozen.consistency();

@@ -94,7 +94,7 @@ final class VmCutRegistry {
                   new CannotFreezeException(
                       "this host has no VM " + disk.uuid(), "see: backstay vm list"));
       VirtualMachine vm = described.vm();
-      if (!disk.isDefinition() && vm.disk(disk.target()).isEmpty())
+      if (!disk.isVmDefinition() && vm.disk(disk.target()).isEmpty())
         throw new CannotFreezeException(
             "%s no longer has disk %s".formatted(vm.name(), disk.target()),
             "see: backstay vm list");
@@ -133,7 +133,9 @@ final class VmCutRegistry {
   }
 
   private static boolean belongsTo(VirtualMachine vm, Hook hook) {
-    return VmDisk.parse(hook.device()).filter(disk -> disk.uuid().equals(vm.uuid())).isPresent();
+    return VmDisk.parsePseudoPath(hook.device())
+        .filter(disk -> disk.uuid().equals(vm.uuid()))
+        .isPresent();
   }
 
   private FrozenDisk openDisk(VmCut cut, VmDisk disk) throws IOException {

@@ -73,17 +73,17 @@ final class VmDeviceProvider implements DeviceProvider {
   }
 
   private static void requireFile(String path) throws UnusablePathException {
-    if (VmDisk.parse(path).isPresent())
+    if (VmDisk.parsePseudoPath(path).isPresent())
       throw new UnusablePathException(
           path + " is a virtual machine disk and can be read only by a backup");
   }
 
   @Override
   public DeviceInfo examine(String path) throws IOException {
-    Optional<VmDisk> disk = VmDisk.parse(path);
+    Optional<VmDisk> disk = VmDisk.parsePseudoPath(path);
     if (disk.isEmpty()) return files.examine(path);
     Optional<Long> bytes =
-        disk.get().isDefinition()
+        disk.get().isVmDefinition()
             ? libvirt.findVm(disk.get().uuid()).map(_ -> (long) VmConfigBundle.SIZE_BYTES)
             : libvirt.diskSize(disk.get());
     // Like a file, a VM disk can grow, and its volume grows with it.
@@ -94,7 +94,7 @@ final class VmDeviceProvider implements DeviceProvider {
 
   @Override
   public Optional<FrozenDisk> freeze(String path, List<String> together) throws IOException {
-    Optional<VmDisk> disk = VmDisk.parse(path);
+    Optional<VmDisk> disk = VmDisk.parsePseudoPath(path);
     if (disk.isPresent())
       return Optional.of(cuts.freeze(disk.get(), disk.get().diskNamesIn(together)));
     Optional<BlockDevice> snapshot = snapshots.take(path);
@@ -154,7 +154,7 @@ final class VmDeviceProvider implements DeviceProvider {
   @Override
   public QuiesceHandle quiesce(String volume) throws IOException {
     return hooks.runAroundCut(
-        hook -> hook.volume().equals(volume) && VmDisk.parse(hook.device()).isEmpty());
+        hook -> hook.volume().equals(volume) && VmDisk.parsePseudoPath(hook.device()).isEmpty());
   }
 
   @Override
@@ -171,19 +171,19 @@ final class VmDeviceProvider implements DeviceProvider {
 
   @Override
   public ChangeStamp changeStamp(String path) throws IOException {
-    return VmDisk.parse(path).isPresent() ? ChangeStamp.UNKNOWN : files.changeStamp(path);
+    return VmDisk.parsePseudoPath(path).isPresent() ? ChangeStamp.UNKNOWN : files.changeStamp(path);
   }
 
   @Override
   public String deviceIdentity(String path) throws IOException {
-    Optional<VmDisk> disk = VmDisk.parse(path);
+    Optional<VmDisk> disk = VmDisk.parsePseudoPath(path);
     return disk.isPresent() ? disk.get().identity() : files.deviceIdentity(path);
   }
 
   /** For a VM disk, returns the stack of its current file, so other writers avoid that file. */
   @Override
   public DeviceStack deviceStack(String path) throws IOException {
-    Optional<VmDisk> disk = VmDisk.parse(path);
+    Optional<VmDisk> disk = VmDisk.parsePseudoPath(path);
     if (disk.isEmpty()) return files.deviceStack(path);
     Optional<String> source =
         findCachedVm(disk.get().uuid())

@@ -90,7 +90,7 @@ final class VmInventory {
     PendingRefresh mine = new PendingRefresh(env.newSignal(), env.nanoTime());
     PendingRefresh running = refresh.compareAndExchange(null, mine);
     if (running != null) return running;
-    env.fork(
+    env.startVirtualThread(
         "list VMs",
         () -> {
           try {

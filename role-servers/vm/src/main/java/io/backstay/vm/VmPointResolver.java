@@ -201,7 +201,7 @@ final class VmPointResolver {
                 new RemoteReadCommand.ListRemotePoints(access, list.get()),
                 Reply.Points.class);
         points.addAll(page.points());
-        list = list.get().nextPage(page);
+        list = list.get().nextPageRequest(page);
       }
     } catch (BackstayException e) {
       // An archive that is still starting has the points, and an older moment would be wrong.

@@ -81,7 +81,7 @@ final class VmRestorePlanner {
   record PlannedRestore(VmRestoreJob job, VmConfigBundle bundle) {}
 
   PlannedRestore plan() throws BackstayException, IOException, InterruptedException {
-    CatalogView view = context.self().servers().catalog();
+    CatalogView view = context.self().servers().fetchCatalog();
     VmVolumes volumes = volumes(view);
     context
         .self()
@@ -148,7 +148,7 @@ final class VmRestorePlanner {
   }
 
   void requireStoppedOnOtherHosts() throws BackstayException, IOException, InterruptedException {
-    CatalogView view = context.self().servers().catalog();
+    CatalogView view = context.self().servers().fetchCatalog();
     requireStoppedOnOtherHosts(view, volumes(view));
   }
 
@@ -160,13 +160,14 @@ final class VmRestorePlanner {
    */
   private List<String> requireStoppedOnOtherHosts(CatalogView view, VmVolumes volumes)
       throws BackstayException, InterruptedException {
-    String home = view.hostOf(volumes.storageServer());
-    String here = view.hostOf(request.storage());
+    String home = view.hostOfServer(volumes.storageServer());
+    String here = view.hostOfServer(request.storage());
     boolean needsConfirmation =
         !home.equals(here)
             && request
                 .lost()
-                .filter(lost -> lost.equals(home) || view.server(volumes.storageServer()).isEmpty())
+                .filter(
+                    lost -> lost.equals(home) || view.findServer(volumes.storageServer()).isEmpty())
                 .isEmpty();
     List<String> others =
         view.servers(Role.STORAGE).stream()
@@ -177,7 +178,7 @@ final class VmRestorePlanner {
         context
             .self()
             .servers()
-            .queryAll(
+            .queryAllSkippingFailures(
                 others,
                 new VmCommand.ListVms(true),
                 Reply.Vms.class,
@@ -188,7 +189,7 @@ final class VmRestorePlanner {
     for (Map.Entry<String, Reply.Vms> entry : replies.entrySet()) {
       Optional<VmInfo> sameUuidVm = entry.getValue().find(volumes.vmUuid());
       if (sameUuidVm.isEmpty()) continue;
-      String there = view.hostOf(entry.getKey());
+      String there = view.hostOfServer(entry.getKey());
       if (sameUuidVm.get().running())
         throw ErrorCode.IN_USE
             .exception("the virtual machine is still running on " + there)

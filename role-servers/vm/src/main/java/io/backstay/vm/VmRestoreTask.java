@@ -73,7 +73,7 @@ final class VmRestoreTask {
   void start(Runnable onFinished) {
     context
         .env()
-        .fork(
+        .startVirtualThread(
             "restore " + job.preview().vm(),
             () -> {
               try {
@@ -351,7 +351,7 @@ final class VmRestoreTask {
         served.put(
             disk.target(), new DiskExport(remote, restores.nbdServer().listenUnix(socket, name)));
       } catch (IOException e) {
-        restores.nbdServer().remove(name);
+        restores.nbdServer().removeExport(name);
         throw e;
       }
       if (qemu.isPresent())
@@ -362,7 +362,7 @@ final class VmRestoreTask {
   private void stopServing() {
     for (DiskExport export : served.values()) {
       export.listener().close();
-      restores.nbdServer().remove(export.disk().name());
+      restores.nbdServer().removeExport(export.disk().name());
       export.disk().close();
     }
     served.clear();
@@ -527,7 +527,7 @@ final class VmRestoreTask {
   private static void deleteTree(Path directory) throws IOException {
     if (!Files.exists(directory, LinkOption.NOFOLLOW_LINKS)) return;
     try (PathHandle parent = PathHandle.openDirectory(directory.getParent())) {
-      parent.deleteTree(directory.getFileName().toString());
+      parent.deleteChildTree(directory.getFileName().toString());
     }
   }
 }

@@ -139,9 +139,9 @@ record VmStateFiles(Map<String, Path> files, List<VmInfo.OmittedDevice> omission
   /** Empty unless it is a readable regular file. */
   private static Optional<Long> size(Path image) {
     try (PathHandle file = PathHandle.openFileOrDevice(image)) {
-      return file.isBlockDevice() || !Files.isReadable(file.path())
+      return file.isBlockDevice() || !Files.isReadable(file.descriptorPath())
           ? Optional.empty()
-          : Optional.of(Files.size(file.path()));
+          : Optional.of(Files.size(file.descriptorPath()));
     } catch (IOException e) {
       return Optional.empty();
     }
@@ -194,7 +194,7 @@ record VmStateFiles(Map<String, Path> files, List<VmInfo.OmittedDevice> omission
   private static byte[] readUntilStable(PathHandle file) throws IOException {
     byte[] before = null;
     for (int i = 0; i < READS_MAX; i++)
-      try (InputStream in = Files.newInputStream(file.path())) {
+      try (InputStream in = Files.newInputStream(file.descriptorPath())) {
         byte[] now = in.readNBytes(VmConfigBundle.FILES_BYTES_MAX - (int) MEDIA_BYTES_MAX);
         if (in.read() >= 0)
           throw new CannotFreezeException(

@@ -31,7 +31,7 @@ class ConsoleSmokeIT {
       var token =
           new AccessTokenClient.TokenRequest(
               "bob", Set.of(AccessToken.Right.SEE), "*", Optional.empty());
-      String link = group.console().issueLink(token, List.of()).value().url().split("#")[1];
+      String link = group.console().issueLoginLink(token, List.of()).value().url().split("#")[1];
 
       browser.open("http://127.0.0.1:%d/#%s".formatted(group.gateway("g0").port(), link));
 

@@ -73,7 +73,7 @@ class StolenGatewayIT {
       group.runChecked("volume", "add", "vol0", "--kind", "plain", "--device", disk.toString());
       group.runChecked("backup", "full", "vol0");
       ServerConfig stolen =
-          ServerConfig.read(new GroupLayout(directory.resolve("group")).configFile("g0"));
+          ServerConfig.read(new GroupLayout(directory.resolve("group")).serverConfigFile("g0"));
       try (NettyNetwork network =
           new NettyNetwork(ServerProcess.credentials(stolen), Env.system())) {
         GroupDialer dialer =

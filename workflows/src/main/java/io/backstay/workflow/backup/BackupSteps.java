@@ -51,7 +51,7 @@ public final class BackupSteps {
   }
 
   /** Starts the backup over if the source grew, or if the log written meanwhile was discarded. */
-  public TransferResult withRetries(Supplier<TransferResult> backup) {
+  public TransferResult runWithRestarts(Supplier<TransferResult> backup) {
     for (int count = 1; ; count++) {
       attempt++;
       try {
@@ -91,7 +91,8 @@ public final class BackupSteps {
             work);
     String description =
         "sending %s from %s to %s".formatted(plan.volume(), plan.storage(), plan.archive());
-    return new TransferResult(plan, steps.execute(request, description, WorkResult.BackedUp.class));
+    return new TransferResult(
+        plan, steps.executeOperation(request, description, WorkResult.BackedUp.class));
   }
 
   /**

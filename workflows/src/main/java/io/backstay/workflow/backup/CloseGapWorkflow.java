@@ -34,7 +34,7 @@ public interface CloseGapWorkflow {
      * The run for the volume's current gap; empty if there is none, or if an operator must decide
      * because the storage server was rolled back.
      */
-    public static Optional<Input> of(VolumeRecord record, Reply.VolumeInfo atStorage) {
+    public static Optional<Input> forCurrentGap(VolumeRecord record, Reply.VolumeInfo atStorage) {
       return atStorage
           .log()
           .filter(log -> log.rolledBack().isEmpty() && !log.protectedNow())

@@ -17,7 +17,7 @@ public final class CloseGapWorkflowImpl implements CloseGapWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     steps.progressLog().beginStep("waiting to see whether another run closes the gap");
     PollTimer timer = new PollTimer(Duration.ofMinutes(1));
     GapState gap;

@@ -40,7 +40,7 @@ public record CommonSnapshotPlan(Head head, String volume, List<SnapshotPlan> pa
   public String description() {
     return "hold the writes of %s, and take their snapshots at one instant"
         .formatted(
-            Names.summarize(
+            Names.formatFirstFew(
                 parts.stream().map(part -> part.volume() + " on " + part.storage()).toList()));
   }
 }

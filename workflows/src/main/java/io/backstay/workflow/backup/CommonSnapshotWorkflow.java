@@ -39,7 +39,7 @@ public interface CommonSnapshotWorkflow {
             "a common snapshot can have at most %d volumes, not %d"
                 .formatted(VOLUMES_MAX, names.size()));
       for (String name : names)
-        if (Collections.frequency(names, Names.requireValidNew("volume", name)) > 1)
+        if (Collections.frequency(names, Names.requireValidUnquarantined("volume", name)) > 1)
           throw new IllegalArgumentException(
               "%s is listed twice: name each volume once".formatted(name));
       await = Objects.requireNonNullElse(await, true);
@@ -51,13 +51,13 @@ public interface CommonSnapshotWorkflow {
       return List.of(volumes.split(",", -1));
     }
 
-    public List<String> names() {
+    public List<String> volumeNames() {
       return split(volumes);
     }
 
     @Override
     public String volume() {
-      return Names.shorten(volumes, ID_CHARACTERS_MAX);
+      return Names.shortenWithChecksum(volumes, ID_CHARACTERS_MAX);
     }
 
     @Override

@@ -26,9 +26,10 @@ public final class CommonSnapshotWorkflowImpl implements CommonSnapshotWorkflow 
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     CommonSnapshotPlan plan =
-        steps.plan(BackupPlanActivities.class, planner -> planner.planCommonSnapshot(input));
+        steps.runPlanActivity(
+            BackupPlanActivities.class, planner -> planner.planCommonSnapshot(input));
     Map<String, Cut> cuts = take(plan, input);
     List<SnapshotWorkflow.Result> snapshots = new ArrayList<>();
     for (SnapshotPlan part : plan.parts()) {

@@ -66,7 +66,7 @@ public record FullBackupPlan(
         Optional.empty());
   }
 
-  public FullBackupPlan withGrowth(Optional<ResizePlan> growing) {
+  public FullBackupPlan withResizePlan(Optional<ResizePlan> growing) {
     return new FullBackupPlan(
         head,
         volume,

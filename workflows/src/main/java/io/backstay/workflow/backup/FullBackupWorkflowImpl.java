@@ -11,14 +11,14 @@ public final class FullBackupWorkflowImpl implements FullBackupWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     TransferResult transfer =
-        backup.withRetries(() -> {
+        backup.runWithRestarts(() -> {
           // The volume is reserved only for the transfer, and released before the wait.
           TransferResult sent =
               steps.withReservation(epoch -> {
                 FullBackupPlan plan =
-                    steps.plan(
+                    steps.runPlanActivity(
                         BackupPlanActivities.class, planner -> planner.planFullBackup(input));
                 backup.growToSourceSize(plan, epoch);
                 return backup.transfer(plan, epoch);

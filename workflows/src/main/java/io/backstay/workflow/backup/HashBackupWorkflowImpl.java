@@ -15,15 +15,15 @@ public final class HashBackupWorkflowImpl implements HashBackupWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     try {
       TransferResult transfer =
-          backup.withRetries(() -> {
+          backup.runWithRestarts(() -> {
             // The volume is reserved only for the transfer, and released before the wait.
             TransferResult sent =
                 steps.withReservation(epoch -> {
                   FullBackupPlan plan =
-                      steps.plan(
+                      steps.runPlanActivity(
                           BackupPlanActivities.class, planner -> planner.planHashBackup(input));
                   backup.growToSourceSize(plan, epoch);
                   return backup.transfer(plan, epoch);

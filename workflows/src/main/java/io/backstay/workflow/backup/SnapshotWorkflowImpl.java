@@ -14,13 +14,13 @@ public final class SnapshotWorkflowImpl implements SnapshotWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     SnapshotPlan plan =
-        steps.plan(BackupPlanActivities.class, planner -> planner.planSnapshot(input));
+        steps.runPlanActivity(BackupPlanActivities.class, planner -> planner.planSnapshot(input));
     var work = new Work.Snapshot(Optional.ofNullable(input.label()));
     OperationRequest request = steps.newOperationRequest(plan.storage(), "snapshot", 0, work);
     String description = "taking a snapshot of %s on %s".formatted(plan.volume(), plan.storage());
-    Cut cut = steps.execute(request, description, WorkResult.SnapshotMade.class).cut();
+    Cut cut = steps.executeOperation(request, description, WorkResult.SnapshotMade.class).cut();
     Optional<String> archive =
         input.await()
             ? Optional.of(new PointSteps(steps).awaitRestorable(plan.awaitedPoint(cut)))

@@ -101,7 +101,7 @@ public interface ForEachVolumeWorkflow {
     public Set<String> applicableVolumes(Map<String, VolumeRecord> volumes) {
       if (run.equals("VmDrill"))
         return volumes.values().stream()
-            .filter(VmVolumes::isDefinition)
+            .filter(VmVolumes::isDefinitionVolume)
             .map(VolumeRecord::volume)
             .collect(Collectors.toSet());
       if (!run.equals("ChangePrimary") || !(with.get("to") instanceof String to))
@@ -113,7 +113,7 @@ public interface ForEachVolumeWorkflow {
     }
 
     /** Whether all volumes share one run, which gets their names separated by commas. */
-    public boolean isSingleRun() {
+    public boolean isOneRunForAllVolumes() {
       return run.equals("CommonSnapshot");
     }
 
@@ -121,7 +121,7 @@ public interface ForEachVolumeWorkflow {
     public Map<String, Object> childInput(String volume) {
       Map<String, Object> fields = new TreeMap<>(with);
       fields.remove(RetentionScheduleResolver.AUTOMATIC); // This field only selects the volumes.
-      fields.put(isSingleRun() ? "volumes" : "volume", volume);
+      fields.put(isOneRunForAllVolumes() ? "volumes" : "volume", volume);
       return fields;
     }
 
@@ -138,7 +138,8 @@ public interface ForEachVolumeWorkflow {
 
     @Override
     public String workflowId() {
-      return "for-each-volume/%s/%s".formatted(run, Names.shorten(volumes, ID_CHARACTERS_MAX));
+      return "for-each-volume/%s/%s"
+          .formatted(run, Names.shortenWithChecksum(volumes, ID_CHARACTERS_MAX));
     }
 
     @Override

@@ -77,10 +77,11 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
 
   @Override
   public Result run(Input given) {
-    input = steps.begin(given);
+    input = steps.beginRun(given);
     id = new BatchRunId(Workflow.getInfo().getWorkflowId());
     plan =
-        steps.plan(ForEachVolumePlanActivities.class, planner -> planner.planForEachVolume(input));
+        steps.runPlanActivity(
+            ForEachVolumePlanActivities.class, planner -> planner.planForEachVolume(input));
     if (input.rest() == null) reconcileVms();
     queue =
         new RunQueue(
@@ -135,7 +136,7 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
       next.forEach(childSpec -> tried.add(childSpec.volume()));
       changes.run(new ForEachPlan(plan.head(), plan.volume(), "changes", next, null));
       plan =
-          steps.plan(
+          steps.runPlanActivity(
               ForEachVolumePlanActivities.class, planner -> planner.planForEachVolume(input));
     }
     // Another round may have made the same change in the meantime.
@@ -154,7 +155,7 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
     }
     plan.missing()
         .forEach(name -> runs.markVolumeFailed(name, "there is no volume with this name"));
-    if (id.schedule().isPresent()) {
+    if (id.scheduleName().isPresent()) {
       long started = Workflow.getInfo().getRunStartedTimestampMillis();
       var takeover =
           steps.call(
@@ -186,7 +187,7 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
   /** Starts all eligible runs. Returns whether any volumes remain in the queue. */
   private boolean startNext() {
     if (handedOver) skipped.addAll(queue.dropAll());
-    if (id.schedule().isPresent()) skipped.addAll(queue.dropBusy());
+    if (id.scheduleName().isPresent()) skipped.addAll(queue.dropVolumesWithOpenRun());
     if (stepsTaken >= STEPS_MAX && queue.hasQueued())
       children.add(Async.procedure(this::continueWith, queue.dropAll()));
     for (RunGroup group : queue.dequeueReady()) {
@@ -217,7 +218,7 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
       next = group.laggingBackups(times(group));
     }
     next.forEach(childSpec -> runs.markVolumeFailed(childSpec.volume(), BEHIND));
-    queue.ended(group);
+    queue.onRunGroupEnded(group);
     groupsEnded++;
     showProgress();
   }
@@ -225,7 +226,7 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
   private void runOne(ChildSpec childSpec) {
     runs.runOne(plan, childSpec, input.childInput(childSpec.volume()));
     // Another run for this volume started after the last poll of the open runs.
-    if (id.schedule().isPresent() && runs.wasBusy(childSpec.volume())) {
+    if (id.scheduleName().isPresent() && runs.failedAsAlreadyRunning(childSpec.volume())) {
       runs.failures().remove(childSpec.volume());
       skipped.add(childSpec.volume());
     }
@@ -289,6 +290,6 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
   @Override
   public void handOver() {
     // Anyone can send this signal. Ignore it in an unscheduled run, which has no next round.
-    handedOver |= id != null && id.schedule().isPresent();
+    handedOver |= id != null && id.scheduleName().isPresent();
   }
 }

@@ -70,7 +70,7 @@ public final class ChildRunBatch<R> {
   }
 
   /** Whether the volume failed only because a run with the same id was already open. */
-  public boolean wasBusy(String volume) {
+  public boolean failedAsAlreadyRunning(String volume) {
     return busy.contains(volume);
   }
 
@@ -146,7 +146,7 @@ public final class ChildRunBatch<R> {
   /** The "found" and "next" parts of a failure. The "attempted" part would be redundant. */
   public static String failureReason(Throwable cause) {
     if (!(cause instanceof ApplicationFailure refused)) return String.valueOf(cause.getMessage());
-    return ApplicationFailures.error(refused)
+    return ApplicationFailures.extractErrorInfo(refused)
         .map(ChildRunBatch::description)
         .orElse(refused.getOriginalMessage());
   }

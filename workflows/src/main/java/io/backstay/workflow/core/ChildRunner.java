@@ -29,7 +29,7 @@ public final class ChildRunner {
     var options =
         ChildWorkflowOptions.newBuilder()
             .setWorkflowId(id)
-            .setStaticSummary(SummaryTruncator.of(summary))
+            .setStaticSummary(SummaryTruncator.toSummaryLine(summary))
             .build();
     try {
       return Workflow.newUntypedChildWorkflowStub(type, options).execute(result, input);

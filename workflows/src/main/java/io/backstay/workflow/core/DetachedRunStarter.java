@@ -21,7 +21,7 @@ public final class DetachedRunStarter {
             ChildWorkflowOptions.newBuilder()
                 .setWorkflowId(input.workflowId())
                 .setMemo(Map.of(RunSearchAttributes.MEMO_INDEPENDENT, true))
-                .setStaticSummary(SummaryTruncator.of(input.summary()))
+                .setStaticSummary(SummaryTruncator.toSummaryLine(input.summary()))
                 .setParentClosePolicy(ParentClosePolicy.PARENT_CLOSE_POLICY_ABANDON)
                 .build());
     run.executeAsync(Object.class, input);

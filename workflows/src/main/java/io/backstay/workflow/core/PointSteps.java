@@ -61,7 +61,7 @@ public final class PointSteps {
     var request =
         steps.newOperationRequest(record.storage(), step, 0, new Work.Snapshot(Optional.empty()));
     String description = "taking a snapshot of " + volume;
-    Cut cut = steps.execute(request, description, WorkResult.SnapshotMade.class).cut();
+    Cut cut = steps.executeOperation(request, description, WorkResult.SnapshotMade.class).cut();
     for (String archive : archives)
       awaitRestorable(
           new PointActivities.AwaitedPoint(

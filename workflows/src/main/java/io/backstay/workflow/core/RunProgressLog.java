@@ -56,7 +56,7 @@ public final class RunProgressLog implements RunHandlers {
   }
 
   /** Makes the following steps a part of one progress for the whole run. */
-  public void share(RunStatus.ProgressSlice next) {
+  public void setProgressSlice(RunStatus.ProgressSlice next) {
     share = next;
   }
 
@@ -78,7 +78,7 @@ public final class RunProgressLog implements RunHandlers {
   }
 
   /** Names the recovery procedure that the following steps belong to. */
-  public void procedure(String name, String reason) {
+  public void beginProcedure(String name, String reason) {
     procedure = "%s, because %s".formatted(name, reason);
     publish();
   }

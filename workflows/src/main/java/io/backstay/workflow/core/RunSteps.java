@@ -87,7 +87,7 @@ public final class RunSteps {
   }
 
   /** Checks the input, which is null if a run was started in Temporal without one. */
-  public <T extends RunInput<?>> T begin(T given) {
+  public <T extends RunInput<?>> T beginRun(T given) {
     if (given == null) {
       throw ApplicationFailures.of(
           ErrorInfo.of(
@@ -99,7 +99,7 @@ public final class RunSteps {
     input = given;
     progressLog.begin(given);
     Workflow.upsertMemo(
-        Map.of(RunSearchAttributes.MEMO_VOLUME, SummaryTruncator.of(given.volume())));
+        Map.of(RunSearchAttributes.MEMO_VOLUME, SummaryTruncator.toSummaryLine(given.volume())));
     return given;
   }
 
@@ -228,7 +228,7 @@ public final class RunSteps {
   }
 
   /** Makes a plan in an activity, displays it, and returns it. */
-  public <A, P extends Plan> P plan(Class<A> activities, Function<A, P> choice) {
+  public <A, P extends Plan> P runPlanActivity(Class<A> activities, Function<A, P> choice) {
     progressLog.beginStep("planning");
     Optional<P> saved = hasPlanned ? Optional.empty() : savedPlan();
     hasPlanned = true;
@@ -236,7 +236,7 @@ public final class RunSteps {
     progressLog.recordPlan(plan);
     if (plan.head().searchable()) {
       Workflow.upsertTypedSearchAttributes(
-          RunSearchAttributes.VOLUME.valueSet(SummaryTruncator.of(plan.volume())),
+          RunSearchAttributes.VOLUME.valueSet(SummaryTruncator.toSummaryLine(plan.volume())),
           RunSearchAttributes.SERVER.valueSet(plan.server()));
     }
     return plan;
@@ -260,7 +260,7 @@ public final class RunSteps {
    * or Temporal does not stop the operation. A cancelled run ends here even if the operation has
    * completed, because Temporal discards the result.
    */
-  public <T extends WorkResult> T execute(
+  public <T extends WorkResult> T executeOperation(
       OperationRequest request, String description, Class<T> type) {
     progressLog.beginStep(description, request);
     T result = type.cast(watch(request, description));
@@ -290,10 +290,10 @@ public final class RunSteps {
   }
 
   /** Holds the order's point during the work. */
-  public <R> R withHold(OperationRequest request, Supplier<R> work) {
+  public <R> R withPointHold(OperationRequest request, Supplier<R> work) {
     String point = "point %d of %s".formatted(request.heldGid().orElseThrow(), request.volume());
     progressLog.beginStep("holding " + point);
-    callVoid(
+    callVoidActivity(
         OperationActivities.class, "hold " + point, operations -> operations.takeHold(request));
     progressLog.recordCompleted("held " + point);
     R result;
@@ -332,7 +332,7 @@ public final class RunSteps {
    */
   public void sendVolumeRecord(
       String server, String step, long epoch, SignedContent record, String what) {
-    execute(
+    executeOperation(
         newOperationRequest(server, step, epoch, new Work.SetVolume(record)),
         "telling %s %s".formatted(server, what),
         WorkResult.VolumeSet.class);
@@ -364,7 +364,7 @@ public final class RunSteps {
   }
 
   /** Like {@link #call(Class, String, Function)}, for an activity without a result. */
-  public <A> void callVoid(Class<A> activities, String summary, Consumer<A> activity) {
+  public <A> void callVoidActivity(Class<A> activities, String summary, Consumer<A> activity) {
     run(() -> activity.accept(stub(activities, SHORT, summary)));
   }
 
@@ -440,6 +440,8 @@ public final class RunSteps {
   private static <T> T stub(Class<T> activities, ActivityOptions options, String summary) {
     return Workflow.newActivityStub(
         activities,
-        ActivityOptions.newBuilder(options).setSummary(SummaryTruncator.of(summary)).build());
+        ActivityOptions.newBuilder(options)
+            .setSummary(SummaryTruncator.toSummaryLine(summary))
+            .build());
   }
 }

@@ -36,23 +36,28 @@ public final class SingleOperationRunner {
       Function<P, Work> work,
       Class<W> type,
       BiFunction<P, W, R> result) {
-    steps.begin(input);
+    steps.beginRun(input);
     if (input.needsGrant()) steps.awaitGrant();
     R toResult;
     if (ConcurrencyRules.needsReservation(kind))
       toResult =
           steps.withReservation(epoch -> {
-            P plan = steps.plan(activities, planning);
+            P plan = steps.runPlanActivity(activities, planning);
             OperationRequest request =
                 steps.newOperationRequest(
                     plan.server(), kind.externalName(), epoch, work.apply(plan));
-            return result.apply(plan, steps.execute(request, stepDescription(input, plan), type));
+            return result.apply(
+                plan, steps.executeOperation(request, stepDescription(input, plan), type));
           });
     else if (input.needsGrant())
       toResult =
           steps.withSingleUseGrant(() ->
-              withoutReservation(input, steps.plan(activities, planning), work, type, result));
-    else toResult = withoutReservation(input, steps.plan(activities, planning), work, type, result);
+              withoutReservation(
+                  input, steps.runPlanActivity(activities, planning), work, type, result));
+    else
+      toResult =
+          withoutReservation(
+              input, steps.runPlanActivity(activities, planning), work, type, result);
     steps.progressLog().finish();
     return toResult;
   }
@@ -69,12 +74,12 @@ public final class SingleOperationRunner {
               plan.server(), kind.externalName(), point.gid(), work.apply(plan));
       return result.apply(
           plan,
-          steps.withHold(
-              request, () -> steps.execute(request, stepDescription(input, plan), type)));
+          steps.withPointHold(
+              request, () -> steps.executeOperation(request, stepDescription(input, plan), type)));
     }
     OperationRequest request =
         steps.newOperationRequest(plan.server(), kind.externalName(), 0, work.apply(plan));
-    return result.apply(plan, steps.execute(request, stepDescription(input, plan), type));
+    return result.apply(plan, steps.executeOperation(request, stepDescription(input, plan), type));
   }
 
   private static String stepDescription(RunInput<?> input, Plan plan) {

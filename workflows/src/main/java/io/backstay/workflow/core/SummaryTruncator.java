@@ -12,7 +12,7 @@ public final class SummaryTruncator {
 
   private SummaryTruncator() {}
 
-  public static String of(String text) {
+  public static String toSummaryLine(String text) {
     return truncate(text, BYTES_MAX);
   }
 

@@ -31,7 +31,7 @@ public interface RecoverDqliteWorkflow {
     private static final int NODES_MAX = 100;
 
     public Input {
-      Names.requireValidNew("cluster", cluster);
+      Names.requireValidUnquarantined("cluster", cluster);
       if (nodes == null || nodes.isEmpty() || nodes.size() > NODES_MAX)
         throw new IllegalArgumentException("specify between 1 and 100 node directories");
       nodes = List.copyOf(nodes);

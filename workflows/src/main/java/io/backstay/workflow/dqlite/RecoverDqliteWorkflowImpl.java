@@ -25,9 +25,10 @@ public final class RecoverDqliteWorkflowImpl implements RecoverDqliteWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     DqliteRecoveryPlan plan =
-        steps.plan(DqlitePlanActivities.class, planner -> planner.planRecoverDqlite(input));
+        steps.runPlanActivity(
+            DqlitePlanActivities.class, planner -> planner.planRecoverDqlite(input));
     String id = steps.originalRunId();
     String run = id.substring(id.length() - CHARACTERS);
     ClusterSpec clusterSpec = new ClusterSpec(input.cluster(), run, plan.places());
@@ -71,7 +72,7 @@ public final class RecoverDqliteWorkflowImpl implements RecoverDqliteWorkflow {
             RecoverDqliteWorkflow.TYPE);
     Optional<Boolean> isAccepted = Optional.empty();
     // The prepared directories do not change, so there is nothing to check again.
-    while (isAccepted.isEmpty()) isAccepted = approval.requestApproval(approvalRequest);
+    while (isAccepted.isEmpty()) isAccepted = approval.requestAndAwaitApproval(approvalRequest);
     if (isAccepted.get()) return;
     throw ApplicationFailures.of(
         ErrorInfo.of(ErrorCode.CANCELLED, "the recovery was not approved")
@@ -91,6 +92,6 @@ public final class RecoverDqliteWorkflowImpl implements RecoverDqliteWorkflow {
 
   @Override
   public void respond(RecoverWorkflow.ApprovalResponse response) {
-    approval.answer(response);
+    approval.recordResponse(response);
   }
 }

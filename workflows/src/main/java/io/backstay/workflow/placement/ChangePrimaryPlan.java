@@ -40,7 +40,8 @@ public record ChangePrimaryPlan(
       Map<String, Reply.VolumeInfo> info,
       boolean acceptGap)
       throws BackstayException {
-    Optional<Instant> there = Optional.ofNullable(info.get(to)).flatMap(OverdueChecker::upToDateAt);
+    Optional<Instant> there =
+        Optional.ofNullable(info.get(to)).flatMap(OverdueChecker::newestRestorableTime);
     if (there.isEmpty())
       throw errorFactory(record, to, "that archive has no restorable point for the volume")
           .create("backstay replicate %s --to %s".formatted(record.volume(), to));
@@ -86,14 +87,14 @@ public record ChangePrimaryPlan(
    *
    * @throws BackstayException {@code unknown-server} or {@code wrong-state}
    */
-  public static void requireCopy(CatalogView view, VolumeRecord record, String to)
+  public static void requireEligibleArchive(CatalogView view, VolumeRecord record, String to)
       throws BackstayException {
     new ServerResolver(view).byName(to, Role.ARCHIVE);
     if (!record.allArchives().contains(to))
       throw errorFactory(record, to, "that archive has no copy of the volume")
           .create("backstay replicate %s --to %s".formatted(record.volume(), to));
     // An archive that does not receive the log would never get the diffs that the others have.
-    if (record.streamsTo(record.primary()) && !record.streamsTo(to))
+    if (record.streamsLogToArchive(record.primary()) && !record.streamsLogToArchive(to))
       throw errorFactory(record, to, "that archive does not receive the volume's log")
           .create("backstay synchronize %s --archive %s".formatted(record.volume(), to));
   }
@@ -105,7 +106,8 @@ public record ChangePrimaryPlan(
     info.forEach((server, reply) -> {
       if (server.equals(record.storage()))
         reply.log().flatMap(log -> log.newestCut()).ifPresent(cut -> others.add(cut.time()));
-      else if (!server.equals(to)) OverdueChecker.upToDateAt(reply).ifPresent(others::add);
+      else if (!server.equals(to))
+        OverdueChecker.newestRestorableTime(reply).ifPresent(others::add);
     });
     return others.stream()
         .max(Instant::compareTo)

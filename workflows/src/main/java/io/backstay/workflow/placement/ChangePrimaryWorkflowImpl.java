@@ -18,7 +18,7 @@ public final class ChangePrimaryWorkflowImpl implements ChangePrimaryWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     Optional<RunInput<?>> backup =
         Optional.ofNullable(input.failover()).map(failover -> failover.backupInput(input.volume()));
     backup.ifPresent(waiting -> terminate(waiting.workflowId(), input.to()));
@@ -38,7 +38,8 @@ public final class ChangePrimaryWorkflowImpl implements ChangePrimaryWorkflow {
 
   private Result changePrimary(Input input, long epoch) {
     ChangePrimaryPlan plan =
-        steps.plan(PlacementPlanActivities.class, planner -> planner.planChangePrimary(input));
+        steps.runPlanActivity(
+            PlacementPlanActivities.class, planner -> planner.planChangePrimary(input));
     SignedContent signed = steps.writeVolumeRecord(epoch, plan.record());
     for (String server : plan.record().archiveAndStorage(input.to()))
       steps.sendVolumeRecordIfKnown(

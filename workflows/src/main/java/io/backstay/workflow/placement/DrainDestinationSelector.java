@@ -91,7 +91,7 @@ public final class DrainDestinationSelector {
 
   private static Role role(CatalogView view, String server) throws BackstayException {
     ServerRecord record =
-        view.server(server)
+        view.findServer(server)
             .orElseThrow(() ->
                 new BackstayException(
                     view.notFoundError(
@@ -100,7 +100,7 @@ public final class DrainDestinationSelector {
                                 "there is no server '%s'".formatted(server))
                             .attempted("drain " + server)
                             .next("to see the group's servers: backstay status"))));
-    if (record.role().storesVolumes()) return record.role();
+    if (record.role().holdsVolumeData()) return record.role();
     throw ErrorCode.BAD_INPUT
         .exception("no volume depends on a " + record.role().externalName())
         .attempted("drain " + server)

@@ -73,7 +73,7 @@ public record DrainPlan(
    * @param replies the volume's facts by server; empty for a server that does not know the volume
    * @throws BackstayException {@code wrong-state} if the volume cannot leave the server now
    */
-  public static DrainPlan choose(
+  public static DrainPlan chooseNextStep(
       Head head,
       VolumeRecord record,
       Request request,
@@ -137,7 +137,7 @@ public record DrainPlan(
     private DrainPlan drainStorage() throws BackstayException {
       String volume = record.volume();
       String leaving = request.leaving();
-      if (record.standby(leaving).isPresent())
+      if (record.findStandby(leaving).isPresent())
         throw error(
             leaving + " is a standby, and clients may still be writing to it",
             "disconnect the clients from %1$s, then run 'backstay volume standby remove %2$s --server %1$s'"
@@ -146,7 +146,7 @@ public record DrainPlan(
           request
               .to()
               .or(() -> record.standbys().stream().map(Standby::storage).findFirst())
-              .filter(to -> record.standby(to).isPresent());
+              .filter(to -> record.findStandby(to).isPresent());
       if (standby.isPresent()) return step(Step.SWITCH_TARGET, standby.get());
       throw error(
           leaving + " serves the volume, which has no standby",
@@ -163,7 +163,8 @@ public record DrainPlan(
       // Without its source, a volume has no new log, and its copies can only be replicated.
       boolean isSourceLost =
           replies.containsKey(record.storage()) && info(record.storage()).isEmpty();
-      boolean getsLog = record.streamsTo(leaving) && !(isSourceLost && request.acceptGap());
+      boolean getsLog =
+          record.streamsLogToArchive(leaving) && !(isSourceLost && request.acceptGap());
       String to = request.to().orElseGet(() -> otherCopy().orElse(leaving));
       if (to.equals(leaving))
         throw error(

@@ -51,7 +51,7 @@ final class DrainSteps {
         epoch -> {
           SignedContent signed = steps.writeVolumeRecord(epoch, plan.record());
           if (plan.step() == DrainPlan.Step.FULL_BACKUP)
-            steps.execute(
+            steps.executeOperation(
                 steps.newOperationRequest(
                     plan.to(), "add/" + plan.to(), epoch, new Work.AddVolume(signed)),
                 "adding %s at %s".formatted(volume, plan.to()),

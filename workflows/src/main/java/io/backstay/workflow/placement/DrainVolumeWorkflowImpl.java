@@ -19,10 +19,11 @@ public final class DrainVolumeWorkflowImpl implements DrainVolumeWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     for (int done = 0; done < STEPS_MAX + waits; done++) {
       DrainPlan plan =
-          steps.plan(PlacementPlanActivities.class, planner -> planner.planDrainVolume(input));
+          steps.runPlanActivity(
+              PlacementPlanActivities.class, planner -> planner.planDrainVolume(input));
       switch (plan.step()) {
         case NOTHING -> {
           steps.progressLog().finish();
@@ -56,7 +57,8 @@ public final class DrainVolumeWorkflowImpl implements DrainVolumeWorkflow {
         OperationKind.SET_VOLUME,
         epoch -> {
           DrainPlan now =
-              steps.plan(PlacementPlanActivities.class, planner -> planner.planDrainVolume(input));
+              steps.runPlanActivity(
+                  PlacementPlanActivities.class, planner -> planner.planDrainVolume(input));
           if (now.step() != Step.LEAVE || !now.provenBy().equals(plan.provenBy())) return now;
           DrainSteps.sendVolumeRecord(
               steps, now, epoch, steps.writeVolumeRecord(epoch, now.record()), step);

@@ -11,9 +11,9 @@ public final class DrainWorkflowImpl implements DrainWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     ForEachPlan plan =
-        steps.plan(PlacementPlanActivities.class, planner -> planner.planDrain(input));
+        steps.runPlanActivity(PlacementPlanActivities.class, planner -> planner.planDrain(input));
     var runs =
         new ChildRunBatch<>(
             steps.progressLog(),

@@ -12,9 +12,10 @@ public final class NewCopiesWorkflowImpl implements NewCopiesWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     NewCopiesPlan plan =
-        steps.plan(PlacementPlanActivities.class, planner -> planner.planNewCopies(input));
+        steps.runPlanActivity(
+            PlacementPlanActivities.class, planner -> planner.planNewCopies(input));
     var runs =
         new ChildRunBatch<>(
             steps.progressLog(), NewCopyWorkflow.Result.class, NewCopyWorkflow.Result::copied);

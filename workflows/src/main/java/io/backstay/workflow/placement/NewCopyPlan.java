@@ -43,7 +43,7 @@ public record NewCopyPlan(
   /**
    * @param atStorage the volume's operations on its storage server
    */
-  public static NewCopyPlan of(
+  public static NewCopyPlan chooseNextStep(
       Head head,
       NewCopyPolicy.GroupState groupState,
       VolumeRecord record,
@@ -92,7 +92,7 @@ public record NewCopyPlan(
 
   private static boolean isStorageLost(NewCopyPolicy.GroupState groupState, VolumeRecord record) {
     Function<String, Optional<String>> host =
-        server -> groupState.view().server(server).map(ServerRecord::host);
+        server -> groupState.view().findServer(server).map(ServerRecord::host);
     return !groupState.up().contains(record.storage())
         && record.allArchives().stream()
             .filter(archive -> !groupState.copies().containsKey(archive))
@@ -101,7 +101,7 @@ public record NewCopyPlan(
   }
 
   /** Whether the archive must be added to the volume's record first. */
-  public boolean changesRecord() {
+  public boolean addsArchiveToRecord() {
     return step != Step.NOTHING && !record.allArchives().contains(server);
   }
 

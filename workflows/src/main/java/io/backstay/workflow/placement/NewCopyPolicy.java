@@ -119,7 +119,7 @@ public final class NewCopyPolicy {
   }
 
   /** Checks whether a planned copy is still needed and possible. */
-  public static Decision recheck(
+  public static Decision recheckPlannedCopy(
       GroupState groupState,
       VolumeRecord record,
       String from,
@@ -218,7 +218,8 @@ public final class NewCopyPolicy {
             .filter(archive ->
                 usable.test(archive) && hasSpace(archive, bytesLeft(record, from.get(), archive)))
             .toList();
-    Optional<String> to = placement.chooseAdditional(record, sources, fitting, plannedCopies);
+    Optional<String> to =
+        placement.chooseAdditionalArchive(record, sources, fitting, plannedCopies);
     if (to.isEmpty())
       return new Deferred(
           volume,
@@ -226,7 +227,7 @@ public final class NewCopyPolicy {
           others.stream().noneMatch(usable)
               ? "no other archive is reachable; add one with 'backstay up --archives N' or 'backstay host invite'"
               : "there is not enough space on %s, where a tenth of the disk must stay free; free some space, or add an archive"
-                  .formatted(Names.summarize(others)));
+                  .formatted(Names.formatFirstFew(others)));
 
     long bytes = bytesLeft(record, from.get(), to.get());
     plannedCopies.merge(to.get(), 1, Integer::sum);
@@ -286,7 +287,7 @@ public final class NewCopyPolicy {
 
   /** Whether a copy from this archive can be continued with the volume's log. */
   private boolean canFollowLog(VolumeRecord record, String from) {
-    return record.streamsTo(from)
+    return record.streamsLogToArchive(from)
         && groupState.up().contains(record.storage())
         && record.shipping().stream()
             .flatMap(settings -> settings.proxies().stream())

@@ -16,10 +16,10 @@ public final class NewCopyWorkflowImpl implements NewCopyWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     NewCopyPlan plan = plan(input);
     plan.stalledBackup().ifPresent(this::terminate);
-    if (plan.changesRecord())
+    if (plan.addsArchiveToRecord())
       plan =
           steps.withReservation(OperationKind.SET_VOLUME, epoch -> recordSubstitute(input, epoch));
     switch (plan.step()) {
@@ -28,7 +28,7 @@ public final class NewCopyWorkflowImpl implements NewCopyWorkflow {
                   steps,
                   new SynchronizeWorkflow.Input(input.volume(), input.to(), null, null),
                   input.from())
-              .start();
+              .startLogShipping();
       case REPLICATE ->
           new ReplicationSteps(
                   steps,
@@ -42,7 +42,8 @@ public final class NewCopyWorkflowImpl implements NewCopyWorkflow {
   }
 
   private NewCopyPlan plan(Input input) {
-    return steps.plan(PlacementPlanActivities.class, planner -> planner.planNewCopy(input));
+    return steps.runPlanActivity(
+        PlacementPlanActivities.class, planner -> planner.planNewCopy(input));
   }
 
   /** A cancellation could wait for the unreachable server. This run takes over the volume. */
@@ -57,7 +58,7 @@ public final class NewCopyWorkflowImpl implements NewCopyWorkflow {
   /** Replans after reserving, in case the record has changed. */
   private NewCopyPlan recordSubstitute(Input input, long epoch) {
     NewCopyPlan plan = plan(input);
-    if (!plan.changesRecord()) return plan;
+    if (!plan.addsArchiveToRecord()) return plan;
     SignedContent signed =
         steps.writeVolumeRecord(epoch, plan.record().withSubstituteReplica(input.to()));
     if (plan.isStorageUp()) steps.sendVolumeRecord(plan.record().storage(), epoch, signed);

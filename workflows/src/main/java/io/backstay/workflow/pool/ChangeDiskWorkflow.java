@@ -39,7 +39,7 @@ public interface ChangeDiskWorkflow {
             "'acceptLoss' and 'healthy' apply only to giving up a disk");
     }
 
-    public PoolWork.ChangeDisk work() {
+    public PoolWork.ChangeDisk toWork() {
       return new PoolWork.ChangeDisk(change, path, acceptLoss, healthy, Optional.empty());
     }
 
@@ -80,7 +80,7 @@ public interface ChangeDiskWorkflow {
   record Result(
       String archive, PoolWork.DiskAction change, String path, WorkResult.DiskChanged pool) {
     /** Whether a disk that was to be drained still holds shards. */
-    public boolean isPartial() {
+    public boolean isDrainIncomplete() {
       return change == PoolWork.DiskAction.DRAIN && pool.listed();
     }
   }

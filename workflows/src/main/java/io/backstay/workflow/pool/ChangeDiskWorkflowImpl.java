@@ -11,13 +11,13 @@ public final class ChangeDiskWorkflowImpl implements ChangeDiskWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     steps.awaitGrant();
-    var request = steps.newOperationRequest(input.archive(), PoolWork.STEP, 0, input.work());
+    var request = steps.newOperationRequest(input.archive(), PoolWork.STEP, 0, input.toWork());
     String description = "rebuilding shards on " + input.archive();
     var pool =
         steps.withSingleUseGrant(
-            () -> steps.execute(request, description, WorkResult.DiskChanged.class));
+            () -> steps.executeOperation(request, description, WorkResult.DiskChanged.class));
     steps.progressLog().finish();
     return new Result(input.archive(), input.change(), input.path(), pool);
   }

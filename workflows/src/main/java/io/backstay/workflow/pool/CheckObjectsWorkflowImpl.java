@@ -11,12 +11,12 @@ public final class CheckObjectsWorkflowImpl implements CheckObjectsWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     var work = new PoolWork.CheckObjects(input.object(), input.repair());
     var request = steps.newOperationRequest(input.archive(), PoolWork.STEP, 0, work);
     String description =
         "reading the shards of %s on %s".formatted(input.object(), input.archive());
-    var found = steps.execute(request, description, WorkResult.ObjectsChecked.class);
+    var found = steps.executeOperation(request, description, WorkResult.ObjectsChecked.class);
     steps.progressLog().finish();
     return new Result(input.archive(), input.object(), input.repair(), found);
   }

@@ -27,7 +27,7 @@ public final class ApprovalState {
    * @return true if the loss is accepted; false if it is refused or nobody answers for weeks; empty
    *     if the servers must be queried again
    */
-  public Optional<Boolean> requestApproval(RecoverWorkflow.ApprovalRequest next) {
+  public Optional<Boolean> requestAndAwaitApproval(RecoverWorkflow.ApprovalRequest next) {
     boolean isSame = pendingRequest != null && pendingRequest.id().equals(next.id());
     if (!isSame) answer = null;
     pendingRequest = next;
@@ -53,7 +53,7 @@ public final class ApprovalState {
     answer = null;
   }
 
-  public void answer(RecoverWorkflow.ApprovalResponse given) {
+  public void recordResponse(RecoverWorkflow.ApprovalResponse given) {
     answer = given;
   }
 

@@ -30,7 +30,7 @@ public record GroupRecoveryPlan(
    */
   public record AffectedSet(List<String> names, String example) {
     String reason() {
-      return "of %s (%s)".formatted(Names.summarize(names), example);
+      return "of %s (%s)".formatted(Names.formatFirstFew(names), example);
     }
   }
 

@@ -123,18 +123,18 @@ final class GroupRecoverySteps {
 
   void resumeTransfers() {
     List<String> volumes = plan.stalled().names();
-    String description = "retry the transfers of " + Names.summarize(volumes);
+    String description = "retry the transfers of " + Names.formatFirstFew(volumes);
     steps.progressLog().beginStep(description);
     List<String> resumed =
         steps.call(
             GroupRecoveryActivities.class, description, group -> group.resumeTransfers(volumes));
-    if (!resumed.isEmpty()) record("retry the transfers of " + Names.summarize(resumed));
+    if (!resumed.isEmpty()) record("retry the transfers of " + Names.formatFirstFew(resumed));
     List<String> others =
         volumes.stream().filter(Predicate.not(Set.copyOf(resumed)::contains)).toList();
     if (!others.isEmpty())
       warnings.add(
           "not every server accepted the request to retry the transfers of "
-              + Names.summarize(others));
+              + Names.formatFirstFew(others));
   }
 
   void rebuildPool(String archive) {
@@ -189,7 +189,7 @@ final class GroupRecoverySteps {
       warnings.addAll(volume.left());
       single = Optional.of(volume);
     } else if (result instanceof ForEachVolumeWorkflow.Result batch) {
-      record("recover " + Names.summarize(volumes));
+      record("recover " + Names.formatFirstFew(volumes));
       lost.addAll(batch.lost());
       warnings.addAll(batch.warnings());
     }

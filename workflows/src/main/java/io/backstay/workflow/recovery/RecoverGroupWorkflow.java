@@ -75,11 +75,11 @@ public interface RecoverGroupWorkflow {
     }
 
     /** The result if only servers were repaired. */
-    public static Result of(List<String> steps) {
+    public static Result ofServerRepairsOnly(List<String> steps) {
       return new Result(steps, List.of(), List.of(), null, null, List.of(), List.of(), List.of());
     }
 
-    public Result withRemaining(List<String> findings) {
+    public Result withRemainingProblems(List<String> findings) {
       return new Result(steps, recovered, lost, gid, proven, warnings, failed, findings);
     }
 

@@ -33,7 +33,7 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
 
   @Override
   public Result run(Input input) {
-    group = new GroupRecoverySteps(steps, steps.begin(input));
+    group = new GroupRecoverySteps(steps, steps.beginRun(input));
     Optional<RepairResult> repairs = group.restartServers();
     group.diagnose();
     if (repairs.filter(RepairResult::hasReplacedProxy).isPresent()) proxyDataLost();
@@ -62,19 +62,21 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
    */
   private boolean serverDown(GroupRecoveryPlan plan) {
     List<String> down = plan.unreachable().names();
-    steps.progressLog().procedure(ProcedureKind.SERVER_DOWN.title(), plan.unreachable().reason());
+    steps
+        .progressLog()
+        .beginProcedure(ProcedureKind.SERVER_DOWN.title(), plan.unreachable().reason());
     steps
         .progressLog()
         .beginStep(
             "waiting for %s: run 'backstay recover run' on its host"
-                .formatted(Names.summarize(down)));
+                .formatted(Names.formatFirstFew(down)));
     return group.diagnoseUntil(
         now -> !now.unreachable().names().containsAll(down), group.maxWait());
   }
 
   /** The same sections, after the restart: transfers that have failed are retried at once. */
   private void serverRestarted(GroupRecoveryPlan plan) {
-    steps.progressLog().procedure(ProcedureKind.SERVER_DOWN.title(), plan.stalled().reason());
+    steps.progressLog().beginProcedure(ProcedureKind.SERVER_DOWN.title(), plan.stalled().reason());
     resumed.addAll(plan.stalled().names());
     group.resumeTransfers();
     group.diagnoseUntil(now -> now.stalled().names().isEmpty(), TRANSFER_WAIT);
@@ -85,7 +87,9 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
    * own recoveries then close the gaps.
    */
   private void proxyDataLost() {
-    steps.progressLog().procedure(ProcedureKind.PROXY_DATA_LOST.title(), "a proxy was replaced");
+    steps
+        .progressLog()
+        .beginProcedure(ProcedureKind.PROXY_DATA_LOST.title(), "a proxy was replaced");
     steps.progressLog().beginStep("waiting to see which changes are missing");
     group.diagnoseUntil(now -> !now.volumes().names().isEmpty(), TRANSFER_WAIT);
   }
@@ -95,7 +99,7 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
    * the new disk. This can take hours, so it continues beside the other procedures.
    */
   private void failedDisk(DiskRepair repair) {
-    steps.progressLog().procedure(ProcedureKind.FAILED_DISK.title(), repair.reason());
+    steps.progressLog().beginProcedure(ProcedureKind.FAILED_DISK.title(), repair.reason());
     repair.newDisks().forEach(group::startInBackground);
     if (repair.isRebuilding()) group.rebuildPool(repair.archive());
     repair.heals().forEach(group::startInBackground);
@@ -104,7 +108,7 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
   private void recoverVolumes(GroupRecoveryPlan plan) {
     List<String> volumes =
         plan.volumes().names().stream().filter(name -> !recovered.contains(name)).toList();
-    steps.progressLog().procedure("recover each volume", plan.volumes().reason());
+    steps.progressLog().beginProcedure("recover each volume", plan.volumes().reason());
     group.awaitBucketListings();
     if (group.recover(volumes)) recovered.addAll(volumes);
     group.diagnose();

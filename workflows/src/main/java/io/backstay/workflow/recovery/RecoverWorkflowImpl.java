@@ -23,7 +23,7 @@ public final class RecoverWorkflowImpl implements RecoverWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     RecoverySteps recovery = new RecoverySteps(steps, input, approval);
     RecoveryProcedures procedures = new RecoveryProcedures(recovery::runIfNeeded);
     recovery.diagnose();
@@ -45,6 +45,6 @@ public final class RecoverWorkflowImpl implements RecoverWorkflow {
 
   @Override
   public void respond(ApprovalResponse response) {
-    approval.answer(response);
+    approval.recordResponse(response);
   }
 }

@@ -46,7 +46,7 @@ public enum RecoveryAction {
   FAIL;
 
   /** The action that starts this run. */
-  public static RecoveryAction of(RunInput<?> run) {
+  public static RecoveryAction forRunInput(RunInput<?> run) {
     return switch (run) {
       case AddVolumeWorkflow.Input _ -> ADD_VOLUME;
       case ChangeStandbyWorkflow.Input _ -> CHANGE_STANDBY;

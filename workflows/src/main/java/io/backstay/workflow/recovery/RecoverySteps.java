@@ -63,7 +63,9 @@ final class RecoverySteps {
   }
 
   void diagnose() {
-    plan = steps.plan(RecoveryActivities.class, planner -> planner.planRecover(input, hasWaited()));
+    plan =
+        steps.runPlanActivity(
+            RecoveryActivities.class, planner -> planner.planRecover(input, hasWaited()));
   }
 
   /** Changes are always in transit while clients write, so the wait for them is limited. */
@@ -78,7 +80,7 @@ final class RecoverySteps {
     hasTakenStep = false;
     procedure = plan.procedure();
     if (procedure != ProcedureKind.NONE)
-      steps.progressLog().procedure(procedure.title(), plan.cause().description());
+      steps.progressLog().beginProcedure(procedure.title(), plan.cause().description());
     return procedure;
   }
 
@@ -128,7 +130,7 @@ final class RecoverySteps {
         .progressLog()
         .beginStep("waiting for 'backstay run approve recover/%s'".formatted(plan.volume()));
     Optional<Boolean> isAccepted =
-        approval.requestApproval(RecoverWorkflow.ApprovalRequest.of(plan));
+        approval.requestAndAwaitApproval(RecoverWorkflow.ApprovalRequest.of(plan));
     if (isAccepted.isEmpty()) return false;
     if (!isAccepted.get()) throw unresolvedFailure();
     if (plan.run() != null) return false;
@@ -139,7 +141,8 @@ final class RecoverySteps {
   private void resend() {
     String sending = "resending the missing data for " + plan.volume();
     steps.progressLog().beginStep(sending);
-    steps.callVoid(PointActivities.class, sending, points -> points.retryTransfers(plan.record()));
+    steps.callVoidActivity(
+        PointActivities.class, sending, points -> points.retryTransfers(plan.record()));
     steps.progressLog().recordCompleted(sending);
     await();
   }

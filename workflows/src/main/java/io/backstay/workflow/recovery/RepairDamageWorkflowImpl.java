@@ -30,10 +30,10 @@ public final class RepairDamageWorkflowImpl implements RepairDamageWorkflow {
 
   @Override
   public Result run(Input given) {
-    input = steps.begin(given);
+    input = steps.beginRun(given);
     steps
         .progressLog()
-        .procedure(
+        .beginProcedure(
             ProcedureKind.DAMAGED_DATA.title(),
             "a scrub found damage on %s at %s".formatted(input.archive(), input.found()));
     for (int day = 1; ; day++) {

@@ -25,7 +25,7 @@ import java.util.Optional;
  * @param existsAtDestination whether the destination knows the volume, perhaps with an older record
  * @param isRefill whether the record already lists the destination; null means false
  * @param isUpload whether {@code to} is a bucket; null means false
- * @param fetch present if the destination archive downloads a point from a bucket
+ * @param forBucketDownload present if the destination archive downloads a point from a bucket
  */
 public record ReplicatePlan(
     Head head,
@@ -37,7 +37,7 @@ public record ReplicatePlan(
     boolean existsAtDestination,
     Boolean isRefill,
     @JsonInclude(JsonInclude.Include.NON_NULL) Boolean isUpload,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Fetch> fetch)
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Fetch> forBucketDownload)
     implements Plan {
   /**
    * The point to download.
@@ -47,7 +47,7 @@ public record ReplicatePlan(
   public record Fetch(BucketDownloadEstimate bucket, long gid, boolean isSourceLost) {}
 
   /** The archive uploads to the bucket. The volume's record does not list buckets. */
-  public static ReplicatePlan forUpload(
+  public static ReplicatePlan forBucketUpload(
       Head head, VolumeRecord record, String archive, String bucket, long bytesPerSecondMax) {
     return new ReplicatePlan(
         head,
@@ -67,7 +67,7 @@ public record ReplicatePlan(
    *
    * @param info what that archive knows about the volume
    */
-  public static ReplicatePlan fetch(
+  public static ReplicatePlan forBucketDownload(
       Head head,
       VolumeRecord record,
       String archive,
@@ -95,7 +95,7 @@ public record ReplicatePlan(
 
   /** The copy that the points come from: the bucket, or else the archive. */
   public String source() {
-    return fetch.map(fetch -> fetch.bucket().name()).orElse(archive);
+    return forBucketDownload.map(fetch -> fetch.bucket().name()).orElse(archive);
   }
 
   /**
@@ -103,8 +103,9 @@ public record ReplicatePlan(
    * unchanged, so it works even if the storage server is lost too. A fetch from a bucket also skips
    * a lost storage server, which gets the record when the volume is restored.
    */
-  public List<String> recordRecipients() {
-    return Boolean.TRUE.equals(isRefill) || fetch.filter(Fetch::isSourceLost).isPresent()
+  public List<String> serversNeedingRecord() {
+    return Boolean.TRUE.equals(isRefill)
+            || forBucketDownload.filter(Fetch::isSourceLost).isPresent()
         ? List.of(archive)
         : record.archiveAndStorage(archive);
   }
@@ -192,13 +193,13 @@ public record ReplicatePlan(
 
   @Override
   public String description() {
-    if (fetch.isPresent())
+    if (forBucketDownload.isPresent())
       return "fetch gid %d of %s to %s %s%s"
           .formatted(
-              fetch.get().gid(),
+              forBucketDownload.get().gid(),
               volume(),
               to,
-              fetch.get().bucket().description(),
+              forBucketDownload.get().bucket().description(),
               Plan.formatRateLimit(bytesPerSecondMax));
     return "replicate %s from %s to %s%s"
         .formatted(volume(), archive, to, Plan.formatRateLimit(bytesPerSecondMax));

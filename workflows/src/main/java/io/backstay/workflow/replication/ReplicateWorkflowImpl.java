@@ -9,7 +9,7 @@ public final class ReplicateWorkflowImpl implements ReplicateWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     ReplicationSteps replication = new ReplicationSteps(steps, input);
     ReplicatePlan plan = replication.plan();
     if (!plan.known()) plan = replication.addReplica();

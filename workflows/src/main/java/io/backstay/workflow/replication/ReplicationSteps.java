@@ -33,7 +33,8 @@ public final class ReplicationSteps {
   }
 
   ReplicatePlan plan() {
-    return steps.plan(ReplicationPlanActivities.class, planner -> planner.planReplicate(input));
+    return steps.runPlanActivity(
+        ReplicationPlanActivities.class, planner -> planner.planReplicate(input));
   }
 
   /**
@@ -48,7 +49,7 @@ public final class ReplicationSteps {
    */
   ReplicateWorkflow.Result transfer(ReplicatePlan plan, String step) {
     OperationRequest request = steps.newOperationRequest(plan.archive(), step, 0, work(plan));
-    var done = steps.execute(request, plan.description(), WorkResult.Replicated.class);
+    var done = steps.executeOperation(request, plan.description(), WorkResult.Replicated.class);
     return new ReplicateWorkflow.Result(
         plan.volume(),
         plan.source(),
@@ -62,8 +63,8 @@ public final class ReplicationSteps {
 
   private Work work(ReplicatePlan plan) {
     long rate = plan.bytesPerSecondMax();
-    if (plan.fetch().isPresent())
-      return new BucketWork.FetchPoint(plan.source(), plan.fetch().get().gid(), rate);
+    if (plan.forBucketDownload().isPresent())
+      return new BucketWork.FetchPoint(plan.source(), plan.forBucketDownload().get().gid(), rate);
     if (Boolean.TRUE.equals(plan.isUpload()))
       return new BucketWork.UploadPoints(plan.to(), rate, input.isNewestOnly());
     return new Work.Replicate(
@@ -81,12 +82,12 @@ public final class ReplicationSteps {
     SignedContent signed = steps.writeVolumeRecord(epoch, plan.record());
     String volume = plan.volume();
     if (!plan.existsAtDestination())
-      steps.execute(
+      steps.executeOperation(
           steps.newOperationRequest(
               plan.to(), "add/" + plan.to(), epoch, new Work.AddVolume(signed)),
           "adding %s at %s".formatted(volume, plan.to()),
           WorkResult.VolumeAdded.class);
-    for (String server : plan.recordRecipients()) steps.sendVolumeRecord(server, epoch, signed);
+    for (String server : plan.serversNeedingRecord()) steps.sendVolumeRecord(server, epoch, signed);
     return plan;
   }
 }

@@ -33,7 +33,7 @@ public final class SynchronizationSteps {
    * Copies the existing points, makes the archive a target of new diffs, and closes the gap between
    * the two with a snapshot.
    */
-  public SynchronizeWorkflow.Result start() {
+  public SynchronizeWorkflow.Result startLogShipping() {
     var copy =
         new ReplicateWorkflow.Input(input.volume(), input.archive(), from, input.rateLimit(), null);
     ReplicationSteps replicating = new ReplicationSteps(steps, copy);
@@ -52,7 +52,7 @@ public final class SynchronizationSteps {
   }
 
   private String source(SynchronizePlan plan) {
-    return Objects.requireNonNullElse(from, plan.primary());
+    return Objects.requireNonNullElse(from, plan.primaryArchive());
   }
 
   private SynchronizePlan updateRecord() {
@@ -60,10 +60,10 @@ public final class SynchronizationSteps {
         OperationKind.SET_VOLUME,
         epoch -> {
           SynchronizePlan plan =
-              steps.plan(
+              steps.runPlanActivity(
                   ReplicationPlanActivities.class, planner -> planner.planSynchronize(input));
           SignedContent signed = steps.writeVolumeRecord(epoch, plan.record());
-          for (String server : List.of(source(plan), plan.storage()))
+          for (String server : List.of(source(plan), plan.storageServer()))
             steps.sendVolumeRecord(
                 server,
                 "copies/" + server,

@@ -52,11 +52,11 @@ public record SynchronizePlan(Head head, VolumeRecord record, String archive, bo
     return record.volume();
   }
 
-  public String primary() {
+  public String primaryArchive() {
     return record.primary();
   }
 
-  public String storage() {
+  public String storageServer() {
     return record.storage();
   }
 

@@ -9,11 +9,12 @@ public final class SynchronizeWorkflowImpl implements SynchronizeWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     // Checks first, so that an impossible request is refused before any data is sent.
-    steps.plan(ReplicationPlanActivities.class, planner -> planner.planSynchronize(input));
+    steps.runPlanActivity(
+        ReplicationPlanActivities.class, planner -> planner.planSynchronize(input));
     SynchronizationSteps change = new SynchronizationSteps(steps, input, null);
-    Result result = input.stop() ? change.stop() : change.start();
+    Result result = input.stop() ? change.stop() : change.startLogShipping();
     steps.progressLog().finish();
     return result;
   }

@@ -97,7 +97,8 @@ public record RestorePlan(
    * @param name name of the host; empty if there is only one
    * @throws BackstayException {@code bad-input} or {@code unknown-server}
    */
-  public static String host(CatalogView view, Optional<String> name) throws BackstayException {
+  public static String resolveDestinationHost(CatalogView view, Optional<String> name)
+      throws BackstayException {
     return new ServerResolver(view).resolveHost(name);
   }
 

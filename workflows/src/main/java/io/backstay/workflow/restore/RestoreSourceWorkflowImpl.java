@@ -19,7 +19,7 @@ public final class RestoreSourceWorkflowImpl implements RestoreSourceWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     steps.awaitGrant();
     Result result = steps.withReservation(epoch -> restore(input, epoch));
     boolean begun =
@@ -34,7 +34,8 @@ public final class RestoreSourceWorkflowImpl implements RestoreSourceWorkflow {
 
   private Result restore(Input input, long epoch) {
     RestoreSourcePlan plan =
-        steps.plan(RestorePlanActivities.class, planner -> planner.planRestoreSource(input));
+        steps.runPlanActivity(
+            RestorePlanActivities.class, planner -> planner.planRestoreSource(input));
     Work work =
         new RestoreInPlaceRequest(
             plan.requestedGid(),
@@ -46,7 +47,7 @@ public final class RestoreSourceWorkflowImpl implements RestoreSourceWorkflow {
     OperationRequest request =
         steps.newOperationRequest(plan.server(), "restore-source", epoch, work);
     String description = "restoring %s in place on %s".formatted(plan.volume(), plan.server());
-    var done = steps.execute(request, description, WorkResult.SourceRestored.class);
+    var done = steps.executeOperation(request, description, WorkResult.SourceRestored.class);
     // The storage server serves the volume as soon as its record names the right device.
     plan.updatedRecord(done)
         .ifPresent(next ->

@@ -13,7 +13,7 @@ public final class RestoreWorkflowImpl implements RestoreWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     if (input.needsGrant()) steps.awaitGrant();
     Result result =
         input.needsGrant() ? steps.withSingleUseGrant(() -> restore(input)) : restore(input);
@@ -23,13 +23,13 @@ public final class RestoreWorkflowImpl implements RestoreWorkflow {
 
   private Result restore(Input input) {
     RestorePlan plan =
-        steps.plan(RestorePlanActivities.class, planner -> planner.planRestore(input));
+        steps.runPlanActivity(RestorePlanActivities.class, planner -> planner.planRestore(input));
     OperationRequest request =
         steps.newRequestWithHold(plan.archive(), "restore", plan.gid(), work(input, plan));
     String description = "writing %s to %s:%s".formatted(plan.volume(), plan.host(), plan.path());
     var done =
-        steps.withHold(
-            request, () -> steps.execute(request, description, WorkResult.Restored.class));
+        steps.withPointHold(
+            request, () -> steps.executeOperation(request, description, WorkResult.Restored.class));
     return Result.of(input, plan, done);
   }
 

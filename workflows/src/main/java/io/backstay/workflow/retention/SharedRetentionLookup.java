@@ -20,10 +20,13 @@ public final class SharedRetentionLookup {
    * The signed policy that an archive uses for a volume with no policy of its own, encoded for use
    * in a run's input.
    */
-  public static Optional<String> findGrant(
+  public static Optional<String> findSignedPolicy(
       Collection<ScheduleRecord> schedules, VolumeRecord record, String archive) {
     return schedules.stream()
-        .filter(schedule -> of(schedule).filter(value -> value.covers(record.volume())).isPresent())
+        .filter(schedule ->
+            findInSchedule(schedule)
+                .filter(value -> value.coversVolume(record.volume()))
+                .isPresent())
         .filter(
             schedule -> schedule.with().getOrDefault("archive", record.primary()).equals(archive))
         .map(schedule -> String.valueOf(schedule.with().get("grant")))
@@ -40,16 +43,16 @@ public final class SharedRetentionLookup {
         && with.containsKey("archive");
   }
 
-  /** The policy contained in {@link #findGrant}. */
+  /** The policy contained in {@link #findSignedPolicy}. */
   public static Optional<RetentionPolicy> findPolicy(
       Collection<ScheduleRecord> schedules, VolumeRecord record, String archive) {
-    return findGrant(schedules, record, archive)
+    return findSignedPolicy(schedules, record, archive)
         .flatMap(GrantCodec::decode)
         .map(signed -> read(signed).policy());
   }
 
   /** The policy of one schedule. Its signature is checked by the archive, not here. */
-  public static Optional<SharedRetention> of(ScheduleRecord schedule) {
+  public static Optional<SharedRetention> findInSchedule(ScheduleRecord schedule) {
     if (!schedule.run().equals(RetainWorkflow.TYPE)
         || !(schedule.with().get("grant") instanceof String grant)) return Optional.empty();
     return GrantCodec.decode(grant).map(SharedRetentionLookup::read);

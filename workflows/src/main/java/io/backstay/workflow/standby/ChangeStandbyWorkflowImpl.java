@@ -21,7 +21,7 @@ public final class ChangeStandbyWorkflowImpl implements ChangeStandbyWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     if (input.needsGrant()) steps.awaitGrant();
     Result result;
     try {
@@ -37,23 +37,24 @@ public final class ChangeStandbyWorkflowImpl implements ChangeStandbyWorkflow {
 
   private Result add(Input input, long epoch) {
     StandbyPlan plan =
-        steps.plan(StandbyPlanActivities.class, planner -> planner.planStandby(input));
+        steps.runPlanActivity(StandbyPlanActivities.class, planner -> planner.planStandby(input));
     SignedContent signed = steps.writeVolumeRecord(epoch, plan.record());
     named = !plan.existsAtStandby();
     if (!plan.existsAtStandby()) {
       String server = input.storage();
       var request =
           steps.newOperationRequest(server, "add/" + server, epoch, new Work.AddVolume(signed));
-      steps.execute(request, "adding the volume on " + server, WorkResult.VolumeAdded.class);
+      steps.executeOperation(
+          request, "adding the volume on " + server, WorkResult.VolumeAdded.class);
     }
     named = false;
     steps.sendVolumeRecord(plan.record().storage(), epoch, signed);
-    return Result.of(plan, plan.record().standby(plan.storage()).map(Standby::device));
+    return Result.of(plan, plan.record().findStandby(plan.storage()).map(Standby::device));
   }
 
   private Result remove(Input input, long epoch) {
     StandbyPlan plan =
-        steps.plan(StandbyPlanActivities.class, planner -> planner.planStandby(input));
+        steps.runPlanActivity(StandbyPlanActivities.class, planner -> planner.planStandby(input));
     Optional<String> data = Optional.empty();
     if (plan.existsAtStandby()) {
       String server = input.storage();
@@ -61,7 +62,8 @@ public final class ChangeStandbyWorkflowImpl implements ChangeStandbyWorkflow {
       var request = steps.newOperationRequest(server, "delete/" + server, epoch, work);
       data =
           steps
-              .execute(request, "deleting the volume on " + server, WorkResult.VolumeDeleted.class)
+              .executeOperation(
+                  request, "deleting the volume on " + server, WorkResult.VolumeDeleted.class)
               .data();
     }
     steps.sendVolumeRecord(
@@ -76,7 +78,7 @@ public final class ChangeStandbyWorkflowImpl implements ChangeStandbyWorkflow {
         steps.writeVolumeRecord(
             epoch,
             steps
-                .plan(StandbyPlanActivities.class, planner -> planner.planStandby(gone))
+                .runPlanActivity(StandbyPlanActivities.class, planner -> planner.planStandby(gone))
                 .record()));
   }
 }

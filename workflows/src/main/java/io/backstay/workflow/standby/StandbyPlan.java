@@ -51,7 +51,7 @@ public record StandbyPlan(
    * @param log path for the log
    * @throws BackstayException {@code bad-input}
    */
-  public static StandbyPlan add(
+  public static StandbyPlan forAddition(
       Head head,
       VolumeRecord record,
       String storage,
@@ -59,7 +59,7 @@ public record StandbyPlan(
       Reply.DeviceFound device,
       DeviceInfo log)
       throws BackstayException {
-    if (record.standby(storage).isPresent())
+    if (record.findStandby(storage).isPresent())
       return new StandbyPlan(head, record, storage, existsAtStandby, false);
     if (existsAtStandby)
       throw errorFactory(record, storage, "that server already has a volume with this name")
@@ -114,10 +114,10 @@ public record StandbyPlan(
    * @throws BackstayException {@code not-found} if the server is not a standby and has no data for
    *     the volume
    */
-  public static StandbyPlan remove(
+  public static StandbyPlan forRemoval(
       Head head, VolumeRecord record, String storage, boolean existsAtStandby)
       throws BackstayException {
-    boolean named = record.standby(storage).isPresent();
+    boolean named = record.findStandby(storage).isPresent();
     if (!named && !existsAtStandby)
       throw errorFactory(record, storage, "that server is not a standby for the volume")
           .create("backstay volume show " + record.volume());

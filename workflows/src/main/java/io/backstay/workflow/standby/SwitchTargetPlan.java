@@ -91,7 +91,8 @@ public record SwitchTargetPlan(
     List<Standby> standbys =
         record.standbys().stream()
             .map(standby ->
-                standby.withSuccessor(step == Step.MARK_SUCCESSOR && standby.storage().equals(to)))
+                standby.withSuccessorFlag(
+                    step == Step.MARK_SUCCESSOR && standby.storage().equals(to)))
             .toList();
     return standbys.equals(record.standbys()) ? record : record.withStandbys(standbys);
   }
@@ -120,7 +121,7 @@ public record SwitchTargetPlan(
   }
 
   /** The refusal used when both storage servers responded but their data differs. */
-  public static ErrorInfo mismatchError(SwitchTargetPlan plan, int ranges, long firstOffset) {
+  public static ErrorInfo dataMismatchError(SwitchTargetPlan plan, int ranges, long firstOffset) {
     return ErrorInfo.of(
             ErrorCode.WRONG_STATE, "%s and %s have different data".formatted(plan.target, plan.to))
         .attempted("make %s the target of %s".formatted(plan.to, plan.volume()))
@@ -140,7 +141,7 @@ public record SwitchTargetPlan(
   }
 
   /** The servers to notify: the future target, and the archive that it sends to. */
-  public List<String> recordRecipients() {
+  public List<String> serversNeedingRecord() {
     return List.of(record.primary(), to);
   }
 
@@ -148,7 +149,7 @@ public record SwitchTargetPlan(
    * The other archives. They need a replication run, because they lack the point where the new
    * target's log starts.
    */
-  public List<String> otherArchives() {
+  public List<String> archivesToReplicateTo() {
     return record.allArchivesExcept(record.primary());
   }
 

@@ -27,7 +27,7 @@ public final class SwitchTargetWorkflowImpl implements SwitchTargetWorkflow {
 
   @Override
   public Result run(Input given) {
-    input = steps.begin(given);
+    input = steps.beginRun(given);
     SwitchTargetPlan plan = plan(Step.MARK_SUCCESSOR);
     if (plan.compares()) requireEqualData(plan);
     Result result;
@@ -49,7 +49,7 @@ public final class SwitchTargetWorkflowImpl implements SwitchTargetWorkflow {
     // The old target may have started a newer log before it became the standby. The newest point
     // then comes from that log, and the new target must send the differences.
     backUpFromSuccessor(backup.forNextHashBackup(), OperationKind.HASH_BACKUP);
-    backup.startReplications(plan.volume(), plan.record().primary(), plan.otherArchives());
+    backup.startReplications(plan.volume(), plan.record().primary(), plan.archivesToReplicateTo());
     return new Result(
         plan.volume(),
         plan.to(),
@@ -76,7 +76,7 @@ public final class SwitchTargetWorkflowImpl implements SwitchTargetWorkflow {
     steps.progressLog().recordCompleted(comparing);
     if (found.ranges() > 0)
       throw ApplicationFailures.of(
-          SwitchTargetPlan.mismatchError(plan, found.ranges(), found.firstOffset()));
+          SwitchTargetPlan.dataMismatchError(plan, found.ranges(), found.firstOffset()));
   }
 
   /** Lets the standby send to the archive, while the old target still protects the volume. */
@@ -90,13 +90,13 @@ public final class SwitchTargetWorkflowImpl implements SwitchTargetWorkflow {
     LongFunction<TransferResult> send =
         epoch ->
             backup.transfer(
-                steps.plan(
+                steps.runPlanActivity(
                     StandbyPlanActivities.class, planner -> planner.planSuccessorBackup(input)),
                 epoch);
     try {
       return Optional.of(
           backup
-              .withRetries(() -> backup.awaitRestorable(steps.withReservation(kind, send)))
+              .runWithRestarts(() -> backup.awaitRestorable(steps.withReservation(kind, send)))
               .result());
     } catch (ApplicationFailure e) {
       if (!ApplicationFailures.hasCode(e, ErrorCode.LOG_INTACT)) throw e;
@@ -120,13 +120,14 @@ public final class SwitchTargetWorkflowImpl implements SwitchTargetWorkflow {
       // The archive comes first: it must know the successor before the successor starts sending.
       boolean isRolledBack = step == Step.ABORT && !plan.isAlreadyTarget();
       if (!isRolledBack)
-        for (String server : plan.recordRecipients()) steps.sendVolumeRecord(server, epoch, signed);
+        for (String server : plan.serversNeedingRecord())
+          steps.sendVolumeRecord(server, epoch, signed);
       return plan;
     });
   }
 
   private SwitchTargetPlan plan(Step step) {
-    return steps.plan(
+    return steps.runPlanActivity(
         StandbyPlanActivities.class, planner -> planner.planSwitchTarget(input, step));
   }
 }

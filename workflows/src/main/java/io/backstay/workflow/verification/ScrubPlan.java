@@ -109,6 +109,6 @@ public record ScrubPlan(Head head, String volume, List<Copy> copies, Set<String>
 
   @Override
   public String description() {
-    return "scrub " + Names.summarize(copies.stream().map(Copy::toString).toList());
+    return "scrub " + Names.formatFirstFew(copies.stream().map(Copy::toString).toList());
   }
 }

@@ -29,7 +29,7 @@ public interface VerifyAllWorkflow {
       if (archive != null) Names.requireValid("server", archive);
     }
 
-    public boolean coversAll() {
+    public boolean coversAllVolumes() {
       return volume.equals(ALL);
     }
 
@@ -46,7 +46,8 @@ public interface VerifyAllWorkflow {
     @Override
     public String summary() {
       return "scrub %s%s"
-          .formatted(coversAll() ? "all volumes" : volume, archive == null ? "" : " on " + archive);
+          .formatted(
+              coversAllVolumes() ? "all volumes" : volume, archive == null ? "" : " on " + archive);
     }
   }
 

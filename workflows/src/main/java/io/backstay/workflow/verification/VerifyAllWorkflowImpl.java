@@ -38,19 +38,21 @@ public final class VerifyAllWorkflowImpl implements VerifyAllWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     long began = Workflow.currentTimeMillis();
     ScrubPlan plan =
-        steps.plan(VerificationPlanActivities.class, planner -> planner.planScrub(input));
+        steps.runPlanActivity(
+            VerificationPlanActivities.class, planner -> planner.planScrub(input));
     int number = 0;
     long totalBytes = plan.totalBytes();
     long doneBytes = 0;
     for (ScrubPlan.Copy copy : plan.copies()) {
-      boolean withPool = input.coversAll() && !archivesRead.contains(copy.archive());
+      boolean withPool = input.coversAllVolumes() && !archivesRead.contains(copy.archive());
       long poolBytes = withPool ? plan.poolBytes(copy.archive()) : 0;
       steps
           .progressLog()
-          .share(new RunStatus.ProgressSlice(doneBytes, copy.bytes() + poolBytes, totalBytes));
+          .setProgressSlice(
+              new RunStatus.ProgressSlice(doneBytes, copy.bytes() + poolBytes, totalBytes));
       doneBytes += copy.bytes();
       String description =
           "scrubbing %s (%d of %d)".formatted(copy, ++number, plan.copies().size());
@@ -58,7 +60,7 @@ public final class VerifyAllWorkflowImpl implements VerifyAllWorkflow {
         var work = new ScrubRequest(withPool ? Scope.POOL_AND_VOLUME : Scope.VOLUME);
         var read = execute(copy, "scrub", work, description, WorkResult.Scrubbed.class);
         doneBytes += poolBytes;
-        steps.progressLog().share(new RunStatus.ProgressSlice(doneBytes, 0, totalBytes));
+        steps.progressLog().setProgressSlice(new RunStatus.ProgressSlice(doneBytes, 0, totalBytes));
         processResult(copy, read);
       } catch (ApplicationFailure e) {
 
@@ -111,7 +113,7 @@ public final class VerifyAllWorkflowImpl implements VerifyAllWorkflow {
     String operation = String.join("/", steps.originalRunId(), copy.volume(), copy.archive(), step);
     OperationRequest request =
         new OperationRequest(copy.archive(), operation, copy.volume(), 0, work, Optional.empty());
-    return steps.execute(request, description, type);
+    return steps.executeOperation(request, description, type);
   }
 
   private ErrorInfo error(Input input) {

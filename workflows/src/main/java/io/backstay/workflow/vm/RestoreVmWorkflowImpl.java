@@ -58,12 +58,12 @@ public final class RestoreVmWorkflowImpl implements RestoreVmWorkflow {
 
   @Override
   public Result run(Input input) {
-    request = steps.begin(input).request();
+    request = steps.beginRun(input).request();
     steps.awaitGrant();
     Result result =
         steps.withSingleUseGrant(() -> {
           plan =
-              steps.plan(
+              steps.runPlanActivity(
                   VmPlanActivities.class,
                   planner -> planner.planVm(request.volume(), request.storage()));
           vmSteps = new VmSteps(steps, plan);
@@ -99,7 +99,7 @@ public final class RestoreVmWorkflowImpl implements RestoreVmWorkflow {
   private void launch(VmRestorePreview preview, long totalBytes) {
     String running = "%s is running on %s; copying its data".formatted(preview.vm(), plan.host());
     vmSteps.launch(preview.vm(), running, totalBytes);
-    steps.progressLog().share(null);
+    steps.progressLog().setProgressSlice(null);
     if (request.purpose() == VmRestoreRequest.Purpose.ORIGINAL) moveVolumes(preview);
   }
 
@@ -107,7 +107,7 @@ public final class RestoreVmWorkflowImpl implements RestoreVmWorkflow {
   private void withHolds(List<VmRestorePreview.Disk> disks, Runnable work) {
     if (disks.isEmpty()) work.run();
     else
-      steps.withHold(
+      steps.withPointHold(
           restoreRequest(disks.getFirst()),
           () -> {
             withHolds(disks.subList(1, disks.size()), work);
@@ -120,12 +120,12 @@ public final class RestoreVmWorkflowImpl implements RestoreVmWorkflow {
     for (VmRestorePreview.Disk disk : disks) {
       steps
           .progressLog()
-          .share(new RunStatus.ProgressSlice(doneBytes, disk.sizeBytes(), totalBytes));
+          .setProgressSlice(new RunStatus.ProgressSlice(doneBytes, disk.sizeBytes(), totalBytes));
       String description = "writing %s to %s".formatted(disk.volume(), plan.host());
-      steps.execute(restoreRequest(disk), description, WorkResult.Restored.class);
+      steps.executeOperation(restoreRequest(disk), description, WorkResult.Restored.class);
       doneBytes += disk.sizeBytes();
     }
-    steps.progressLog().share(null);
+    steps.progressLog().setProgressSlice(null);
   }
 
   /**

@@ -13,7 +13,7 @@ import java.util.List;
 public final class VmChangeInputs {
   private VmChangeInputs() {}
 
-  public static RunInput<?> of(VmVolumeReconciler.VolumeChange change) {
+  public static RunInput<?> toRunInput(VmVolumeReconciler.VolumeChange change) {
     if (!change.isNew()) return move(change.volume(), change.storage().host(), change.disk());
     List<String> archives = change.archives().isEmpty() ? null : change.archives();
     return new AddVolumeWorkflow.Input(
@@ -49,6 +49,6 @@ public final class VmChangeInputs {
         null,
         null,
         null,
-        PathPermission.hostPath(host, disk.pseudoPath()));
+        PathPermission.formatHostPath(host, disk.pseudoPath()));
   }
 }

@@ -17,9 +17,9 @@ public final class VmDrillWorkflowImpl implements VmDrillWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     VmRestorePlan plan =
-        steps.plan(
+        steps.runPlanActivity(
             VmPlanActivities.class, planner -> planner.planVm(input.volume(), input.storage()));
     VmRestoreRequest request =
         VmRestoreRequest.builder()

@@ -90,7 +90,9 @@ final class VmSteps {
               all -> all.launchVm(steps.originalRunId(), plan.storage()));
       if (progress.done()) return progress;
       if (progress.started() && totalBytes > 0)
-        steps.progressLog().share(new RunStatus.ProgressSlice(progress.bytesDone(), 0, totalBytes));
+        steps
+            .progressLog()
+            .setProgressSlice(new RunStatus.ProgressSlice(progress.bytesDone(), 0, totalBytes));
       steps
           .progressLog()
           .beginStep(

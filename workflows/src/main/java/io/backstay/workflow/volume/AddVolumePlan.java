@@ -100,8 +100,8 @@ public record AddVolumePlan(Head head, VolumeRecord record, List<String> servers
    * @param unreachable currently unreachable archives
    * @throws BackstayException {@code bad-input}, {@code unknown-server} or {@code too-few-archives}
    */
-  public static ServerAssignment servers(CatalogView view, Request request, Set<String> unreachable)
-      throws BackstayException {
+  public static ServerAssignment assignServers(
+      CatalogView view, Request request, Set<String> unreachable) throws BackstayException {
     ServerResolver servers = new ServerResolver(view);
     if (request.host().isPresent()) servers.resolveHost(request.host());
     ServerRecord storage =
@@ -129,7 +129,7 @@ public record AddVolumePlan(Head head, VolumeRecord record, List<String> servers
    *
    * @param reachable the reachable archives
    */
-  public static void requireReachable(ServerAssignment assignment, Set<String> reachable)
+  public static void requireArchivesReachable(ServerAssignment assignment, Set<String> reachable)
       throws BackstayException {
     List<String> unreachable =
         assignment.archives().stream()
@@ -167,13 +167,13 @@ public record AddVolumePlan(Head head, VolumeRecord record, List<String> servers
     int copies = request.copies().orElse(named.isEmpty() ? copiesNow(view, request) : named.size());
     return PlacementPolicy.of(view)
         .withUnreachable(unreachable)
-        .choose(request.volume(), storage, named, copies, request.spread());
+        .chooseArchives(request.volume(), storage, named, copies, request.spread());
   }
 
   private static List<ServerRecord> proxies(ServerResolver servers, ShippingSettings shipping)
       throws BackstayException {
     return shipping.proxies().isEmpty()
-        ? servers.all(Role.PROXY)
+        ? servers.allWithRole(Role.PROXY)
         : servers.byNames(shipping.proxies(), Role.PROXY);
   }
 

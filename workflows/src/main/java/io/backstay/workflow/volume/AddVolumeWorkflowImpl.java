@@ -28,7 +28,7 @@ public final class AddVolumeWorkflowImpl implements AddVolumeWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     VolumeRecord record = steps.withReservation(epoch -> add(input, epoch));
     steps.progressLog().finish();
     return Result.of(record);
@@ -36,7 +36,7 @@ public final class AddVolumeWorkflowImpl implements AddVolumeWorkflow {
 
   private VolumeRecord add(Input input, long epoch) {
     AddVolumePlan plan =
-        steps.plan(
+        steps.runPlanActivity(
             VolumePlanActivities.class,
             planner -> planner.planAddVolume(input, steps.originalRunId()));
     try {
@@ -57,7 +57,7 @@ public final class AddVolumeWorkflowImpl implements AddVolumeWorkflow {
       String description = "adding %s at %s".formatted(plan.volume(), server);
       taken.add(request);
       try {
-        steps.execute(request, description, WorkResult.VolumeAdded.class);
+        steps.executeOperation(request, description, WorkResult.VolumeAdded.class);
       } catch (ApplicationFailure refused) {
         taken.remove(request); // The server has another volume with that name.
         throw refused;
@@ -69,7 +69,7 @@ public final class AddVolumeWorkflowImpl implements AddVolumeWorkflow {
   private void rollBack(AddVolumePlan plan, long epoch) {
     steps.runUncancellable(() -> {
       for (OperationRequest request : taken.reversed()) forget(plan, request.server(), epoch);
-      steps.callVoid(
+      steps.callVoidActivity(
           ReservationActivities.class,
           "undo: remove the record",
           catalog -> catalog.removeVolumeRecord(epoch, plan.volume()));
@@ -81,7 +81,8 @@ public final class AddVolumeWorkflowImpl implements AddVolumeWorkflow {
     OperationRequest request =
         steps.newOperationRequest(server, "undo-add-volume/" + server, epoch, work);
     try {
-      steps.execute(request, "undo: forgetting at " + server, WorkResult.VolumeDeleted.class);
+      steps.executeOperation(
+          request, "undo: forgetting at " + server, WorkResult.VolumeDeleted.class);
     } catch (ApplicationFailure e) {
       Workflow.getLogger(AddVolumeWorkflowImpl.class)
           .warn("{} keeps {}: {}", server, plan.volume(), e.getMessage());

@@ -76,7 +76,7 @@ public record DeleteVolumePlan(
    * @param serversWithVolume names of the servers that know the volume
    * @throws BackstayException see {@link #requireRetirable}
    */
-  public static DeleteVolumePlan retire(
+  public static DeleteVolumePlan forRetirement(
       Head head, VolumeRecord record, Set<String> serversWithVolume, Instant now)
       throws BackstayException {
     requireRetirable(record);

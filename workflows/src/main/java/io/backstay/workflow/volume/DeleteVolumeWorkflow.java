@@ -38,7 +38,7 @@ public interface DeleteVolumeWorkflow {
     }
 
     /** The work that each server performs. */
-    public Work.DeleteVolume work() {
+    public Work.DeleteVolume toWork() {
       return new Work.DeleteVolume(Optional.empty(), Boolean.TRUE.equals(deleteData));
     }
 

@@ -20,7 +20,7 @@ public final class DeleteVolumeWorkflowImpl implements DeleteVolumeWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     steps.awaitGrant();
     Result result = steps.withReservation(epoch -> delete(input, epoch));
     steps.progressLog().finish();
@@ -29,16 +29,17 @@ public final class DeleteVolumeWorkflowImpl implements DeleteVolumeWorkflow {
 
   private Result delete(Input input, long epoch) {
     DeleteVolumePlan plan =
-        steps.plan(VolumePlanActivities.class, planner -> planner.planDeleteVolume(input));
+        steps.runPlanActivity(
+            VolumePlanActivities.class, planner -> planner.planDeleteVolume(input));
     Optional<String> data = Optional.empty();
     Optional<Instant> until = Optional.empty();
     long points = 0;
     long bytes = 0;
     for (String server : plan.servers()) {
       OperationRequest request =
-          steps.newOperationRequest(server, "delete-volume/" + server, epoch, input.work());
+          steps.newOperationRequest(server, "delete-volume/" + server, epoch, input.toWork());
       String description = "deleting %s at %s".formatted(plan.volume(), server);
-      var deleted = steps.execute(request, description, WorkResult.VolumeDeleted.class);
+      var deleted = steps.executeOperation(request, description, WorkResult.VolumeDeleted.class);
       points += deleted.pointsDestroyed();
       bytes += deleted.bytesFreed();
       data = data.or(deleted::data);
@@ -54,7 +55,7 @@ public final class DeleteVolumeWorkflowImpl implements DeleteVolumeWorkflow {
     }
     String removing = "remove the record of " + plan.volume();
     steps.progressLog().beginStep(removing);
-    steps.callVoid(
+    steps.callVoidActivity(
         ReservationActivities.class,
         removing,
         catalog -> catalog.removeVolumeRecord(epoch, plan.volume()));

@@ -97,7 +97,7 @@ public record ResizePlan(Head head, VolumeRecord record, long formerBytes, List<
     long sizeBytes = source.info().sizeBytes();
     boolean isLonger =
         source.info().kind() == DeviceInfo.Kind.FILE
-            && record.source().matches(source.source())
+            && record.source().matchesDeviceOrCopy(source.source())
             && sizeBytes >= record.sizeBytes()
             && sizeBytes % VolumeResizeCheck.SECTOR_BYTES == 0;
     if (!isLonger || !at.keySet().containsAll(servers)) return Optional.empty();
@@ -128,7 +128,7 @@ public record ResizePlan(Head head, VolumeRecord record, long formerBytes, List<
       VolumeRecord record, String server, Reply.VolumeInfo info, long sizeBytes)
       throws BackstayException {
     if (info != null) return;
-    throw Plan.notAddedError(
+    throw Plan.incompleteVolumeAddError(
         server,
         new VolumeResizeCheck(record.volume(), record.sizeBytes(), sizeBytes).describeAttempt());
   }

@@ -24,7 +24,7 @@ public final class ResizeSteps {
       OperationRequest request =
           steps.newOperationRequest(server, step + "/" + server, epoch, new Work.Resize(signed));
       String description = "resizing %s at %s".formatted(plan.volume(), server);
-      steps.execute(request, description, WorkResult.VolumeResized.class);
+      steps.executeOperation(request, description, WorkResult.VolumeResized.class);
     }
   }
 }

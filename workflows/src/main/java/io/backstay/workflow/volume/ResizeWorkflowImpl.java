@@ -13,14 +13,15 @@ public final class ResizeWorkflowImpl implements ResizeWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     Result result = steps.withReservation(epoch -> resize(input, epoch));
     steps.progressLog().finish();
     return result;
   }
 
   private Result resize(Input input, long epoch) {
-    ResizePlan plan = steps.plan(VolumePlanActivities.class, planner -> planner.planResize(input));
+    ResizePlan plan =
+        steps.runPlanActivity(VolumePlanActivities.class, planner -> planner.planResize(input));
     new ResizeSteps(steps).run(plan, "resize", epoch);
     return new Result(plan.volume(), plan.record().sizeBytes(), plan.formerBytes());
   }

@@ -61,7 +61,7 @@ public record SetVolumePlan(
    */
   public static String storageOnHost(CatalogView view, VolumeRecord record, Optional<String> host)
       throws BackstayException {
-    if (host.isEmpty() || view.server(record.storage()).map(ServerRecord::host).equals(host))
+    if (host.isEmpty() || view.findServer(record.storage()).map(ServerRecord::host).equals(host))
       return record.storage();
     if (record.kind() == VolumeKind.LOGGED)
       throw ErrorCode.UNSUPPORTED
@@ -96,7 +96,8 @@ public record SetVolumePlan(
     if (update.proxies().isPresent())
       new ServerResolver(view).byNames(update.proxies().get(), Role.PROXY);
     if (source.isEmpty())
-      throw Plan.notAddedError(record.storage(), "change the settings of " + record.volume());
+      throw Plan.incompleteVolumeAddError(
+          record.storage(), "change the settings of " + record.volume());
     VolumeSettings before = VolumeSettings.of(record);
     VolumeSettings after = before.with(update);
     VolumeRecord next = after.equals(before) ? record : after.applyTo(record);
@@ -115,7 +116,7 @@ public record SetVolumePlan(
    * @param storage the server that reads the new path
    * @param found the file or device at the new path
    * @param info facts from the reachable servers that know the volume, by server
-   * @param newPrimary see {@link #newPrimary}
+   * @param newPrimary see {@link #primaryAfterHostLoss}
    * @throws BackstayException {@code not-found}, {@code source-replaced}, {@code source-too-small}
    *     or {@code wrong-state}
    */
@@ -131,7 +132,7 @@ public record SetVolumePlan(
     String attempted = "use %s for %s".formatted(path, record.volume());
     Optional<Reply.VolumeInfo> source = Optional.ofNullable(info.get(storage));
     if (source.isEmpty() && record.kind() == VolumeKind.LOGGED)
-      throw Plan.notAddedError(storage, attempted);
+      throw Plan.incompleteVolumeAddError(storage, attempted);
     if (found.info().kind() == DeviceInfo.Kind.ABSENT)
       throw ErrorCode.NOT_FOUND
           .exception("there is no such file or device")
@@ -189,21 +190,21 @@ public record SetVolumePlan(
    * that host too. Neither change could be made first, because each waits for the server that the
    * other one replaces. No point is deleted.
    */
-  public static Optional<String> newPrimary(
+  public static Optional<String> primaryAfterHostLoss(
       CatalogView view, VolumeRecord record, String storage, Map<String, Reply.VolumeInfo> info) {
     boolean isLost =
         record.source().vmId().isPresent()
             && !storage.equals(record.storage())
             && !info.containsKey(record.storage())
             && !info.containsKey(record.primary())
-            && view.server(record.primary())
+            && view.findServer(record.primary())
                 .map(ServerRecord::host)
-                .equals(view.server(record.storage()).map(ServerRecord::host));
+                .equals(view.findServer(record.storage()).map(ServerRecord::host));
     return record.allArchives().stream()
         .filter(archive -> isLost && info.containsKey(archive))
         .max(
-            Comparator.comparing(
-                archive -> OverdueChecker.upToDateAt(info.get(archive)).orElse(Instant.MIN)));
+            Comparator.comparing(archive ->
+                OverdueChecker.newestRestorableTime(info.get(archive)).orElse(Instant.MIN)));
   }
 
   private static boolean isSameDevice(VolumeRecord record, Reply.DeviceFound found) {

@@ -16,7 +16,7 @@ public final class SetVolumeWorkflowImpl implements SetVolumeWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     Result result = steps.withReservation(epoch -> set(input, epoch));
     steps.progressLog().finish();
     return result;
@@ -24,7 +24,7 @@ public final class SetVolumeWorkflowImpl implements SetVolumeWorkflow {
 
   private Result set(Input input, long epoch) {
     SetVolumePlan plan =
-        steps.plan(VolumePlanActivities.class, planner -> planner.planSetVolume(input));
+        steps.runPlanActivity(VolumePlanActivities.class, planner -> planner.planSetVolume(input));
     if (!plan.known()) writeAndSendRecord(plan, epoch);
     return new Result(plan.volume(), plan.record().version(), plan.changes());
   }
@@ -37,7 +37,7 @@ public final class SetVolumeWorkflowImpl implements SetVolumeWorkflow {
       OperationRequest add =
           steps.newOperationRequest(
               plan.server(), "add/" + plan.server(), epoch, new Work.AddVolume(signed));
-      steps.execute(
+      steps.executeOperation(
           add,
           "adding %s at %s".formatted(plan.volume(), plan.server()),
           WorkResult.VolumeAdded.class);
@@ -48,6 +48,6 @@ public final class SetVolumeWorkflowImpl implements SetVolumeWorkflow {
             plan.server(), "set-volume/" + plan.server(), epoch, new Work.SetVolume(signed));
     String description =
         "changing the settings of %s on %s".formatted(plan.volume(), plan.server());
-    steps.execute(request, description, WorkResult.VolumeSet.class);
+    steps.executeOperation(request, description, WorkResult.VolumeSet.class);
   }
 }

@@ -20,7 +20,7 @@ public interface UndeleteWorkflow {
    */
   record Input(String volume, String copy) implements RunInput<Result> {
     public Input {
-      Names.requireValidNew("volume", volume);
+      Names.requireValidUnquarantined("volume", volume);
       if (copy != null
           && !Names.nameBeforeQuarantine(Names.requireValid("volume", copy)).equals(volume))
         throw new IllegalArgumentException("%s is not a copy of %s".formatted(copy, volume));
@@ -32,7 +32,7 @@ public interface UndeleteWorkflow {
     }
 
     /** The name as the user specifies it. */
-    public String name() {
+    public String volumeOrCopyName() {
       return copy == null ? volume : copy;
     }
 
@@ -48,7 +48,7 @@ public interface UndeleteWorkflow {
 
     @Override
     public String summary() {
-      return "bring %s back".formatted(name());
+      return "bring %s back".formatted(volumeOrCopyName());
     }
   }
 

@@ -18,9 +18,9 @@ public final class UndeleteWorkflowImpl implements UndeleteWorkflow {
 
   @Override
   public Result run(Input input) {
-    steps.begin(input);
+    steps.beginRun(input);
     UndeletePlan plan =
-        steps.plan(VolumePlanActivities.class, planner -> planner.planUndelete(input));
+        steps.runPlanActivity(VolumePlanActivities.class, planner -> planner.planUndelete(input));
     String writing = "write the record of " + plan.volume();
     SignedContent signed =
         steps.call(
@@ -53,6 +53,7 @@ public final class UndeleteWorkflowImpl implements UndeleteWorkflow {
     OperationRequest request =
         steps.newOperationRequest(
             server, AddVolumeWorkflow.Input.stepName(server), epoch, new Work.AddVolume(signed));
-    steps.execute(request, "undeleting the volume on " + server, WorkResult.VolumeAdded.class);
+    steps.executeOperation(
+        request, "undeleting the volume on " + server, WorkResult.VolumeAdded.class);
   }
 }

@@ -87,7 +87,7 @@ public record VolumeSettings(
             .filter(proxy -> !proxies.contains(proxy))
             .toList();
     return record.withLogSettings(
-        record.log().orElseThrow().withOptions(onLogFull, cutSeconds),
+        record.log().orElseThrow().withPolicyAndCutInterval(onLogFull, cutSeconds),
         new ShippingSettings(
             proxies, releaseOn, compression, bytesPerSecondMax, diffBytesPerSecondMax, former));
   }

@@ -100,26 +100,30 @@ class AddVolumePlanTest {
   @Test
   void aNewVolumesServersAreTheNamedOnesOrTheOnlyOnesThatFit() throws Exception {
     CatalogView view = group(S0, S1, A0);
-    assertThat(AddVolumePlan.servers(view, wanted("n1", null), Set.of()).storage()).isEqualTo(S1);
-    assertThat(AddVolumePlan.servers(view, wanted(null, "s1"), Set.of()).storage()).isEqualTo(S1);
-    assertThat(AddVolumePlan.servers(group(S0, A0), wanted(null, null), Set.of()).archives())
+    assertThat(AddVolumePlan.assignServers(view, wanted("n1", null), Set.of()).storage())
+        .isEqualTo(S1);
+    assertThat(AddVolumePlan.assignServers(view, wanted(null, "s1"), Set.of()).storage())
+        .isEqualTo(S1);
+    assertThat(AddVolumePlan.assignServers(group(S0, A0), wanted(null, null), Set.of()).archives())
         .containsExactly(A0);
     assertRefused(
-        ErrorCode.BAD_INPUT, () -> AddVolumePlan.servers(view, wanted(null, null), Set.of()));
+        ErrorCode.BAD_INPUT, () -> AddVolumePlan.assignServers(view, wanted(null, null), Set.of()));
     assertRefused(
-        ErrorCode.BAD_INPUT, () -> AddVolumePlan.servers(view, wanted("n0", "s1"), Set.of()));
-    assertRefused(
-        ErrorCode.UNKNOWN_SERVER, () -> AddVolumePlan.servers(view, wanted("n9", null), Set.of()));
+        ErrorCode.BAD_INPUT, () -> AddVolumePlan.assignServers(view, wanted("n0", "s1"), Set.of()));
     assertRefused(
         ErrorCode.UNKNOWN_SERVER,
-        () -> AddVolumePlan.servers(view, wanted("n0", null, "a9"), Set.of()));
+        () -> AddVolumePlan.assignServers(view, wanted("n9", null), Set.of()));
+    assertRefused(
+        ErrorCode.UNKNOWN_SERVER,
+        () -> AddVolumePlan.assignServers(view, wanted("n0", null, "a9"), Set.of()));
     assertThat(
-            AddVolumePlan.servers(group(S0, A0, A1), wanted(null, null), Set.of("a0")).archives())
+            AddVolumePlan.assignServers(group(S0, A0, A1), wanted(null, null), Set.of("a0"))
+                .archives())
         .as("one of several, which answers")
         .containsExactly(A1);
     assertRefused(
         ErrorCode.UNKNOWN_SERVER,
-        () -> AddVolumePlan.servers(group(S0), wanted(null, null), Set.of()));
+        () -> AddVolumePlan.assignServers(group(S0), wanted(null, null), Set.of()));
   }
 
   @Test
@@ -127,7 +131,7 @@ class AddVolumePlanTest {
     CatalogView view =
         group(server("a1", Role.ARCHIVE, "n0"), A0, server("s1", Role.STORAGE, "n0"), S0, P0);
     AddVolumePlan.ServerAssignment serverAssignment =
-        AddVolumePlan.servers(view, wanted(null, null), Set.of());
+        AddVolumePlan.assignServers(view, wanted(null, null), Set.of());
     assertThat(serverAssignment.initialServers()).containsExactly("s0", "a0");
   }
 
@@ -160,7 +164,7 @@ class AddVolumePlanTest {
     return AddVolumePlan.choose(
         HEAD,
         request,
-        AddVolumePlan.servers(group(servers), request, Set.of()),
+        AddVolumePlan.assignServers(group(servers), request, Set.of()),
         found(device(1 << 30), Optional.of(device(1 << 30))),
         Optional.ofNullable(existing),
         Set.of("s0"));
@@ -191,7 +195,8 @@ class AddVolumePlanTest {
 
   @Test
   void aPlainVolumeUsesNoProxies() throws Exception {
-    assertThat(AddVolumePlan.servers(group(S0, P0, A0), wanted(null, null), Set.of()).proxies())
+    assertThat(
+            AddVolumePlan.assignServers(group(S0, P0, A0), wanted(null, null), Set.of()).proxies())
         .isEmpty();
   }
 

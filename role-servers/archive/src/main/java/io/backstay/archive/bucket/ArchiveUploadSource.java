@@ -43,11 +43,11 @@ final class ArchiveUploadSource implements UploadSource {
 
   @Override
   public List<Point> pointsFrom(long gid) throws IOException {
-    return archive.points().restorablePoints(volume).between(gid, Long.MAX_VALUE);
+    return archive.points().restorablePoints(volume).betweenGids(gid, Long.MAX_VALUE);
   }
 
   @Override
-  public Message.LogOrigin origin(Point point) throws IOException {
+  public Message.LogOrigin logOriginOf(Point point) throws IOException {
     PointRecipe recipe = recipe(point);
     return new Message.LogOrigin(recipe.session(), recipe.endCut());
   }
@@ -81,7 +81,7 @@ final class ArchiveUploadSource implements UploadSource {
           base.isPresent()
               ? Optional.of(archive.points().open(volume, base.get().gid()))
               : Optional.empty();
-      return new ImageChangeSource(earlier, image, archive.context().bufferPool());
+      return new ImageComparisonSource(earlier, image, archive.context().bufferPool());
     } catch (BackstayException | IOException | RuntimeException e) {
       image.close();
       throw e;
@@ -102,7 +102,7 @@ final class ArchiveUploadSource implements UploadSource {
   }
 
   @Override
-  public void hold(HoldPurpose purpose, Point point) throws IOException {
+  public void holdPoint(HoldPurpose purpose, Point point) throws IOException {
     Hold hold =
         new Hold(
             holder(purpose), point.gid(), archive.context().holdClock().now().plus(HOLD_DURATION));
@@ -117,7 +117,7 @@ final class ArchiveUploadSource implements UploadSource {
   }
 
   @Override
-  public void release(HoldPurpose purpose) throws IOException {
+  public void releaseHold(HoldPurpose purpose) throws IOException {
     if (archive.store().get(volume).isHeldBy(holder(purpose)))
       archive.store().update(volume, before -> before.withoutHold(holder(purpose)));
   }

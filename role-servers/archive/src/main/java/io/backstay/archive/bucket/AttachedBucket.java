@@ -94,7 +94,7 @@ final class AttachedBucket {
   private StoreConnection connection(BucketSettings settings) {
     EncryptedBucket bucket =
         new EncryptedBucket(
-            new MeteredObjectStore(group.store(settings), meter),
+            new MeteredObjectStore(group.openObjectStore(settings), meter),
             new BucketKey(settings.key()),
             env);
     return new StoreConnection(settings, bucket, new PointIndex(bucket));
@@ -150,13 +150,15 @@ final class AttachedBucket {
   KitAndCatalogUploader uploadKitAndCatalog(ObjectLockPolicy locks)
       throws IOException, InterruptedException {
     KitAndCatalogUploader current = groupCopies();
-    current.update(bucket(), locks, group.kit(), group.catalog());
+    current.update(bucket(), locks, group.kitFile(), group.catalogCopyFile());
     return current;
   }
 
   KitAndCatalogUploader groupCopies() throws IOException {
     String writer =
-        bucket().key().pseudonym(String.join(" ", state.identity, settings().history(), medium));
+        bucket()
+            .key()
+            .pseudonymizeName(String.join(" ", state.identity, settings().history(), medium));
     try (var _ = changeLock.acquire()) {
       if (copies.filter(uploader -> uploader.writer().equals(writer)).isEmpty())
         copies = Optional.of(new KitAndCatalogUploader(files, writer));
@@ -173,7 +175,7 @@ final class AttachedBucket {
                 settings().history(),
                 volume.volume(),
                 volume.createdVersion().orElse(0L));
-    return new SeriesName(key.pseudonym(volume.volume()), key.pseudonym(owner));
+    return new SeriesName(key.pseudonymizeName(volume.volume()), key.pseudonymizeName(owner));
   }
 
   /** The series to which this archive uploads the volume, if it has begun one. */
@@ -225,7 +227,7 @@ final class AttachedBucket {
                     point -> point.record().point().gid(), TreeMap::new, Collectors.toList()));
     return byGid.values().stream()
         .map(all ->
-            PointUploads.of(
+            PointUploads.collectForSamePoint(
                 all.stream()
                     .filter(point -> best.contains(point.record().id()))
                     .findFirst()

@@ -74,7 +74,8 @@ final class BucketDownloadTasks {
         !new ArchiveUploadSource(archive, record.volume(), name())
             .contains(uploads.first().point());
     if (isNew)
-      uploads.downloadAny(stored -> recordDamage(() -> fetch(stored, work, ingestService)));
+      uploads.downloadFirstUndamaged(
+          stored -> recordDamage(() -> fetch(stored, work, ingestService)));
     return new WorkResult.Replicated(
         WorkResult.ReplicationMethod.FETCH,
         work.gid(),
@@ -87,7 +88,7 @@ final class BucketDownloadTasks {
       StoredPoint stored, BucketWork.FetchPoint work, ImageIngestService ingestService)
       throws BackstayException, IOException, InterruptedException {
     PointRecord found = stored.record();
-    ingestService.fetch(
+    ingestService.ingestFromBucket(
         operation,
         new BucketFetchIngest.FetchRequest(
             found.id(), found.point(), found.origin(), stored.downloadBytes()),
@@ -114,7 +115,7 @@ final class BucketDownloadTasks {
     long begun = context.env().nanoTime();
     StoredPoint stored = find(gid).first();
     Point point = stored.record().point();
-    Directory directory = archive.store().directory(record.volume());
+    Directory directory = archive.store().ensureVolumeDirectory(record.volume());
     String file = DRILL_FILE.formatted(name());
     long compared;
     try (BlockDevice scratch = directory.createDevice(file, point.sizeBytes())) {
@@ -142,7 +143,7 @@ final class BucketDownloadTasks {
         gid,
         context.config().host(),
         context.release(),
-        Math.max(0, Duration.between(point.time(), operation.entry().started()).toMillis())
+        Math.max(0, Duration.between(point.time(), operation.ledgerEntry().started()).toMillis())
             / 1000.0,
         compared,
         (context.env().nanoTime() - begun) / 1e9,
@@ -152,8 +153,8 @@ final class BucketDownloadTasks {
   /** Compares the restored file with the archive's own copy. Returns the number of bytes. */
   private long compare(BlockDevice scratch, Point point)
       throws BackstayException, IOException, InterruptedException {
-    operation.step("comparing with the archive's own copy", point.sizeBytes());
-    operation.beginAttemptAt(0);
+    operation.setStep("comparing with the archive's own copy", point.sizeBytes());
+    operation.beginAttemptAtOffset(0);
     RangeSource restored = new SparseFileSource(scratch);
     try (PointImage own = archive.points().open(record.volume(), point.gid())) {
       for (long offset = 0;
@@ -185,7 +186,7 @@ final class BucketDownloadTasks {
   }
 
   private PointUploads find(long gid) throws BackstayException, IOException, InterruptedException {
-    operation.step("listing the points in " + name(), 0);
+    operation.setStep("listing the points in " + name(), 0);
     return bucket().points(record).stream()
         .filter(uploads -> uploads.first().point().gid() == gid)
         .findFirst()
@@ -197,10 +198,10 @@ final class BucketDownloadTasks {
   }
 
   private void begin(StoredPoint stored, long from) {
-    operation.step(
+    operation.setStep(
         "downloading point %d from %s".formatted(stored.record().point().gid(), name()),
         stored.downloadBytes());
-    operation.beginAttemptAt(from);
+    operation.beginAttemptAtOffset(from);
   }
 
   /** If the damaged object belongs to this archive's series, the next upload must avoid it. */

@@ -65,7 +65,7 @@ public final class BucketMetrics {
   }
 
   public void refresh() {
-    List<BucketInfo> all = buckets.info(_ -> true);
+    List<BucketInfo> all = buckets.bucketInfos(_ -> true);
     update(
         failing,
         all,

@@ -159,23 +159,24 @@ final class BucketMonitor {
 
   private void check() throws BackstayException, IOException, InterruptedException {
     Instant begun = env.now();
-    CatalogView catalog = archive.context().servers().catalog();
+    CatalogView catalog = archive.context().servers().fetchCatalog();
     attached.verifyMarker();
     if (attached.isWritable()) maintain();
     Set<String> pseudonyms =
         catalog.volumes().keySet().stream()
-            .map(attached.bucket().key()::pseudonym)
+            .map(attached.bucket().key()::pseudonymizeName)
             .collect(Collectors.toSet());
     ListingTotals totals = new ListingTotals(attached.groupCopies().prefixes(), pseudonyms);
-    attached.bucket().store().list("", totals);
+    attached.bucket().objectStore().list("", totals);
     Map<String, Instant> volumes = new TreeMap<>();
     for (VolumeRecord record : catalog.volumes().values()) {
-      Instant uploaded = totals.uploaded.get(attached.bucket().key().pseudonym(record.volume()));
+      Instant uploaded =
+          totals.uploaded.get(attached.bucket().key().pseudonymizeName(record.volume()));
       if (uploaded == null) continue;
       (mayBeFetched(record) ? newestPoint(record) : Optional.of(uploaded))
           .ifPresent(newest -> volumes.put(record.volume(), newest));
     }
-    var rules = attached.bucket().store().harmfulLifecycleRules();
+    var rules = attached.bucket().objectStore().findHarmfulLifecycleRules();
     attached.recordCheck(
         new BucketInfo.CheckResult(
             begun,

@@ -52,14 +52,15 @@ public final class BucketRegistry {
 
   /** What a bucket needs from the rest of the archive. */
   interface ArchiveServices {
-    ObjectStore store(BucketSettings settings);
+    ObjectStore openObjectStore(BucketSettings settings);
 
     /** The id of the group's current history; empty until the archive has reached the catalog. */
     Optional<String> groupHistoryId();
 
-    KitAndCatalogUploader.SourceFile kit();
+    KitAndCatalogUploader.SourceFile kitFile();
 
-    Optional<KitAndCatalogUploader.SourceFile> catalog() throws IOException, InterruptedException;
+    Optional<KitAndCatalogUploader.SourceFile> catalogCopyFile()
+        throws IOException, InterruptedException;
   }
 
   private final ArchiveContext archive;
@@ -96,7 +97,7 @@ public final class BucketRegistry {
   /**
    * @param which selects the volumes to report
    */
-  public List<BucketInfo> info(Predicate<String> which) {
+  public List<BucketInfo> bucketInfos(Predicate<String> which) {
     return byName.values().stream().map(monitor -> monitor.info(which)).toList();
   }
 
@@ -125,7 +126,7 @@ public final class BucketRegistry {
       throws BackstayException, IOException, InterruptedException {
     Optional<VolumeRecord> here = archive.store().get(volume).record();
     if (here.isPresent()) return here.get();
-    return Optional.ofNullable(context.servers().catalog().volumes().get(volume))
+    return Optional.ofNullable(context.servers().fetchCatalog().volumes().get(volume))
         .orElseThrow(
             () -> ErrorCode.UNKNOWN_VOLUME.exception("there is no volume '%s'".formatted(volume)));
   }
@@ -235,7 +236,7 @@ public final class BucketRegistry {
     int next =
         (int)
             all.stream()
-                .takeWhile(point -> !point.latestTime().isAfter(list.around().get()))
+                .takeWhile(point -> !point.latestPossibleTime().isAfter(list.around().get()))
                 .count();
     return new Reply.Points(
         all.subList(Math.max(0, next - 1), Math.min(all.size(), next + 1)),
@@ -259,17 +260,19 @@ public final class BucketRegistry {
     if (state.effectivePolicy().isEmpty())
       return new Reply.RemovalDecisionList(PointRemovalPreview.NONE);
     Optional<RansomwareAlert> rewrite =
-        archive.points().ransomwareAlert(archive.store().get(plan.volume()));
+        archive.points().findRansomwareAlert(archive.store().get(plan.volume()));
     List<PointRemovalDecision> all =
         new SeriesRetention(series.get().readUploads(), state, now).decisions();
     return Reply.RemovalDecisionList.from(
         plan.fromGid(),
-        rewrite.map(found -> all.stream().map(found::forceRetained).toList()).orElse(all));
+        rewrite
+            .map(found -> all.stream().map(found::overrideDecisionToRetain).toList())
+            .orElse(all));
   }
 
   private final class LocalArchiveServices implements ArchiveServices {
     @Override
-    public ObjectStore store(BucketSettings settings) {
+    public ObjectStore openObjectStore(BucketSettings settings) {
       return ObjectStore.open(settings.address(), settings.credentials(), context.env());
     }
 
@@ -279,22 +282,22 @@ public final class BucketRegistry {
     }
 
     @Override
-    public KitAndCatalogUploader.SourceFile kit() {
+    public KitAndCatalogUploader.SourceFile kitFile() {
       BucketCommand.ConfigureBuckets use = configured.orElseThrow();
       return new KitAndCatalogUploader.SourceFile(use.kitDigest(), use.kit()::toArray);
     }
 
     private Optional<CatalogCopy> stored() {
       return context.servers() instanceof RemoteServerClient remote
-          ? remote.catalogCopy()
+          ? remote.localCatalogCopy()
           : Optional.empty();
     }
 
     /** Reservations come and go with each run, so they do not call for a new copy. */
     @Override
-    public Optional<KitAndCatalogUploader.SourceFile> catalog()
+    public Optional<KitAndCatalogUploader.SourceFile> catalogCopyFile()
         throws IOException, InterruptedException {
-      context.servers().catalog();
+      context.servers().fetchCatalog();
       return stored()
           .map(copy -> {
             Reply.CatalogRecords records = copy.records();

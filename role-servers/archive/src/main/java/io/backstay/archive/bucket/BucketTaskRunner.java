@@ -122,7 +122,7 @@ public final class BucketTaskRunner implements OperationTask<ArchiveVolume, Buck
       SeriesMetadataStore series,
       BucketWork.UploadPoints work)
       throws BackstayException, IOException, InterruptedException {
-    operation.step("connecting to " + work.bucket(), 0);
+    operation.setStep("connecting to " + work.bucket(), 0);
     try {
       ObjectLockPolicy locks = bucket.beginWriting();
       try (SeriesMetadataStore.Writer writer = awaitSeriesLock(operation, series)) {
@@ -131,14 +131,14 @@ public final class BucketTaskRunner implements OperationTask<ArchiveVolume, Buck
         SeriesUploader.Listener listener =
             (record, offset) -> {
               operation.throwIfStopped();
-              operation.step(
+              operation.setStep(
                   "uploading point %d to %s as %s"
                       .formatted(
                           record.point().gid(),
                           work.bucket(),
                           record.base().isEmpty() ? "a full image" : "a diff"),
                   record.point().sizeBytes());
-              operation.beginAttemptAt(offset);
+              operation.beginAttemptAtOffset(offset);
             };
         SeriesUploader.Result done =
             new SeriesUploader(
@@ -238,10 +238,10 @@ public final class BucketTaskRunner implements OperationTask<ArchiveVolume, Buck
     try (SeriesMetadataStore.Writer writer = awaitSeriesLock(operation, series)) {
       new DestroyAuthoriser(context().servers())
           .authoriseExpiry(volume, operation.operationId(), context().env().now());
-      operation.step("removing expired points from " + work.bucket(), 0);
+      operation.setStep("removing expired points from " + work.bucket(), 0);
       int before = writer.uploads().bestPerPoint().size();
       // After a suspicious rewrite, the old points may be the only good ones.
-      if (archive.points().ransomwareAlert(archive.store().get(volume)).isEmpty())
+      if (archive.points().findRansomwareAlert(archive.store().get(volume)).isEmpty())
         new SeriesObjectMaintainer(
                 writer, bucket.bucket(), locks, buckets.pieceBufferPool(), operation)
             .applyRetention(context().env().now());
@@ -260,7 +260,7 @@ public final class BucketTaskRunner implements OperationTask<ArchiveVolume, Buck
     while (true) {
       Optional<SeriesMetadataStore.Writer> open = series.tryOpenWriter();
       if (open.isPresent()) return open.get();
-      operation.step("waiting for other work on the volume's copy in the bucket", 0);
+      operation.setStep("waiting for other work on the volume's copy in the bucket", 0);
       operation.throwIfStopped();
       context().env().sleep(LOCK_POLL_INTERVAL);
     }

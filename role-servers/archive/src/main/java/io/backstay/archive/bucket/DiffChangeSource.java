@@ -39,7 +39,7 @@ final class DiffChangeSource implements ChangeSource {
       receiver.writeZeroes(span.from(), length);
       return;
     }
-    DiffLayer.Overlay overlay = layer.overlay(span.from(), (int) length);
+    DiffLayer.Overlay overlay = layer.overlayForRange(span.from(), (int) length);
     overlay.copyInto(scratch);
     for (DiffLayer.CoveredRange coveredRange : overlay.ranges()) {
       if (coveredRange.isZeroes())

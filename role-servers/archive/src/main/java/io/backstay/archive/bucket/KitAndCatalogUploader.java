@@ -93,8 +93,8 @@ final class KitAndCatalogUploader {
             ? current.get()
             : upload(bucket, locks, kind, file);
     if (locks.isRenewalDue(next.lockedUntil)) {
-      Optional<Instant> until = locks.lockUntil();
-      bucket.store().lock(next.object, until.orElseThrow());
+      Optional<Instant> until = locks.expiryForNewLock();
+      bucket.objectStore().lockVersionUntil(next.object, until.orElseThrow());
       next = new UploadedFile(next.object, next.digest, next.contentHash, until);
     }
     saveState(kind, Optional.of(next));
@@ -109,7 +109,8 @@ final class KitAndCatalogUploader {
 
   /** A version from another bucket does not count, because its lock was not copied with it. */
   private static boolean exists(EncryptedBucket bucket, UploadedFile copy) throws IOException {
-    return BucketException.unlessDamaged(() -> bucket.store().requireExists(copy.object))
+    return BucketException.readOrEmptyIfDamaged(
+            () -> bucket.objectStore().requireExists(copy.object))
         .equals(Optional.of(copy.object));
   }
 
@@ -118,11 +119,11 @@ final class KitAndCatalogUploader {
       throws IOException {
     byte[] content = file.content.get();
     String prefix = kind + writer + "/";
-    Optional<Instant> until = locks.lockUntil();
+    Optional<Instant> until = locks.expiryForNewLock();
     // The kit contains the bucket's key, so it is protected by the passphrase alone.
     ObjectRef object =
         kind.equals(EncryptedBucket.KITS)
-            ? bucket.store().put(prefix + bucket.newId(), ByteBuffer.wrap(content), until)
+            ? bucket.objectStore().put(prefix + bucket.newId(), ByteBuffer.wrap(content), until)
             : bucket.write(prefix, content, until);
     if (read(bucket, kind, object).filter(found -> Arrays.equals(found, content)).isPresent())
       return new UploadedFile(object, file.digest, Cbor.hash(content), until);
@@ -135,9 +136,9 @@ final class KitAndCatalogUploader {
   /** Empty if the object is damaged. */
   private static Optional<byte[]> read(EncryptedBucket bucket, String kind, ObjectRef object)
       throws IOException {
-    return BucketException.unlessDamaged(() ->
+    return BucketException.readOrEmptyIfDamaged(() ->
         kind.equals(EncryptedBucket.KITS)
-            ? EncryptedBucket.downloadRaw(bucket.store(), object)
+            ? EncryptedBucket.downloadRaw(bucket.objectStore(), object)
             : bucket.read(object));
   }
 
@@ -153,13 +154,13 @@ final class KitAndCatalogUploader {
             .map(Cbor::hash)
             .equals(Optional.of(upload.getValue().contentHash))) {
           List<ObjectRef> earlier = new ArrayList<>();
-          EncryptedBucket.listOwn(
-              bucket.store(),
+          EncryptedBucket.visitWellNamedEntries(
+              bucket.objectStore(),
               upload.getKey() + writer + "/",
               EncryptedBucket.RECORDS_MAX,
               entry -> earlier.add(entry.object()));
           for (ObjectRef object : earlier)
-            if (!object.name().equals(current.name())) bucket.store().delete(object);
+            if (!object.name().equals(current.name())) bucket.objectStore().delete(object);
         } else {
           saveState(upload.getKey(), Optional.empty());
         }

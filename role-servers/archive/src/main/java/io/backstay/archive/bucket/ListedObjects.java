@@ -29,7 +29,7 @@ final class ListedObjects {
   static ListedObjects of(ObjectStore store, String prefix) throws IOException {
     LongStream.Builder readable = LongStream.builder();
     LongStream.Builder cold = LongStream.builder();
-    EncryptedBucket.listOwn(
+    EncryptedBucket.visitWellNamedEntries(
         store,
         prefix,
         OBJECTS_MAX,

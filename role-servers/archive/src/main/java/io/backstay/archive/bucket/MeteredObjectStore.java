@@ -88,21 +88,21 @@ final class MeteredObjectStore implements ObjectStore {
   }
 
   @Override
-  public void lock(ObjectRef object, Instant until) throws IOException {
+  public void lockVersionUntil(ObjectRef object, Instant until) throws IOException {
     meter.add(1, 0, 0);
-    store.lock(object, until);
+    store.lockVersionUntil(object, until);
   }
 
   @Override
-  public Optional<Instant> serverTime() throws IOException {
+  public Optional<Instant> fetchServerTime() throws IOException {
     meter.add(0, 1, 0);
-    return store.serverTime();
+    return store.fetchServerTime();
   }
 
   @Override
-  public Optional<List<String>> harmfulLifecycleRules() throws IOException {
+  public Optional<List<String>> findHarmfulLifecycleRules() throws IOException {
     meter.add(0, 1, 0);
-    return store.harmfulLifecycleRules();
+    return store.findHarmfulLifecycleRules();
   }
 
   @Override

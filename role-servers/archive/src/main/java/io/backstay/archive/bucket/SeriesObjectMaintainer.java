@@ -80,7 +80,9 @@ final class SeriesObjectMaintainer {
     bucket.requireSameMedium(writer.medium());
     ObjectRef stored =
         bucket.write(
-            record.series().recordPrefix(record.id()), Cbor.write(record), locks.lockUntil());
+            record.series().recordPrefix(record.id()),
+            Cbor.write(record),
+            locks.expiryForNewLock());
     bucket.requireSameMedium(writer.medium());
     return stored;
   }
@@ -90,7 +92,8 @@ final class SeriesObjectMaintainer {
       throws BackstayException, IOException, InterruptedException {
     if (whole.bytes() == 0) return Optional.empty();
     return checkExists(
-        whole, ListedObjects.of(bucket.store(), whole.record().series().piecePrefix(whole.id())));
+        whole,
+        ListedObjects.of(bucket.objectStore(), whole.record().series().piecePrefix(whole.id())));
   }
 
   /**
@@ -109,14 +112,14 @@ final class SeriesObjectMaintainer {
       throws BackstayException, IOException, InterruptedException {
     SeriesName name = writer.series().name();
     Set<ObjectRef> records = new LinkedHashSet<>();
-    EncryptedBucket.listOwn(
-        bucket.store(),
+    EncryptedBucket.visitWellNamedEntries(
+        bucket.objectStore(),
         name.recordPrefix(),
         EncryptedBucket.RECORDS_MAX,
         entry -> {
           if (entry.kind() == ObjectStore.Kind.DATA) records.add(entry.object());
         });
-    ListedObjects pieces = ListedObjects.of(bucket.store(), name.piecePrefix());
+    ListedObjects pieces = ListedObjects.of(bucket.objectStore(), name.piecePrefix());
     bucket.requireSameMedium(writer.medium());
     List<String> unlisted = new ArrayList<>();
     for (UploadRecord outline : uploads) {
@@ -148,7 +151,7 @@ final class SeriesObjectMaintainer {
    */
   private UploadRecord relocated(UploadRecord whole) throws IOException {
     ObjectRef record = whole.object().orElseThrow();
-    return BucketException.unlessDamaged(() -> bucket.store().requireExists(record))
+    return BucketException.readOrEmptyIfDamaged(() -> bucket.objectStore().requireExists(record))
         .filter(found -> !found.equals(record))
         .map(found -> whole.storedAs(found).lockedUntil(Optional.empty()))
         .orElse(whole);
@@ -181,7 +184,7 @@ final class SeriesObjectMaintainer {
         batch -> {
           for (ObjectRef object : batch) {
             if (listed.isCold(object)) throw BucketException.damaged(object, "is in cold storage");
-            if (!listed.contains(object)) bucket.store().requireExists(object);
+            if (!listed.contains(object)) bucket.objectStore().requireExists(object);
           }
         });
   }
@@ -231,21 +234,23 @@ final class SeriesObjectMaintainer {
     for (UploadRecord outline : writer.uploads().inState(UploadRecord.State.STORED)) {
       if (!ids.contains(outline.id()) || !locks.isRenewalDue(outline.lockedUntil())) continue;
       UploadRecord whole = writer.loadWithPieces(outline);
-      Instant until = locks.lockUntil().orElseThrow();
+      Instant until = locks.expiryForNewLock().orElseThrow();
       Optional<UploadRecord.Damage> damage =
           firstDamage(
               whole,
               batch -> {
                 transfer.throwIfStopped();
                 ParallelRunner.forEach(
-                    bucket.env(), batch, object -> bucket.store().lock(object, until));
+                    bucket.env(),
+                    batch,
+                    object -> bucket.objectStore().lockVersionUntil(object, until));
               });
       if (damage.isPresent()) {
         writer.put(whole.withDamage(damage));
         continue;
       }
       try {
-        bucket.store().lock(whole.object().orElseThrow(), until);
+        bucket.objectStore().lockVersionUntil(whole.object().orElseThrow(), until);
       } catch (BucketException e) {
         if (!e.isDamage()) throw e;
         whole = withRecord(whole);
@@ -266,7 +271,7 @@ final class SeriesObjectMaintainer {
     if (!found.unlisted().isEmpty())
       throw ErrorCode.NOT_CONFIRMED
           .exception("nothing was deleted, because the bucket's listing is incomplete")
-          .found("it lacks " + Names.summarize(found.unlisted()))
+          .found("it lacks " + Names.formatFirstFew(found.unlisted()))
           .next(
               "try again; a lost record has been uploaded again. For details: backstay bucket status");
     Set<String> needed =
@@ -284,7 +289,7 @@ final class SeriesObjectMaintainer {
   }
 
   private Optional<String> baseOf(ObjectRef unknownRecord) throws IOException {
-    return BucketException.unlessDamaged(() -> bucket.read(unknownRecord, PointRecord.class))
+    return BucketException.readOrEmptyIfDamaged(() -> bucket.read(unknownRecord, PointRecord.class))
         .flatMap(PointRecord::base);
   }
 
@@ -299,18 +304,18 @@ final class SeriesObjectMaintainer {
     UploadRecord whole = writer.loadWithPieces(outline).asDiscarded();
     writer.put(whole);
     SeriesName name = whole.record().series();
-    if (whole.object().isPresent() && !bucket.store().delete(whole.object().get())
+    if (whole.object().isPresent() && !bucket.objectStore().delete(whole.object().get())
         || !bucket.deleteAll(name.recordPrefix(whole.id()))
         || !bucket.deleteAll(name.piecePrefix(whole.id()))) {
       // Some objects can be locked for longer than the note says, for example after a crash.
-      if (locks.lockUntil().isEmpty() && whole.lockedUntil().isEmpty()
+      if (locks.expiryForNewLock().isEmpty() && whole.lockedUntil().isEmpty()
           || !new BucketProbe(bucket).canDelete())
         throw BucketException.deletionDenied(name.piecePrefix(whole.id()));
       return false;
     }
     // Forget the upload only when a second look finds nothing, in case a listing was incomplete.
     for (String prefix : List.of(name.recordPrefix(whole.id()), name.piecePrefix(whole.id())))
-      if (!ListedObjects.of(bucket.store(), prefix).isEmpty()) return false;
+      if (!ListedObjects.of(bucket.objectStore(), prefix).isEmpty()) return false;
     bucket.requireSameMedium(writer.medium());
     writer.remove(whole);
     return true;

@@ -42,7 +42,7 @@ final class SeriesRetention {
     this.best = uploads.bestPerPoint();
     this.chainInfos = uploads.chainInfos();
     keep(state.effectivePolicy(), reason -> reason);
-    for (PolicyHistory.ReplacedPolicy former : state.policies().inGracePeriod(now))
+    for (PolicyHistory.ReplacedPolicy former : state.policies().policiesInGracePeriod(now))
       keep(former.policy(), _ -> List.of("the previous policy, until " + former.until()));
     this.retainedIds =
         uploads.withBases(

@@ -93,12 +93,13 @@ final class SeriesUploader {
     for (UploadRecord draft : uploads().inState(UploadRecord.State.DRAFT)) resume(draft);
     for (Optional<Point> next; (next = next(target, newestOnly)).isPresent(); ) {
       Optional<UploadRecord> base = base(next.get());
-      local.hold(UploadSource.HoldPurpose.UPLOAD, next.get());
+      local.holdPoint(UploadSource.HoldPurpose.UPLOAD, next.get());
       upload(next.get(), base);
     }
     UploadRecord newest = head().orElseThrow();
-    if (local.contains(newest.point())) local.hold(UploadSource.HoldPurpose.BASE, newest.point());
-    local.release(UploadSource.HoldPurpose.UPLOAD);
+    if (local.contains(newest.point()))
+      local.holdPoint(UploadSource.HoldPurpose.BASE, newest.point());
+    local.releaseHold(UploadSource.HoldPurpose.UPLOAD);
     List<UploadRecord> added =
         uploads().inState(UploadRecord.State.STORED).stream()
             .filter(upload -> !before.contains(upload.id()))
@@ -177,7 +178,7 @@ final class SeriesUploader {
     boolean isEnd = !month(point).equals(month(last.point())) || chain.size() >= CHAIN_MAX;
     if (isEnd && chain.size() - start > 2) {
       Optional<UploadRecord> first = Optional.of(chain.get(start));
-      local.hold(UploadSource.HoldPurpose.BASE, last.point());
+      local.holdPoint(UploadSource.HoldPurpose.BASE, last.point());
       last = upload(last.point(), local.contains(first.get().point()) ? first : Optional.empty());
       chain = uploads().chain(last);
     }
@@ -209,10 +210,10 @@ final class SeriesUploader {
             archive,
             state.history(),
             point.withTimeBounds(Optional.empty(), point.timeRange()),
-            local.origin(point),
+            local.logOriginOf(point),
             base.map(UploadRecord::id),
             PointRecord.Pieces.NONE);
-    UploadRecord draft = UploadRecord.draft(record, objects.locks().lockUntil());
+    UploadRecord draft = UploadRecord.draft(record, objects.locks().expiryForNewLock());
     writer.put(draft);
     return finish(draft, base);
   }
@@ -239,7 +240,7 @@ final class SeriesUploader {
             changes,
             progress -> {
               writer.put(draft.withProgress(progress));
-              local.hold(
+              local.holdPoint(
                   UploadSource.HoldPurpose.UPLOAD, draft.point()); // An upload can outlast a hold.
             });
       }
@@ -254,7 +255,7 @@ final class SeriesUploader {
     }
     UploadRecord stored = complete.storedAs(objects.writeRecord(complete.record()));
     writer.put(stored);
-    local.hold(UploadSource.HoldPurpose.BASE, stored.point());
+    local.holdPoint(UploadSource.HoldPurpose.BASE, stored.point());
     return stored.withoutPieces();
   }
 }

@@ -58,7 +58,7 @@ final class SlowCommandRunner {
 
   private PendingCommand start(Task task) {
     PendingCommand started = new PendingCommand(env.newSignal(), new AtomicReference<>());
-    env.forkPlatform(
+    env.startPlatformThread(
         "ask a bucket",
         () -> {
           started.outcome.set(new Outcome(reply(task), env.nanoTime()));

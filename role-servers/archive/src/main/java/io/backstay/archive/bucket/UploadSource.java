@@ -29,7 +29,7 @@ interface UploadSource {
         .isPresent();
   }
 
-  Message.LogOrigin origin(Point point) throws IOException;
+  Message.LogOrigin logOriginOf(Point point) throws IOException;
 
   /**
    * Opens the data to upload.
@@ -39,7 +39,7 @@ interface UploadSource {
   ChangeSource openChanges(Optional<Point> base, Point point) throws BackstayException, IOException;
 
   /** Protects a point from the archive's own retention for some days. */
-  void hold(HoldPurpose purpose, Point point) throws IOException;
+  void holdPoint(HoldPurpose purpose, Point point) throws IOException;
 
-  void release(HoldPurpose purpose) throws IOException;
+  void releaseHold(HoldPurpose purpose) throws IOException;
 }

@@ -125,7 +125,7 @@ public final class ChainCache {
   }
 
   /** Empties the caches that no reader owns, so that an idle archive uses little memory. */
-  public void trim() {
+  public void evictUnownedCaches() {
     segments.invalidateIf(_ -> true);
     merged.invalidateIf(_ -> true);
     applied.invalidateIf(_ -> true);

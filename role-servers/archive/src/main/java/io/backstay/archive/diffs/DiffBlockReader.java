@@ -91,7 +91,7 @@ final class DiffBlockReader implements Closeable {
         () -> {
           try {
             StoredDiff storedDiff = chain.get(rank);
-            return new ChecksummedDiff(storedDiff, pin.sidecar(storedDiff));
+            return new ChecksummedDiff(storedDiff, pin.readSidecar(storedDiff));
           } catch (UncheckedIOException e) {
             throw e.getCause();
           }
@@ -198,7 +198,7 @@ final class DiffBlockReader implements Closeable {
     BlockId next = new BlockId(last.rank, last.block + 1);
     if (chainCache.blocks.isCachedOrLoading(cacheKey(next)) || isAfterEnd(next)) return;
     readAheads.register();
-    env.fork(
+    env.startVirtualThread(
         "read on",
         () -> {
           try {
@@ -306,7 +306,7 @@ final class DiffBlockReader implements Closeable {
       BlockDevice known = open.get(rank);
       if (known != null) return known;
     }
-    BlockDevice device = pin.open(storedDiff);
+    BlockDevice device = pin.openDiff(storedDiff);
     try (var _ = openLock.acquire()) {
       // A diff that takes only one read is not worth keeping open.
       boolean isShort = storedDiff.fileBytes() <= Payload.CHECKSUM_BLOCK;

@@ -25,7 +25,8 @@ final class DiffFileNameScanner {
         Comparator.comparingLong(ParsedName::fromGid).thenComparingLong(ParsedName::toGid);
 
     /**
-     * Empty unless this names a wdiff or sidecar. Faster and less strict than {@link Diff#parse}.
+     * Empty unless this names a wdiff or sidecar. Faster and less strict than {@link
+     * Diff#parseFileName}.
      */
     static Optional<ParsedName> parse(String text) {
       boolean isWdiff = text.endsWith(Diff.SUFFIX);

@@ -122,7 +122,7 @@ public final class DiffLayer implements Closeable {
    * @param offset a multiple of 64 KiB
    * @param lengthBytes at most 2 MiB; a partial last sector is never in a diff
    */
-  public Overlay overlay(long offset, int lengthBytes) throws IOException {
+  public Overlay overlayForRange(long offset, int lengthBytes) throws IOException {
     long from = offset / LogLayout.SECTOR_BYTES;
     return new Overlay(
         offset, lengthBytes, extentsWithin(from, from + lengthBytes / LogLayout.SECTOR_BYTES));
@@ -154,8 +154,8 @@ public final class DiffLayer implements Closeable {
   public final class Overlay {
     private final long offset;
     private final List<ChainExtent> extents;
-    private final int touchedMask;
-    private final int coveredMask;
+    private final int touchedBlockMask;
+    private final int fullyCoveredBlockMask;
 
     private Overlay(long offset, int lengthBytes, List<ChainExtent> extents) {
       this.offset = offset;
@@ -169,8 +169,8 @@ public final class DiffLayer implements Closeable {
         int bytes = Math.min(Payload.CHECKSUM_BLOCK, lengthBytes - i * Payload.CHECKSUM_BLOCK);
         if (held[i] == bytes) all |= 1 << i;
       }
-      this.touchedMask = any;
-      this.coveredMask = all;
+      this.touchedBlockMask = any;
+      this.fullyCoveredBlockMask = all;
     }
 
     private void count(ChainExtent extent, int[] held) {
@@ -205,13 +205,13 @@ public final class DiffLayer implements Closeable {
     }
 
     /** Mask of the blocks that the diffs cover at least partly. */
-    public int touchedMask() {
-      return touchedMask;
+    public int touchedBlockMask() {
+      return touchedBlockMask;
     }
 
     /** Mask of the blocks that the diffs cover completely. */
-    public int coveredMask() {
-      return coveredMask;
+    public int fullyCoveredBlockMask() {
+      return fullyCoveredBlockMask;
     }
 
     /**

@@ -83,7 +83,7 @@ public final class DiffList extends AbstractList<StoredDiff> {
   }
 
   /** The diff at this index and the rest of its span. */
-  public DiffSpan spanFrom(int index) {
+  public DiffSpan spanFromIndex(int index) {
     int span = spanOf(Objects.checkIndex(index, size()));
     return spans.get(span).subList(index - starts[span], spans.get(span).size());
   }
@@ -136,7 +136,7 @@ public final class DiffList extends AbstractList<StoredDiff> {
   }
 
   /** The diffs that come from hash backups. */
-  public DiffList fromHashBackups() {
+  public DiffList hashBackupDiffs() {
     return filterSpans(storedDiff -> storedDiff.diff().compared());
   }
 
@@ -147,13 +147,13 @@ public final class DiffList extends AbstractList<StoredDiff> {
   }
 
   /** The diffs that lie between two gids, inclusive. */
-  public DiffList within(long fromGid, long toGid) {
+  public DiffList withinGidRange(long fromGid, long toGid) {
     return endingBetween(fromGid, toGid)
         .map(span -> span.getFirst().fromGid() < fromGid ? span.subList(1, span.size()) : span);
   }
 
   /** The diffs whose cuts overlap or adjoin an inclusive gid range. */
-  public DiffList touching(long fromGid, long toGid) {
+  public DiffList touchingGidRange(long fromGid, long toGid) {
     return map(span -> {
       boolean isApart =
           span.getLast().end().gid() < fromGid || span.getFirst().begin().gid() > toGid;
@@ -175,7 +175,7 @@ public final class DiffList extends AbstractList<StoredDiff> {
   }
 
   /** The next batch to process: all diffs up to the lowest gid at which a span ends. */
-  public DiffList nextBatch() {
+  public DiffList upToEarliestSpanEnd() {
     return endingBetween(-1, lastOfEachSpan().mapToLong(StoredDiff::toGid).min().orElse(-1));
   }
 
@@ -200,7 +200,7 @@ public final class DiffList extends AbstractList<StoredDiff> {
   }
 
   /** The diff that has the same files as this one, if any. Its mergeable flag may differ. */
-  public Optional<StoredDiff> find(StoredDiff storedDiff) {
+  public Optional<StoredDiff> findWithSameFiles(StoredDiff storedDiff) {
     for (DiffSpan span : spans) {
       Optional<StoredDiff> found = span.find(storedDiff);
       if (found.isPresent()) return found;
@@ -218,7 +218,7 @@ public final class DiffList extends AbstractList<StoredDiff> {
     Deque<DiffSpan> waiting = new ArrayDeque<>(endingBetween(base.begin(), upToGid).byBegin());
     List<DiffSpan> begun = new ArrayList<>();
     List<DiffSpan> chain = new ArrayList<>();
-    for (Snap reached = base; ; reached = stateAfter(reached, chain.getLast())) {
+    for (Snap reached = base; ; reached = snapAfterApplying(reached, chain.getLast())) {
       Snap here = reached;
       while (!waiting.isEmpty() && waiting.peek().getFirst().fromGid() <= here.begin())
         begun.add(waiting.poll());
@@ -242,20 +242,21 @@ public final class DiffList extends AbstractList<StoredDiff> {
     DiffSpan rest = span.subList(span.countEndingUpTo(here.begin()), span.size());
     boolean isMissed =
         !rest.isEmpty()
-            && DiffChain.relation(here, rest.getFirst().diff()) != DiffChain.Relation.APPLICABLE
+            && DiffChain.relationToSnap(here, rest.getFirst().diff())
+                != DiffChain.Relation.APPLICABLE
             && rest.getFirst().fromGid() <= here.begin();
     return isMissed ? rest.subList(1, rest.size()) : rest;
   }
 
   /** The state that results from applying this chain to {@code base}. */
-  public Snap stateAfter(Snap base) {
+  public Snap snapAfterApplying(Snap base) {
     Snap reached = base;
-    for (DiffSpan span : spans) reached = stateAfter(reached, span);
+    for (DiffSpan span : spans) reached = snapAfterApplying(reached, span);
     return reached;
   }
 
   /** The state that results from applying one span of a chain. */
-  public static Snap stateAfter(Snap before, DiffSpan span) {
+  public static Snap snapAfterApplying(Snap before, DiffSpan span) {
     Diff last = span.getLast().diff();
     long gid = last.to().begin();
     return last.isClean() ? new Snap(gid, Math.max(gid, before.end())) : last.to();

@@ -47,7 +47,7 @@ public final class DiffMatcher {
    *
    * @param images the cuts of the archive's images
    */
-  public DiffPresence match(DiffSidecar offered, List<Cut> images) throws IOException {
+  public DiffPresence checkPresence(DiffSidecar offered, List<Cut> images) throws IOException {
     if (offered.compared()) return matchHashBackup(offered, images);
     int session = offered.session().number();
     for (StoredDiff stored :
@@ -79,10 +79,10 @@ public final class DiffMatcher {
    * points, and stores the diff as if it started at the last such point. This works because the
    * diff holds the newest data of each block.
    */
-  public DiffSidecar remainder(DiffSidecar offered, List<Cut> images) throws IOException {
+  public DiffSidecar unstoredRemainder(DiffSidecar offered, List<Cut> images) throws IOException {
     Cut reached = reached(offered, images);
     if (reached.equals(offered.begin())) return offered;
-    DiffSidecar rest = offered.sliceAfter(reached);
+    DiffSidecar rest = offered.sliceAfterCut(reached);
     // If a hash backup's diff already has the remainder's gids, the two file names would clash.
     return diffs.hasGids(rest.toDiff(true)) ? offered : rest;
   }
@@ -109,7 +109,7 @@ public final class DiffMatcher {
   private DiffPresence matchHashBackup(DiffSidecar offered, List<Cut> images) throws IOException {
     long gid = offered.endCut().gid();
     Stream<Cut> ends =
-        diffs.all().fromHashBackups().touching(gid, gid).stream().map(StoredDiff::end);
+        diffs.all().hashBackupDiffs().touchingGidRange(gid, gid).stream().map(StoredDiff::end);
     if (Stream.concat(images.stream(), ends).anyMatch(here -> differs(here, offered.endCut())))
       return new DiffPresence.Conflict(
           "gid %d refers to a different point on this archive".formatted(offered.endCut().gid()));
@@ -216,7 +216,7 @@ public final class DiffMatcher {
     Cut end = sidecar.endCut();
     OptionalLong mark = applied.markOf(end.session(), end.gid());
     if (mark.isPresent() && end.hasFingerprint(mark.getAsLong())) return true;
-    for (StoredDiff other : diffs.all().touching(end.gid(), end.gid()))
+    for (StoredDiff other : diffs.all().touchingGidRange(end.gid(), end.gid()))
       if (other.begin().gid() <= sidecar.begin().gid() && has(other, end)) return true;
     return false;
   }

@@ -56,7 +56,7 @@ final class DiffPinTracker {
       DiffList diffs =
           reader
               .chain
-              .within(from, to)
+              .withinGidRange(from, to)
               .filter(storedDiff -> names.contains(storedDiff.sidecarName()));
       reader.pendingDelete = reader.pendingDelete.concat(diffs);
       diffs.forEach(storedDiff -> unread.remove(storedDiff.sidecarName()));
@@ -73,7 +73,8 @@ final class DiffPinTracker {
   }
 
   private boolean isPendingDelete(StoredDiff storedDiff) {
-    return readers.stream().anyMatch(reader -> reader.pendingDelete.find(storedDiff).isPresent());
+    return readers.stream()
+        .anyMatch(reader -> reader.pendingDelete.findWithSameFiles(storedDiff).isPresent());
   }
 
   /** The spans whose segments must stay readable. */

@@ -64,9 +64,9 @@ final class DiffSet {
 
   /** The span's diffs that are still in the set, under their current names. */
   List<StoredDiff> currentDiffs(DiffSpan span) {
-    DiffList near = all.within(span.getFirst().fromGid(), span.getLast().toGid());
+    DiffList near = all.withinGidRange(span.getFirst().fromGid(), span.getLast().toGid());
     List<StoredDiff> found = new ArrayList<>();
-    for (StoredDiff storedDiff : span) near.find(storedDiff).ifPresent(found::add);
+    for (StoredDiff storedDiff : span) near.findWithSameFiles(storedDiff).ifPresent(found::add);
     return found;
   }
 
@@ -81,7 +81,7 @@ final class DiffSet {
   }
 
   Optional<StoredDiff> find(StoredDiff storedDiff) {
-    return all.find(storedDiff);
+    return all.findWithSameFiles(storedDiff);
   }
 
   /** Whether any session has a diff with these gids. */
@@ -95,7 +95,7 @@ final class DiffSet {
     // Skip hash backups: their diffs do not record which cuts they contain.
     return all.filterSpans(
             storedDiff -> storedDiff.session().number() == session && !storedDiff.diff().compared())
-        .touching(fromGid, toGid);
+        .touchingGidRange(fromGid, toGid);
   }
 
   /**
@@ -117,7 +117,7 @@ final class DiffSet {
     long from = removed.stream().mapToLong(StoredDiff::fromGid).min().orElse(0);
     long to = removed.stream().mapToLong(StoredDiff::toGid).max().orElse(0);
     List<DiffSegment> touched =
-        all.within(from, to).spans().stream().map(DiffSpan::segment).toList();
+        all.withinGidRange(from, to).spans().stream().map(DiffSpan::segment).toList();
     segments.removeIf(segment -> {
       DiffSpan whole = segment.asSpan();
       if (!touched.contains(segment)

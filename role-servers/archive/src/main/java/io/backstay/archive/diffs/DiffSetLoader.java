@@ -111,11 +111,13 @@ final class DiffSetLoader {
   private void read(List<String> names) throws IOException {
     Set<String> seen = new HashSet<>();
     for (String name : names) {
-      Optional<Diff> diff = Diff.parse(name);
+      Optional<Diff> diff = Diff.parseFileName(name);
       if (diff.isEmpty()) continue;
       Optional<String> gids = Optional.of(diff.get().formatGids());
       List<String> sidecars =
-          names.stream().filter(other -> DiffSidecar.parseGids(other).equals(gids)).toList();
+          names.stream()
+              .filter(other -> DiffSidecar.parseGidsFromFileName(other).equals(gids))
+              .toList();
       if (!seen.add(gids.get()))
         unreadable.recordDamaged(name, diff.get(), "another wdiff has the same gids");
       else if (sidecars.isEmpty()) unreadable.recordDamaged(name, diff.get(), "it has no sidecar");
@@ -124,7 +126,8 @@ final class DiffSetLoader {
       else unreadable.read(name, sidecars.getFirst()).ifPresent(found::add);
     }
     for (String name : names) {
-      if (DiffSidecar.parseGids(name).filter(gids -> !seen.contains(gids)).isEmpty()) continue;
+      if (DiffSidecar.parseGidsFromFileName(name).filter(gids -> !seen.contains(gids)).isEmpty())
+        continue;
       if (sidecar(name).filter(DiffSidecar::compared).isPresent()) orphans.add(name);
       else deleteOrphan(name);
     }
@@ -167,7 +170,7 @@ final class DiffSetLoader {
     diffs.drop(segment);
     names.forEach(duplicates -> {
       for (String name : duplicates)
-        Diff.parse(name)
+        Diff.parseFileName(name)
             .filter(diff -> !isPendingDelete.test(diff) && !diffs.hasGids(diff))
             .flatMap(diff -> unreadable.read(name, DiffSidecar.fileNameOf(session, diff)))
             .ifPresent(found::add);

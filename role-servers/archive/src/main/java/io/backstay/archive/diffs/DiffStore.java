@@ -130,7 +130,7 @@ public final class DiffStore {
     for (DiffSpan span : diffs.all().overlappingSpans().spans())
       for (StoredDiff merged : span) {
         if (merged.cuts() < 2) continue;
-        DiffList within = diffs.all().within(merged.fromGid(), merged.toGid());
+        DiffList within = diffs.all().withinGidRange(merged.fromGid(), merged.toGid());
         if (within.size() < 2 || !isIntact(merged)) continue;
         for (DiffSpan candidates : within.spans()) {
           List<StoredDiff> parts = new ArrayList<>();
@@ -148,7 +148,7 @@ public final class DiffStore {
   }
 
   /** The diffs of one log session, sorted by gids. */
-  public DiffList ofSession(LogSession session) {
+  public DiffList diffsOfSession(LogSession session) {
     return all()
         .filterSpans(stored ->
             stored.session().number() == session.number()
@@ -156,7 +156,7 @@ public final class DiffStore {
   }
 
   /** Increases whenever the set of diffs changes. */
-  public long version() {
+  public long modificationCount() {
     return diffs.version();
   }
 
@@ -169,7 +169,7 @@ public final class DiffStore {
    * Whether {@link #retryUnreadable} is worthwhile: a diff in {@link #excludedDiffs} may become
    * readable.
    */
-  public boolean hasUnreadable() {
+  public boolean hasRetryableDiffs() {
     return unreadable.hasRetryable();
   }
 
@@ -216,7 +216,7 @@ public final class DiffStore {
   }
 
   /** Checks the listed diffs against their sidecars and wdiff sizes, and corrects the list. */
-  public void reconcile(DiffSpan span) throws IOException {
+  public void reconcileWithFiles(DiffSpan span) throws IOException {
     if (isReadable(span.segment())) for (StoredDiff stored : span) isIntact(stored);
   }
 
@@ -264,13 +264,14 @@ public final class DiffStore {
   // ---- the index
 
   /** Whether the history is long or large enough to have an index. */
-  public boolean needsIndex() {
+  public boolean isLargeEnoughToIndex() {
     return all().size() >= DiffSegment.STORED_DIFFS_MIN || indexes.needsIndex(all());
   }
 
   /** Whether a cache file fits. Unlike {@link Directory#requireSpace}, this deletes nothing. */
   static boolean hasSpaceForCacheFile(Directory directory, long bytes) throws IOException {
-    return directory.usableBytes() - bytes > DiskSpaceInfo.freeBytesMin(directory.totalBytes());
+    return directory.usableBytes() - bytes
+        > DiskSpaceInfo.requiredFreeBytes(directory.totalBytes());
   }
 
   /** Increases whenever diffs leave the set, which may make indexes obsolete. */
@@ -314,7 +315,7 @@ public final class DiffStore {
   /**
    * @throws DamagedDiffException if the sidecar is missing or damaged
    */
-  public DiffSidecar sidecar(StoredDiff stored) throws IOException {
+  public DiffSidecar readSidecar(StoredDiff stored) throws IOException {
     return stored.readSidecar(directory);
   }
 
@@ -329,7 +330,7 @@ public final class DiffStore {
     try (var _ = changeLock.acquire()) {
       if (diffs.find(stored).isEmpty()) return false;
       LOG.warn("{}: rewriting {}, which is damaged", directory.description(), stored.sidecarName());
-      directory.writeAtomically(stored.sidecarName(), sidecar(stored).encodeFile());
+      directory.writeAtomically(stored.sidecarName(), readSidecar(stored).encodeFile());
       return true;
     }
   }
@@ -368,7 +369,7 @@ public final class DiffStore {
    * @throws IOException on an IO error, or if the diff's gids already belong to a different part of
    *     the log
    */
-  public StoredDiff commit(DiffDraft draft, DiffSidecar sidecar, boolean mergeable)
+  public StoredDiff commitDraft(DiffDraft draft, DiffSidecar sidecar, boolean mergeable)
       throws IOException {
     if (draft.sizeBytes() != sidecar.fileBytes())
       throw new IOException(
@@ -412,9 +413,9 @@ public final class DiffStore {
    *
    * @return false if no diff begins at this gid
    */
-  public boolean setKept(long gid, boolean kept) throws IOException {
+  public boolean setMergeProtected(long gid, boolean kept) throws IOException {
     try (var _ = changeLock.acquire()) {
-      DiffList here = all().touching(gid, gid).filter(diff -> diff.fromGid() == gid);
+      DiffList here = all().touchingGidRange(gid, gid).filter(diff -> diff.fromGid() == gid);
       rename(here.stream().filter(diff -> diff.diff().mergeable() == kept).toList());
       if (!here.isEmpty()) directory.sync();
       return !here.isEmpty();
@@ -453,7 +454,7 @@ public final class DiffStore {
    * Replaces a damaged file with a draft that holds the correct data. The draft is made durable
    * before it is renamed.
    */
-  public void heal(StoredDiff stored, DiffDraft draft) throws IOException {
+  public void replaceDamagedFile(StoredDiff stored, DiffDraft draft) throws IOException {
     draft.finishAndFlush();
     try (var _ = changeLock.acquire()) {
       Optional<StoredDiff> now = diffs.find(stored);
@@ -466,7 +467,7 @@ public final class DiffStore {
    * Removes an unreadable diff from the set but keeps its files. Another server can fill the
    * resulting gap in the chain.
    */
-  public void exclude(StoredDiff stored, String reason) {
+  public void excludeUnreadable(StoredDiff stored, String reason) {
     try (var _ = changeLock.acquire()) {
       Optional<StoredDiff> now = diffs.find(stored);
       if (now.isEmpty()) return;
@@ -500,14 +501,14 @@ public final class DiffStore {
    *
    * @throws IOException if a point between the diffs has been protected in the meantime
    */
-  public void replace(List<StoredDiff> parts, DiffDraft draft, DiffSidecar sidecar)
+  public void replaceWithMerged(List<StoredDiff> parts, DiffDraft draft, DiffSidecar sidecar)
       throws IOException {
     try (var _ = changeLock.acquire()) {
       for (StoredDiff part : parts.subList(1, parts.size()))
         if (!isMergeable(part))
           throw new IOException(
               "gid %d has since been marked to be kept".formatted(part.begin().gid()));
-      StoredDiff merged = commit(draft, sidecar, isMergeable(parts.getFirst()));
+      StoredDiff merged = commitDraft(draft, sidecar, isMergeable(parts.getFirst()));
       remove(DiffList.of(parts), merged.toString());
     }
   }
@@ -573,7 +574,7 @@ public final class DiffStore {
     }
 
     /** Opens a diff for reading, even if it was renamed after being pinned. */
-    public BlockDevice open(StoredDiff stored) throws IOException {
+    public BlockDevice openDiff(StoredDiff stored) throws IOException {
       try {
         return directory.openDevice(stored.diff().fileName());
       } catch (NoSuchFileException e) {
@@ -589,8 +590,8 @@ public final class DiffStore {
       return List.of(stored.diff().withMergeable(true), stored.diff().withMergeable(false));
     }
 
-    public DiffSidecar sidecar(StoredDiff stored) throws IOException {
-      return DiffStore.this.sidecar(stored);
+    public DiffSidecar readSidecar(StoredDiff stored) throws IOException {
+      return DiffStore.this.readSidecar(stored);
     }
 
     /** Directory for a reader's temporary files. Leftovers are deleted after a restart. */

@@ -14,7 +14,7 @@ public record ExcludedDiff(Diff diff, String reason) {
   private static final int NAMED_MAX = 5;
 
   /** A human-readable description of the first few diffs, with a count of the rest. */
-  public static String describe(List<ExcludedDiff> all, Function<Diff, String> name) {
+  public static String summarizeList(List<ExcludedDiff> all, Function<Diff, String> name) {
     String first =
         all.stream()
             .limit(NAMED_MAX)

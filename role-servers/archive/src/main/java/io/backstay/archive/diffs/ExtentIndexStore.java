@@ -254,7 +254,7 @@ final class ExtentIndexStore {
               return extents.next();
             }
           };
-      return resuming.shiftRanks(firstRank);
+      return resuming.withShiftedDiffRanks(firstRank);
     }
 
     private <T> T query(IndexQuery<T> query) throws IOException {

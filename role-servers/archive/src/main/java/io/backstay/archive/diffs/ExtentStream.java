@@ -15,7 +15,7 @@ interface ExtentStream {
   }
 
   /** These extents, with ranks shifted as if {@code diffs} diffs were prepended. */
-  default ExtentStream shiftRanks(int diffs) {
+  default ExtentStream withShiftedDiffRanks(int diffs) {
     return () -> next().map(extent -> extent.shiftRank(diffs));
   }
 }

@@ -128,7 +128,7 @@ final class SegmentStore {
     diffs.scan(text -> {
       if (DiffFileNameScanner.ParsedName.parse(text)
           .filter(name -> segment.coversGids(name.fromGid(), name.toGid()))
-          .isPresent()) Diff.parse(text).ifPresent(wdiffs::add);
+          .isPresent()) Diff.parseFileName(text).ifPresent(wdiffs::add);
     });
     // Sort shortest first: if a merged diff starts at the same gid, it is newer than the segment.
     wdiffs.sort(

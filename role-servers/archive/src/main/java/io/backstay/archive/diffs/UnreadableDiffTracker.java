@@ -45,7 +45,7 @@ final class UnreadableDiffTracker {
 
   private record RetryEntry(String name, String sidecarName, String reason, Diff diff) {
     RetryEntry(String name, String sidecarName, String reason) {
-      this(name, sidecarName, reason, Diff.parse(name).orElseThrow());
+      this(name, sidecarName, reason, Diff.parseFileName(name).orElseThrow());
     }
   }
 
@@ -66,7 +66,7 @@ final class UnreadableDiffTracker {
       unread(new RetryEntry(name, sidecarName, String.valueOf(e.getMessage())));
       return Optional.empty();
     }
-    Diff diff = Diff.parse(name).orElseThrow();
+    Diff diff = Diff.parseFileName(name).orElseThrow();
     try {
       StoredDiff storedDiff = decode(diff, sidecarName, sidecar);
       if (bytes == storedDiff.fileBytes()) return Optional.of(storedDiff);
@@ -151,14 +151,17 @@ final class UnreadableDiffTracker {
   }
 
   private static Optional<String> gidsIn(String name) {
-    return Diff.parse(name).map(Diff::formatGids).or(() -> DiffSidecar.parseGids(name));
+    return Diff.parseFileName(name)
+        .map(Diff::formatGids)
+        .or(() -> DiffSidecar.parseGidsFromFileName(name));
   }
 
   /** Stops tracking diffs that are no longer needed. Damaged wdiffs stay on disk. */
   void untrackUpTo(long gid) throws IOException {
     for (Map.Entry<String, ExcludedDiff> entry : damage.entrySet())
       if (entry.getValue().diff().to().end() <= gid
-          && DiffSidecar.parseGids(entry.getKey()).isPresent()) directory.delete(entry.getKey());
+          && DiffSidecar.parseGidsFromFileName(entry.getKey()).isPresent())
+        directory.delete(entry.getKey());
     untrack(diff -> diff.to().end() <= gid);
   }
 

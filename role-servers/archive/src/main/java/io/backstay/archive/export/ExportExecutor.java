@@ -35,7 +35,7 @@ final class ExportExecutor {
       if (threads == threadsMax) return;
       threads++;
     }
-    env.fork(name, this::runWorker);
+    env.startVirtualThread(name, this::runWorker);
   }
 
   boolean isBusy() {

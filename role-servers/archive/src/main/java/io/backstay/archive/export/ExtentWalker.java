@@ -14,12 +14,12 @@ final class ExtentWalker {
   private ExtentWalker() {}
 
   private interface DataSeeker {
-    long nextData(long from, long to) throws IOException;
+    long nextDataOffset(long from, long to) throws IOException;
   }
 
   static void reportExtents(PointReader point, long from, long to, ExtentConsumer into)
       throws IOException {
-    reportExtents(point::nextData, point.extentBytes(), from, to, into);
+    reportExtents(point::nextDataOffset, point.extentGranularityBytes(), from, to, into);
   }
 
   static void reportExtents(CopyOnWriteLayer layer, long from, long to, ExtentConsumer into)
@@ -32,7 +32,7 @@ final class ExtentWalker {
       throws IOException {
     long at = from;
     while (at < to) {
-      long data = Math.clamp(dataSeeker.nextData(at, to), at, to);
+      long data = Math.clamp(dataSeeker.nextDataOffset(at, to), at, to);
       if (data > at) into.add(data - at, true, true);
       long end = Math.min(to, (data / stepBytes + 1) * stepBytes);
       if (end > data) into.add(end - data, false, false);

@@ -122,7 +122,7 @@ public final class PointExportRegistry {
    * Removes unfinished and temporary exports and schedules the others for reopening. Errors in
    * individual exports are reported by {@link #list} and do not stop the archive.
    */
-  public void start() throws IOException {
+  public void recoverAtStartup() throws IOException {
     list = loaded();
     for (ExportEntry entry : list.exports()) {
       if (entry.phase() == Phase.OPEN && !isTemporary(entry.name())) scheduleReopen(entry);
@@ -173,7 +173,7 @@ public final class PointExportRegistry {
         new CrashStatus.ResumedWork(CrashStatus.ResumedWork.EXPORT, entry.volume(), entry.name());
     CrashLoopBreaker.TrackedWork opening = crashes.trackResumed(entry.holder(), work, 0);
     reopening.put(entry.name(), opening);
-    env.fork(
+    env.startVirtualThread(
         "open " + entry.name(),
         () -> {
           try {
@@ -220,7 +220,7 @@ public final class PointExportRegistry {
    * @throws BackstayException {@code already-exists} if another export has the name, or any refusal
    *     from {@link PointProvider#hold}
    */
-  public ExportInfo open(Command.OpenExport wanted)
+  public ExportInfo openExport(Command.OpenExport wanted)
       throws BackstayException, IOException, InterruptedException {
     try (var _ = lock.acquireInterruptibly()) {
       Optional<ExportEntry> known = list.find(wanted.name());
@@ -237,7 +237,7 @@ public final class PointExportRegistry {
    */
   public ExportInfo openTemporary(String volume, long gid)
       throws BackstayException, IOException, InterruptedException {
-    return open(
+    return openExport(
         new Command.OpenExport(volume, gid, "read-%016x".formatted(env.random().nextLong()), true));
   }
 
@@ -285,7 +285,7 @@ public final class PointExportRegistry {
   }
 
   private void createFiles(ExportEntry entry) throws BackstayException, IOException {
-    try (PointReader reader = points.open(entry.volume(), entry.gid())) {
+    try (PointReader reader = points.openHeldPoint(entry.volume(), entry.gid())) {
       factory.createFiles(entry, reader.sizeBytes());
     }
   }
@@ -309,7 +309,7 @@ public final class PointExportRegistry {
   private void serve(ExportEntry entry) throws BackstayException, IOException {
     String name = entry.name();
     try {
-      PointReader reader = points.open(entry.volume(), entry.gid());
+      PointReader reader = points.openHeldPoint(entry.volume(), entry.gid());
       ExportedPoint point;
       try {
         point = factory.open(entry, reader);
@@ -353,14 +353,14 @@ public final class PointExportRegistry {
   private void remove(ExportEntry entry) throws IOException {
     publish(list.with(entry.withPhase(Phase.CLOSING)));
     factory.delete(entry);
-    points.release(entry.volume(), entry.holder());
+    points.releaseHold(entry.volume(), entry.holder());
     publish(list.without(entry.name()));
     onReopened(entry);
     problems.remove(entry.name());
   }
 
   private void publish(ExportList next) throws IOException {
-    file.publish(next);
+    file.writeDurably(next);
     list = next;
   }
 
@@ -396,7 +396,7 @@ public final class PointExportRegistry {
   }
 
   /** Describes a problem with one of the volume's exports; empty if there is none. */
-  public Optional<ReportedProblem> problem(String volume) {
+  public Optional<ReportedProblem> findProblemForVolume(String volume) {
     return list(Optional.of(volume)).stream()
         .flatMap(export ->
             export.error().stream()

@@ -26,8 +26,8 @@ public interface PointProvider {
   List<HeldPoint> listHolds(String holderPrefix);
 
   /** Releases the hold, if there is one. */
-  void release(String volume, String holder) throws IOException;
+  void releaseHold(String volume, String holder) throws IOException;
 
   /** Opens a held point. It stays readable until the reader is closed. */
-  PointReader open(String volume, long gid) throws BackstayException, IOException;
+  PointReader openHeldPoint(String volume, long gid) throws BackstayException, IOException;
 }

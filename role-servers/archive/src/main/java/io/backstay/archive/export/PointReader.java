@@ -24,8 +24,8 @@ public interface PointReader extends Closeable {
    * The first position in {@code [offset, end)} that may contain data; {@code end} if the whole
    * range is zero. The cost does not depend on what lies beyond the returned position.
    */
-  long nextData(long offset, long end) throws IOException;
+  long nextDataOffset(long offset, long end) throws IOException;
 
   /** Size and alignment of the extents that are reported as data. */
-  int extentBytes();
+  int extentGranularityBytes();
 }

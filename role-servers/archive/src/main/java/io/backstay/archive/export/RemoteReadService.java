@@ -60,9 +60,9 @@ public final class RemoteReadService {
   }
 
   /** Releases the holds of an earlier process. */
-  public void start() throws IOException {
+  public void releaseHoldsAtStartup() throws IOException {
     for (PointProvider.HeldPoint held : points.listHolds(HOLDER))
-      points.release(held.volume(), held.holder());
+      points.releaseHold(held.volume(), held.holder());
   }
 
   public void stop() {
@@ -106,13 +106,13 @@ public final class RemoteReadService {
       long from = map.offset();
       requireInside(reader, from, 1);
       long end = Math.min(reader.sizeBytes(), from + HOLE_BYTES_MAX);
-      long data = Math.min(end, reader.nextData(from, end));
+      long data = Math.min(end, reader.nextDataOffset(from, end));
       if (data > from) return new Reply.RemoteExtent(from, data, true);
-      long step = reader.extentBytes();
+      long step = reader.extentGranularityBytes();
       long to = (from / step + 1) * step;
       while (to < end
           && to - from < DATA_BYTES_MAX
-          && reader.nextData(to, Math.min(end, to + step)) == to) to += step;
+          && reader.nextDataOffset(to, Math.min(end, to + step)) == to) to += step;
       return new Reply.RemoteExtent(from, Math.min(to, end), false);
     }
   }
@@ -146,9 +146,9 @@ public final class RemoteReadService {
   private OpenPoint openPoint(Key key) throws BackstayException, IOException {
     points.hold(key.volume(), key.gid(), HOLDER + key.gid());
     try {
-      return new OpenPoint(points.open(key.volume(), key.gid()));
+      return new OpenPoint(points.openHeldPoint(key.volume(), key.gid()));
     } catch (BackstayException | IOException | RuntimeException e) {
-      points.release(key.volume(), HOLDER + key.gid());
+      points.releaseHold(key.volume(), HOLDER + key.gid());
       throw e;
     }
   }
@@ -163,7 +163,7 @@ public final class RemoteReadService {
         if (open.get(key).users > 0 || !isDue.test(open.get(key))) continue;
         try {
           open.remove(key).reader.close();
-          points.release(key.volume(), HOLDER + key.gid());
+          points.releaseHold(key.volume(), HOLDER + key.gid());
         } catch (IOException e) {
           LOG.warn("gid {} of {} stays held until the next restart", key.gid(), key.volume(), e);
         }

@@ -126,7 +126,7 @@ final class DownloadSession implements FileSink {
 
   void sendImage(long sizeBytes, RangePrefetcher ranges)
       throws BackstayException, IOException, InterruptedException {
-    begin(
+    beginEntry(
         new FileEntry("", FileEntry.Kind.FILE, sizeBytes, Optional.empty(), Optional.empty()),
         0600);
     RateLimiter rateLimiter = new RateLimiter(env, open.limit());
@@ -141,7 +141,7 @@ final class DownloadSession implements FileSink {
   }
 
   @Override
-  public void begin(FileEntry entry, int mode)
+  public void beginEntry(FileEntry entry, int mode)
       throws BackstayException, IOException, InterruptedException {
     send(new Message.FileBegin(entry, mode, Optional.empty()));
   }
@@ -165,7 +165,7 @@ final class DownloadSession implements FileSink {
   }
 
   @Override
-  public void restart() throws BackstayException, IOException, InterruptedException {
+  public void discardAllAndRestart() throws BackstayException, IOException, InterruptedException {
     send(new Message.FilesRestart());
   }
 

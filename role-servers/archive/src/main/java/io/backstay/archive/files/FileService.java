@@ -108,9 +108,9 @@ public final class FileService {
   }
 
   public void start() throws IOException {
-    host.fileSystems().cleanUp();
+    host.fileSystems().cleanUpAfterCrash();
     for (PointProvider.HeldPoint held : holds.listHolds(HOLDER))
-      holds.release(held.volume(), held.holder());
+      holds.releaseHold(held.volume(), held.holder());
     watcher.start();
   }
 
@@ -151,7 +151,7 @@ public final class FileService {
     token.requireCoversVolume(
         AccessToken.Right.FILES,
         open.volume(),
-        context.servers().catalog().revocations(),
+        context.servers().fetchCatalog().revocations(),
         env.now());
     return Optional.of(token);
   }
@@ -180,7 +180,7 @@ public final class FileService {
   private Optional<String> runOnOwnThread(Callable<Optional<String>> work)
       throws BackstayException, IOException, InterruptedException {
     FutureTask<Optional<String>> task = new FutureTask<>(work);
-    env.forkPlatform("read files", task);
+    env.startPlatformThread("read files", task);
     try {
       return task.get();
     } catch (ExecutionException e) {
@@ -205,7 +205,7 @@ public final class FileService {
           && disk.readablePartitions().size() != 1) {
         downloadSession.send(
             new Message.FilesFound(
-                disk.partitions(), Optional.empty(), FileEntry.directory(""), false));
+                disk.partitions(), Optional.empty(), FileEntry.forDirectory(""), false));
         return downloadSession.finish(Optional.empty());
       }
       int limit =
@@ -230,13 +230,13 @@ public final class FileService {
       int entriesMax)
       throws BackstayException, IOException, InterruptedException {
     FileSystemProvider.LookupResult lookupResult =
-        disk.find(open.path(), open.partition().orElse(null), entriesMax);
+        disk.resolvePath(open.path(), open.partition().orElse(null), entriesMax);
     downloadSession.send(
         new Message.FilesFound(
             disk.partitions(),
             Optional.of(lookupResult.partition().name()),
             lookupResult.entry(),
-            disk.wasRepaired(lookupResult.partition())));
+            disk.wasFileSystemRepaired(lookupResult.partition())));
     return lookupResult;
   }
 
@@ -283,7 +283,9 @@ public final class FileService {
       downloadSession.onStall(point::discard);
       FileSystemProvider.LookupResult lookupResult = find(downloadSession, point.disk(), open, 1);
       return downloadSession.finish(
-          point.disk().copy(lookupResult.partition(), lookupResult.path(), downloadSession));
+          point
+              .disk()
+              .copyFileTree(lookupResult.partition(), lookupResult.path(), downloadSession));
     }
   }
 
@@ -292,7 +294,7 @@ public final class FileService {
     String holder = HOLDER + Long.toHexString(env.random().nextLong());
     acquireSlot(imageSlots, "downloads of whole points", IMAGES_MAX);
     try (Closeable _ = imageSlots::release;
-        Closeable _ = () -> holds.release(open.volume(), holder)) {
+        Closeable _ = () -> holds.releaseHold(open.volume(), holder)) {
       holds.hold(open.volume(), open.gid(), holder);
       try (PointImage image = images.open(open.volume(), open.gid());
           RangePrefetcher ranges = new RangePrefetcher(env, buffers, image, 0)) {
@@ -314,7 +316,7 @@ public final class FileService {
     ExportInfo export = exports.openTemporary(volume, gid);
     try {
       return new ExportMount(
-          exports, export, host.fileSystems().open(export.nbdUri().orElseThrow()));
+          exports, export, host.fileSystems().openGuestDisk(export.nbdUri().orElseThrow()));
     } catch (BackstayException | IOException | InterruptedException | RuntimeException e) {
       exports.close(new Command.CloseExport(volume, export.name()));
       throw e;
@@ -338,7 +340,7 @@ public final class FileService {
     }
 
     @Override
-    public boolean isServed() {
+    public boolean isExportOpen() {
       return exports.isServed(export.name());
     }
 

@@ -12,9 +12,10 @@ import java.util.Optional;
 /** Reads the file systems of a disk that is served over NBD. Calls may block in the kernel. */
 public interface FileSystemProvider {
   /** Removes whatever a killed archive left behind. */
-  void cleanUp() throws IOException;
+  void cleanUpAfterCrash() throws IOException;
 
-  GuestDisk open(String nbdUri) throws BackstayException, IOException, InterruptedException;
+  GuestDisk openGuestDisk(String nbdUri)
+      throws BackstayException, IOException, InterruptedException;
 
   /**
    * A path in one of the file systems.
@@ -29,7 +30,7 @@ public interface FileSystemProvider {
       return entries.stream()
           .filter(entry -> entry.path().equals(path))
           .findFirst()
-          .orElse(FileEntry.directory(path));
+          .orElse(FileEntry.forDirectory(path));
     }
   }
 
@@ -49,7 +50,7 @@ public interface FileSystemProvider {
      * @param entriesMax see {@link io.backstay.files.DirectoryListing}
      * @throws BackstayException unless exactly one file system contains the path
      */
-    LookupResult find(String path, String wanted, int entriesMax)
+    LookupResult resolvePath(String path, String wanted, int entriesMax)
         throws BackstayException, IOException, InterruptedException;
 
     /**
@@ -57,10 +58,10 @@ public interface FileSystemProvider {
      *
      * @return a description of what is missing because the file system is damaged
      */
-    Optional<String> copy(Partition partition, String path, FileSink sink)
+    Optional<String> copyFileTree(Partition partition, String path, FileSink sink)
         throws BackstayException, IOException, InterruptedException;
 
     /** Whether the file system could only be read after a repair, which may have dropped files. */
-    boolean wasRepaired(Partition partition);
+    boolean wasFileSystemRepaired(Partition partition);
   }
 }

@@ -31,7 +31,7 @@ final class PointMountCache {
     FileSystemProvider.GuestDisk disk();
 
     /** False if an operator has closed the export. */
-    boolean isServed();
+    boolean isExportOpen();
   }
 
   interface Opener {
@@ -130,7 +130,7 @@ final class PointMountCache {
     private void open() throws BackstayException, IOException, InterruptedException {
       try (var _ = openLock.acquireInterruptibly()) {
         MountedPoint known = opened.get();
-        if (known != null && known.isServed()) return;
+        if (known != null && known.isExportOpen()) return;
         discard();
         opened.set(opener.open(key.volume(), key.gid()));
       }

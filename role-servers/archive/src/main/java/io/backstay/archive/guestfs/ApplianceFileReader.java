@@ -182,7 +182,7 @@ final class ApplianceFileReader implements FileSystemReader {
    * starts over without the files that tar complained about, and must succeed without any error.
    */
   @Override
-  public Optional<String> copy(String path, FileSink sink)
+  public Optional<String> copyFileTree(String path, FileSink sink)
       throws BackstayException, IOException, InterruptedException {
     List<String> skipped = new ArrayList<>();
     ProcessSandbox.ExitStatus first = attempt(path, List.of(), sink, skipped);
@@ -190,7 +190,7 @@ final class ApplianceFileReader implements FileSystemReader {
     List<String> damaged =
         FAILED_NAME.matcher(first.stderr()).results().map(name -> name.group(1)).toList();
     if (!damaged.isEmpty()) {
-      sink.restart();
+      sink.discardAllAndRestart();
       if (attempt(path, damaged, sink, skipped).code() == 0) return Optional.of(first.reason());
     }
     throw new IOException("not all of /%s could be read: %s".formatted(path, first.reason()));

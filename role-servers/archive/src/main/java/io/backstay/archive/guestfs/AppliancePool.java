@@ -163,8 +163,8 @@ final class AppliancePool {
           BUILD,
           "sh",
           image.toString(),
-          programRunner.path("supermin"),
-          programRunner.path("guestfish"));
+          programRunner.resolveExecutable("supermin"),
+          programRunner.resolveExecutable("guestfish"));
       return image;
     } catch (IOException e) {
       throw ErrorCode.OTHER

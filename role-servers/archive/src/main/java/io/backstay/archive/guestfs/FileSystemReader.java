@@ -34,6 +34,6 @@ interface FileSystemReader {
    * @return a description of any data that is missing or incomplete because the file system is
    *     damaged
    */
-  Optional<String> copy(String path, FileSink sink)
+  Optional<String> copyFileTree(String path, FileSink sink)
       throws BackstayException, IOException, InterruptedException;
 }

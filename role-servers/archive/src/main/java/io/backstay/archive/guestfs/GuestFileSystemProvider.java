@@ -55,7 +55,8 @@ public final class GuestFileSystemProvider implements FileSystemProvider {
   }
 
   @Override
-  public GuestDisk open(String nbdUri) throws BackstayException, IOException, InterruptedException {
+  public GuestDisk openGuestDisk(String nbdUri)
+      throws BackstayException, IOException, InterruptedException {
     programRunner.requireInstalled(MountedExport.PACKAGES, PROGRAMS.toArray(String[]::new));
     Path directory = Files.createTempDirectory(prefix);
     ProcessSandbox user = ProcessSandbox.of(programRunner, directory, opened.incrementAndGet());
@@ -68,7 +69,7 @@ public final class GuestFileSystemProvider implements FileSystemProvider {
 
   /** Never fails, because single files are less important than the archive's start. */
   @Override
-  public void cleanUp() {
+  public void cleanUpAfterCrash() {
     Path temporary = Path.of(System.getProperty("java.io.tmpdir"));
     try (DirectoryStream<Path> left = Files.newDirectoryStream(temporary, prefix + "*")) {
       for (Path directory : left)

@@ -50,7 +50,7 @@ final class MountedExport implements Closeable {
         name,
         List.of(
             "[",
-            programRunner.path("nbdkit"),
+            programRunner.resolveExecutable("nbdkit"),
             "--exit-with-parent",
             "--filter=offset",
             "nbd",
@@ -68,10 +68,10 @@ final class MountedExport implements Closeable {
     List<String> command =
         new ArrayList<>(
             List.of(
-                programRunner.path("setpriv"),
+                programRunner.resolveExecutable("setpriv"),
                 "--pdeathsig",
                 "TERM",
-                programRunner.path("nbdfuse"),
+                programRunner.resolveExecutable("nbdfuse"),
                 "-o",
                 "kernel_cache"));
     if (sandbox.usesSeparateUser()) command.addAll(List.of("-o", "allow_other"));

@@ -126,7 +126,7 @@ final class PointFileBrowser implements FileSystemProvider.GuestDisk {
   }
 
   @Override
-  public LookupResult find(String path, String wanted, int entriesMax)
+  public LookupResult resolvePath(String path, String wanted, int entriesMax)
       throws IOException, InterruptedException, BackstayException {
     try (Closeable _ = appliance.pin()) {
       return findIn(partitionsToSearch(wanted), path, entriesMax);
@@ -198,13 +198,13 @@ final class PointFileBrowser implements FileSystemProvider.GuestDisk {
     Optional<DirectoryListing> entries = list(partition, path, entriesMax);
     if (entries.isPresent())
       return Optional.of(
-          new LookupResult(partition, path, entries.get().entries(), entries.get().hasMore()));
+          new LookupResult(partition, path, entries.get().entries(), entries.get().isTruncated()));
     Optional<String> resolved =
         resolve(reader(partition), path).filter(other -> !other.equals(path));
     if (resolved.isEmpty()) return Optional.empty();
     return list(partition, resolved.get(), entriesMax)
-        .map(
-            found -> new LookupResult(partition, resolved.get(), found.entries(), found.hasMore()));
+        .map(found ->
+            new LookupResult(partition, resolved.get(), found.entries(), found.isTruncated()));
   }
 
   /**
@@ -288,25 +288,25 @@ final class PointFileBrowser implements FileSystemProvider.GuestDisk {
   }
 
   @Override
-  public Optional<String> copy(Partition partition, String path, FileSink sink)
+  public Optional<String> copyFileTree(Partition partition, String path, FileSink sink)
       throws BackstayException, IOException, InterruptedException {
     try (Closeable _ = appliance.pin()) {
       FileSystemReader reader = reader(partition);
-      if (!(reader instanceof SevenZipReader sevenZip)) return reader.copy(path, sink);
+      if (!(reader instanceof SevenZipReader sevenZip)) return reader.copyFileTree(path, sink);
       List<String> sparse = sevenZip.findOverlySparseFiles(path);
-      if (sparse.isEmpty()) return reader.copy(path, sink);
+      if (sparse.isEmpty()) return reader.copyFileTree(path, sink);
       if (sparse.contains(path)) {
         boolean canMount =
             appliance.isInstalled()
                 && ApplianceFileReader.TYPES.contains(partition.type().orElseThrow());
-        return (canMount ? moveToAppliance(partition) : reader).copy(path, sink);
+        return (canMount ? moveToAppliance(partition) : reader).copyFileTree(path, sink);
       }
       // The other files must not have to wait for an appliance.
       return Optional.of(
           "these files were skipped because of their huge holes: %s. Copy them one by one%s"
               .formatted(
-                  Names.summarize(sparse),
-                  sevenZip.copy(path, sparse, sink).map(". %s"::formatted).orElse("")));
+                  Names.formatFirstFew(sparse),
+                  sevenZip.copyFileTree(path, sparse, sink).map(". %s"::formatted).orElse("")));
     }
   }
 
@@ -358,7 +358,7 @@ final class PointFileBrowser implements FileSystemProvider.GuestDisk {
   }
 
   @Override
-  public boolean wasRepaired(Partition partition) {
+  public boolean wasFileSystemRepaired(Partition partition) {
     return repaired.contains(partition);
   }
 

@@ -77,7 +77,8 @@ final class ProcessSandbox {
         id.isPresent() ? List.of("--net") : List.of("--map-current-user", "--net");
     if (programRunner.succeeds(
         "unshare", Stream.concat(options.stream(), Stream.of("true")).toArray(String[]::new)))
-      return Stream.concat(Stream.of(programRunner.path("unshare")), options.stream()).toList();
+      return Stream.concat(Stream.of(programRunner.resolveExecutable("unshare")), options.stream())
+          .toList();
     LOG.warn(
         "this host permits no network namespaces, so the readers of files can use the network");
     return List.of();
@@ -157,7 +158,7 @@ final class ProcessSandbox {
   static Process startLongLived(Env env, ProcessBuilder builder)
       throws IOException, InterruptedException {
     CompletableFuture<Process> started = new CompletableFuture<>();
-    env.forkPlatform(
+    env.startPlatformThread(
         "keep a program",
         () -> {
           try {
@@ -188,14 +189,14 @@ final class ProcessSandbox {
     List<String> command = new ArrayList<>(isolation);
     command.addAll(
         List.of(
-            programRunner.path("prlimit"),
+            programRunner.resolveExecutable("prlimit"),
             "--data=" + MEMORY_BYTES_MAX,
             "--cpu=" + CPU_TIME_MAX.toSeconds(),
             "--core=0"));
     command.addAll(
         List.of(
-            programRunner.path("nice"),
-            programRunner.path("setpriv"),
+            programRunner.resolveExecutable("nice"),
+            programRunner.resolveExecutable("setpriv"),
             "--no-new-privs",
             "--pdeathsig=KILL"));
     id.ifPresent(user ->
@@ -208,7 +209,7 @@ final class ProcessSandbox {
                 "--bounding-set=-all")));
     boolean isAscii = arguments.stream().flatMapToInt(String::chars).allMatch(c -> c < 0x80);
     if (!isAscii) command.addAll(List.of("/bin/sh", "-c", UNESCAPE, "sh"));
-    command.add(programRunner.path(program));
+    command.add(programRunner.resolveExecutable(program));
     for (String argument : arguments) command.add(isAscii ? argument : escaped(argument));
     Path errors = Files.createTempFile(directory, "", ".stderr");
     ProcessBuilder builder =

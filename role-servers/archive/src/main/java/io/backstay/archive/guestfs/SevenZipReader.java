@@ -142,13 +142,13 @@ final class SevenZipReader implements FileSystemReader {
    * reveals that, and the copy then starts over without the files that 7-Zip complained about.
    */
   @Override
-  public Optional<String> copy(String path, FileSink sink)
+  public Optional<String> copyFileTree(String path, FileSink sink)
       throws BackstayException, IOException, InterruptedException {
-    return copy(path, List.of(), sink);
+    return copyFileTree(path, List.of(), sink);
   }
 
-  /** Like {@link #copy(String, FileSink)}, but leaves out some files. */
-  Optional<String> copy(String path, List<String> without, FileSink sink)
+  /** Like {@link #copyFileTree(String, FileSink)}, but leaves out some files. */
+  Optional<String> copyFileTree(String path, List<String> without, FileSink sink)
       throws BackstayException, IOException, InterruptedException {
     ExtractResult first = tryExtract(path, without, sink);
     if (first.isAligned()) return first.problem();
@@ -161,7 +161,7 @@ final class SevenZipReader implements FileSystemReader {
             .map(line -> line.substring(line.indexOf(" : ") + 3))
             .toList();
     if (!damaged.isEmpty()) {
-      sink.restart();
+      sink.discardAllAndRestart();
       if (tryExtract(path, Stream.concat(without.stream(), damaged.stream()).toList(), sink)
           .isAligned()) return Optional.of(first.exitStatus().reason());
     }
@@ -218,7 +218,7 @@ final class SevenZipReader implements FileSystemReader {
       String target = GuestPaths.decode(in.readNBytes((int) entry.sizeBytes()));
       boolean isText =
           listingEntry.mode().startsWith("l") && !target.isEmpty() && target.indexOf(0) < 0;
-      sink.begin(
+      sink.beginEntry(
           new FileEntry(
               path,
               Kind.LINK,
@@ -230,7 +230,7 @@ final class SevenZipReader implements FileSystemReader {
     }
     if (listingEntry.inode().isPresent())
       sink.beginHardLink(entry, listingEntry.permissions(), listingEntry.inode().get());
-    else sink.begin(entry, listingEntry.permissions());
+    else sink.beginEntry(entry, listingEntry.permissions());
     for (long left = listingEntry.contentBytes(); left > 0; ) {
       int read = in.readNBytes(buffer, 0, (int) Math.min(left, buffer.length));
       if (read == 0) throw new EOFException();

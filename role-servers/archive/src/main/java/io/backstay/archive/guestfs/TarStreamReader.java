@@ -79,8 +79,8 @@ final class TarStreamReader {
       }
       switch (header[156]) {
         case '0' -> sendFile(fields, mode, sink);
-        case '2' -> sink.begin(entry(fields, Kind.LINK, 0), mode);
-        case '5' -> sink.begin(entry(fields, Kind.DIRECTORY, 0), mode);
+        case '2' -> sink.beginEntry(entry(fields, Kind.LINK, 0), mode);
+        case '5' -> sink.beginEntry(entry(fields, Kind.DIRECTORY, 0), mode);
         case '3', '4', '6' -> {}
         default -> throw invalidError("the type " + header[156]);
       }
@@ -94,7 +94,7 @@ final class TarStreamReader {
     long size = parseNumber(fields.getOrDefault("GNU.sparse.size", fields.get("size")));
     FileEntry entry = entry(fields, Kind.FILE, size);
     String inode = inodes.get(name(fields));
-    if (inode == null) sink.begin(entry, mode);
+    if (inode == null) sink.beginEntry(entry, mode);
     else sink.beginHardLink(entry, mode, inode);
     long position = 0;
     StringTokenizer map =

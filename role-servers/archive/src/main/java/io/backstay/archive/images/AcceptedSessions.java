@@ -27,7 +27,7 @@ public record AcceptedSessions(Optional<LogSession> current, List<LogSession> pe
   }
 
   /** Whether the session has ended because a later session is now the current one. */
-  public boolean isClosed(LogSession session) {
+  public boolean isSessionSuperseded(LogSession session) {
     return current.map(LogSession::number).orElse(-1) > session.number();
   }
 
@@ -36,7 +36,7 @@ public record AcceptedSessions(Optional<LogSession> current, List<LogSession> pe
    * the same uuid or number.
    */
   AcceptedSessions withPending(LogSession session) {
-    if (isClosed(session)) return this;
+    if (isSessionSuperseded(session)) return this;
     if (find(session.number()).equals(Optional.of(session))) return this;
     List<LogSession> next = new ArrayList<>(pending);
     next.removeIf(logSession ->

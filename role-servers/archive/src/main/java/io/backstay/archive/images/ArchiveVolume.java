@@ -154,11 +154,11 @@ public record ArchiveVolume(
    * Whether this metadata has never recorded any data. If so, any files in the directory belong to
    * a volume that lost its metadata, and must not be deleted (invariant 10).
    */
-  public boolean isNew() {
+  public boolean hasNeverStoredData() {
     return nextSerial == 0 && nextGid == 0 && images.isEmpty();
   }
 
-  public Optional<ImageRecord> image(long gid) {
+  public Optional<ImageRecord> findImageByGid(long gid) {
     return images.stream().filter(image -> image.point().gid() == gid).findFirst();
   }
 
@@ -167,7 +167,7 @@ public record ArchiveVolume(
   }
 
   /** The image that this operation sent. */
-  public Optional<ImageRecord> imageSentBy(String operation) {
+  public Optional<ImageRecord> findImageByOperation(String operation) {
     return images.stream().filter(image -> image.operation().equals(operation)).findFirst();
   }
 
@@ -177,14 +177,14 @@ public record ArchiveVolume(
   }
 
   @Override
-  public ArchiveVolume withFinished(LedgerEntry entry, Instant now) {
+  public ArchiveVolume withFinishedOperation(LedgerEntry entry, Instant now) {
     return VolumeMetadata.super
-        .withFinished(entry, now)
+        .withFinishedOperation(entry, now)
         .change(builder -> builder.checks = checks.withResult(entry));
   }
 
   /** Drops reports of damage that no longer exists. */
-  public ArchiveVolume withoutFoundDamage(Predicate<LedgerEntry> over) {
+  public ArchiveVolume withoutDamageReports(Predicate<LedgerEntry> over) {
     List<LedgerEntry> left = checks.foundDamage().stream().filter(over.negate()).toList();
     return change(builder -> builder.checks = new CheckResults(left, checks.proven()));
   }
@@ -235,7 +235,7 @@ public record ArchiveVolume(
   }
 
   /** Deletes all points. Gids and serial numbers are not reused if the volume is added again. */
-  public ArchiveVolume clear() {
+  public ArchiveVolume withoutPoints() {
     return new ArchiveVolume(
         volume,
         State.CLEAR,
@@ -256,7 +256,7 @@ public record ArchiveVolume(
   }
 
   /** A copy of this metadata, marked as deleted in preparation for the rename. */
-  public ArchiveVolume withDeletion(DeletionMarker deleted) {
+  public ArchiveVolume withDeletionMarker(DeletionMarker deleted) {
     return change(builder -> builder.deletion = Optional.of(deleted));
   }
 
@@ -270,14 +270,14 @@ public record ArchiveVolume(
   }
 
   /** Replaces the partial image with a new one, or with a new pass over the same image. */
-  public ArchiveVolume beginImage(PartialImage next) {
+  public ArchiveVolume withPartialImage(PartialImage next) {
     return change(builder -> {
       builder.partial = Optional.of(next);
       builder.nextSerial = Math.max(nextSerial, next.serial() + 1);
     });
   }
 
-  public ArchiveVolume withProgress(String operation, long durable, long storedBytes) {
+  public ArchiveVolume withPartialImageProgress(String operation, long durable, long storedBytes) {
     PartialImage next = partial.orElseThrow().withProgress(operation, durable, storedBytes);
     return change(builder -> builder.partial = Optional.of(next));
   }
@@ -286,7 +286,7 @@ public record ArchiveVolume(
    * Turns the partial image into a point, or into the base of later points. From now on, the
    * image's session is the current one.
    */
-  public ArchiveVolume commitImage(ImageRecord image) {
+  public ArchiveVolume withCommittedImage(ImageRecord image) {
     return change(builder -> {
       builder.state = State.ARCHIVED;
       builder.images = new ArrayList<>(images);
@@ -298,7 +298,7 @@ public record ArchiveVolume(
   }
 
   /** Turns the partial image into a point that is older than the newest. Sessions do not change. */
-  public ArchiveVolume commitOlderImage(ImageRecord image) {
+  public ArchiveVolume withCommittedOlderImage(ImageRecord image) {
     return withLedger(Stream.concat(images.stream(), Stream.of(image)).toList())
         .change(builder -> builder.partial = Optional.empty());
   }
@@ -309,7 +309,7 @@ public record ArchiveVolume(
   }
 
   /** Whether an image of this session is being received. */
-  public boolean isReceiving(LogSession session) {
+  public boolean isReceivingSessionImage(LogSession session) {
     return partial
         .flatMap(PartialImage::origin)
         .filter(origin -> origin.session().uuid().equals(session.uuid()))
@@ -344,13 +344,13 @@ public record ArchiveVolume(
    *
    * @param behindDiffs a gid greater than all gids of stored diffs
    */
-  public long nextPlainGid(long epoch, long behindDiffs) {
+  public long nextGidForPlainVolume(long epoch, long behindDiffs) {
     long next = Math.max(nextGid, behindDiffs);
     return record.orElseThrow().allArchives().size() == 1 ? next : Math.max(next, epoch);
   }
 
   /** Sets the volume's own retention policy. */
-  public ArchiveVolume withPolicy(Optional<RetentionPolicy> policy, Instant now) {
+  public ArchiveVolume withOwnRetentionPolicy(Optional<RetentionPolicy> policy, Instant now) {
     return change(builder -> {
       builder.retention = policy;
       builder.policies = policies.withOwnPolicy(retention, policy, now);
@@ -400,7 +400,7 @@ public record ArchiveVolume(
     return change(builder -> builder.holds = next);
   }
 
-  public ArchiveVolume withoutHolds(Predicate<Hold> over) {
+  public ArchiveVolume withoutHoldsMatching(Predicate<Hold> over) {
     List<Hold> next = holds.stream().filter(over.negate()).toList();
     return next.equals(holds) ? this : change(builder -> builder.holds = next);
   }

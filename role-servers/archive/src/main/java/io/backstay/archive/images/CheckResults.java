@@ -52,11 +52,11 @@ public record CheckResults(
                 && verified.proven()
             ? Optional.of(verified.time())
             : Optional.empty();
-    OptionalLong gid = checkedGid(ended.work());
+    OptionalLong gid = gidFullyReadBy(ended.work());
     List<LedgerEntry> next = new ArrayList<>(foundDamage);
     if (ended.work() instanceof HealRequest) next.clear();
     else if (isDamageReport(ended) || gid.isPresent() || proof.isPresent())
-      next.removeIf(report -> checkedGid(report.work()).equals(gid));
+      next.removeIf(report -> gidFullyReadBy(report.work()).equals(gid));
     if (!isDamageReport(ended)) return new CheckResults(next, proof.or(() -> proven));
     next.addFirst(ended);
     return new CheckResults(
@@ -74,7 +74,7 @@ public record CheckResults(
   }
 
   /** The gid of the point, if the work reads a whole point. */
-  public static OptionalLong checkedGid(Work work) {
+  public static OptionalLong gidFullyReadBy(Work work) {
     return switch (work) {
       case Work.Verify verify -> OptionalLong.of(verify.gid());
       case Work.Restore restore -> OptionalLong.of(restore.gid());

@@ -209,7 +209,7 @@ public record ImageFiles(BlockDevice image, ImageSidecar sidecar, long sizeBytes
   }
 
   /** The serial numbers of all image files in the directory. */
-  public static Set<Long> serials(Directory directory) throws IOException {
+  public static Set<Long> listSerials(Directory directory) throws IOException {
     Set<Long> serials = new HashSet<>();
     for (String name : directory.list()) {
       Matcher image = NAME.matcher(name);

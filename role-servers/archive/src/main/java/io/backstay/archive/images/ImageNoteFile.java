@@ -30,7 +30,7 @@ public final class ImageNoteFile {
 
   /** The note is durable when this returns. An unreadable note is replaced. */
   public static void write(Directory directory, ImageRecord image) throws IOException {
-    if (!isUpToDate(directory, image)) file(directory, image.serial()).publish(noted(image));
+    if (!isUpToDate(directory, image)) file(directory, image.serial()).writeDurably(noted(image));
   }
 
   /** Whether the note is readable and up to date. */
@@ -52,7 +52,7 @@ public final class ImageNoteFile {
 
   /** The note does not record an apply's progress, so the whole image counts as partly changed. */
   private static ImageRecord noted(ImageRecord image) {
-    return image.with(
+    return image.withApplyProgress(
         image.applying().map(applying -> applying.withProgress(0, applying.sizeBytes())));
   }
 }

@@ -28,7 +28,7 @@ public final class ImageReadTracker {
     }
 
     /** Whether an apply has changed the image since this reader began. */
-    public boolean isRewritten() {
+    public boolean wasImageRewritten() {
       return rewritten;
     }
 

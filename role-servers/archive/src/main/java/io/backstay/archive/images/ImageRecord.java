@@ -31,12 +31,12 @@ public record ImageRecord(
     this(serial, operation, point, base, Optional.empty(), Optional.empty(), Optional.empty());
   }
 
-  public ImageRecord with(Optional<ApplyProgress> newApplying) {
+  public ImageRecord withApplyProgress(Optional<ApplyProgress> newApplying) {
     return new ImageRecord(serial, operation, point, base, newApplying, rewrittenSince, sourceRead);
   }
 
   /** When the whole source was last read for this image. Applying a log does not change this. */
-  public Instant lastBackupTime() {
+  public Instant lastFullSourceReadTime() {
     return sourceRead.orElse(point.time());
   }
 }

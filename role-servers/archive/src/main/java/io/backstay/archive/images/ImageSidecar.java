@@ -130,7 +130,7 @@ public final class ImageSidecar implements Closeable {
   /** Writes the header. The files must already contain {@link #sizeBytes} zeroes. */
   static ImageSidecar format(FilePair files, long imageBytes) throws IOException {
     ImageSidecar sidecar = new ImageSidecar(files, imageBytes);
-    sidecar.grow(imageBytes);
+    sidecar.growRecordedImageSize(imageBytes);
     return sidecar;
   }
 
@@ -193,7 +193,7 @@ public final class ImageSidecar implements Closeable {
   /** Call this once all entries are correct. The sidecar is durable when this returns. */
   public void endHealing() throws IOException {
     flush();
-    grow(imageBytes);
+    growRecordedImageSize(imageBytes);
     flush();
   }
 
@@ -205,7 +205,7 @@ public final class ImageSidecar implements Closeable {
   }
 
   /** Increases the recorded size of the image. Durable after a flush. */
-  public void grow(long newImageBytes) throws IOException {
+  public void growRecordedImageSize(long newImageBytes) throws IOException {
     ByteBuffer header = BufferPool.allocateAligned(HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
     header
         .putLong(SidecarFormat.MAGIC)
@@ -217,7 +217,7 @@ public final class ImageSidecar implements Closeable {
   }
 
   /** Total size of the data blocks that the entries record for an image of this size. */
-  public long storedBytes(long ofImageBytes) throws IOException {
+  public long countImageDataBytes(long ofImageBytes) throws IOException {
     long ranges = SidecarFormat.rangeCount(ofImageBytes);
     SidecarReader entries = new SidecarReader(this, ranges);
     long blocks = 0;
@@ -309,7 +309,7 @@ public final class ImageSidecar implements Closeable {
    * The first range, starting at {@code range}, that is not a hole or has a new map. A scrub can
    * skip the ranges before it.
    */
-  public long skipHoles(long range) throws IOException {
+  public long nextRangeToScrub(long range) throws IOException {
     return range % HoleMap.RANGES == 0 ? range : readHoleMap(range).skipHoles(range);
   }
 

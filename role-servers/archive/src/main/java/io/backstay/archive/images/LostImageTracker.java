@@ -51,7 +51,7 @@ public final class LostImageTracker {
     Map<Long, String> lost = new TreeMap<>();
     for (ImageRecord image : store.get(volume).images()) {
       try {
-        ImageFiles.requireComplete(store.directory(volume), image);
+        ImageFiles.requireComplete(store.ensureVolumeDirectory(volume), image);
       } catch (CorruptImageException e) {
         lost.put(image.serial(), e.getMessage());
       } catch (IOException e) {

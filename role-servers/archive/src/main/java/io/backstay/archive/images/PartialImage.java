@@ -31,7 +31,7 @@ public record PartialImage(
     long olderBelow) {
 
   /** The first pass, without any data yet. */
-  public static PartialImage begin(long serial, Message.OpenImage open, Instant now) {
+  public static PartialImage initial(long serial, Message.OpenImage open, Instant now) {
     return new PartialImage(
         serial,
         open.operation(),

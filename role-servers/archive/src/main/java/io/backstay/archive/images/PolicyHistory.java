@@ -53,7 +53,7 @@ public record PolicyHistory(
   }
 
   /** The replaced policies that still keep their points, newest first. */
-  public List<ReplacedPolicy> inGracePeriod(Instant now) {
+  public List<ReplacedPolicy> policiesInGracePeriod(Instant now) {
     return replaced.stream().filter(policy -> now.isBefore(policy.until)).toList();
   }
 
@@ -64,7 +64,7 @@ public record PolicyHistory(
     return new Reply.RetentionInfo(
         own,
         automaticFrom,
-        inGracePeriod(now).stream().map(ReplacedPolicy::until).max(Instant::compareTo));
+        policiesInGracePeriod(now).stream().map(ReplacedPolicy::until).max(Instant::compareTo));
   }
 
   /** Returns the history after a change of the volume's own policy. Empty means no policy. */

@@ -26,7 +26,7 @@ public final class SidecarWriter implements AutoCloseable {
     this.sidecar = sidecar;
   }
 
-  public void put(long range, ImageChunk chunk, int[] checksums) throws IOException {
+  public void putRange(long range, ImageChunk chunk, int[] checksums) throws IOException {
     HoleMap map = mapOf(range);
     ImageSidecar.RangeChecksums.put(changed(range), range, chunk, checksums);
     mustFlushEntries |= map.isHole(range);
@@ -59,7 +59,7 @@ public final class SidecarWriter implements AutoCloseable {
    *
    * @return the number of blocks in the range that hold data
    */
-  public int rewrite(long range) throws IOException {
+  public int rewriteRangeEntry(long range) throws IOException {
     HoleMap map = mapOf(range);
     if (map.isHole(range)) return 0;
     map.setData(range);

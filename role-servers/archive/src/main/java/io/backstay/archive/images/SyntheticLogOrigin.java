@@ -18,11 +18,11 @@ public final class SyntheticLogOrigin {
 
   private SyntheticLogOrigin() {}
 
-  public static LogOrigin of(Point point) {
-    return of(point.gid(), point.time(), point.sizeBytes());
+  public static LogOrigin forPlainVolumePoint(Point point) {
+    return forPlainVolumePoint(point.gid(), point.time(), point.sizeBytes());
   }
 
-  public static LogOrigin of(long gid, Instant time, long sizeBytes) {
+  public static LogOrigin forPlainVolumePoint(long gid, Instant time, long sizeBytes) {
     Cut cut =
         new Cut(
             SESSION,

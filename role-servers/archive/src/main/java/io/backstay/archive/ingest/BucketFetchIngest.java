@@ -84,7 +84,7 @@ public final class BucketFetchIngest implements TransferListener {
     this.operation = operation;
     this.request = request;
     this.volume = operation.volume();
-    this.directory = archive.store().directory(volume);
+    this.directory = archive.store().ensureVolumeDirectory(volume);
   }
 
   void run(DownloadAction downloadAction)
@@ -107,19 +107,22 @@ public final class BucketFetchIngest implements TransferListener {
             partial.serial(), operation.operationId(), point, CutRange.of(request.origin));
     Hold hold =
         new Hold(
-            Hold.fetchHoldId(point.gid()),
+            Hold.holdIdForFetchedPoint(point.gid()),
             point.gid(),
             archive.context().holdClock().now().plus(HOLD_DURATION));
     archive
         .store()
-        .change(
+        .updateOrRefuse(
             volume,
             before -> {
               boolean isNewest =
-                  archive.points().restorablePoints(before).latestGid().orElse(-1) < point.gid();
+                  archive.points().restorablePoints(before).highestGidIncludingDirty().orElse(-1)
+                      < point.gid();
               return (isNewest
-                      ? before.withPendingSession(request.origin.session()).commitImage(complete)
-                      : before.commitOlderImage(complete))
+                      ? before
+                          .withPendingSession(request.origin.session())
+                          .withCommittedImage(complete)
+                      : before.withCommittedOlderImage(complete))
                   .withHold(hold);
             });
   }
@@ -129,10 +132,11 @@ public final class BucketFetchIngest implements TransferListener {
     RestorablePoints own = archive.points().restorablePoints(volume);
     Point point = request.point;
     Optional<Point> conflict =
-        own.find(point.gid())
+        own.findIncludingDeleted(point.gid())
             .or(() ->
                 own.newestUpTo(point.gid())
-                    .filter(earlier -> earlier.earliestTime().isAfter(point.latestTime())));
+                    .filter(earlier ->
+                        earlier.earliestPossibleTime().isAfter(point.latestPossibleTime())));
     if (conflict.isEmpty()) return;
     throw ErrorCode.WRONG_STATE
         .exception("the point does not fit among the archive's points")
@@ -148,7 +152,7 @@ public final class BucketFetchIngest implements TransferListener {
     List<Hold> held =
         archive.store().get(volume).holds().stream()
             .filter(hold ->
-                hold.operation().equals(Hold.fetchHoldId(hold.gid()))
+                hold.operation().equals(Hold.holdIdForFetchedPoint(hold.gid()))
                     && !archive.context().holdClock().isExpired(hold.expiry()))
             .toList();
     if (held.size() < HELD_MAX) return;
@@ -179,15 +183,15 @@ public final class BucketFetchIngest implements TransferListener {
             Optional.empty(),
             0L);
     ImageFiles.deleteOrphans(
-        directory, archive.store().update(volume, before -> before.beginImage(begun)));
+        directory, archive.store().update(volume, before -> before.withPartialImage(begun)));
     return begun;
   }
 
   /** Returns the size of the image's data. */
   private long computeChecksums(ImageFiles files)
       throws BackstayException, IOException, InterruptedException {
-    operation.step("computing checksums", files.sizeBytes());
-    operation.beginAttemptAt(0);
+    operation.setStep("computing checksums", files.sizeBytes());
+    operation.beginAttemptAtOffset(0);
     long storedBytes = 0;
     try (RangePrefetcher ranges =
             new RangePrefetcher(
@@ -200,7 +204,7 @@ public final class BucketFetchIngest implements TransferListener {
         long first = next.get().offset() / Message.ImageChunk.RANGE_BYTES;
         if (next.get() instanceof ImageRange.Chunk data) {
           try (Payload payload = data.payload()) {
-            entries.put(first, data.chunk(), payload.checksums());
+            entries.putRange(first, data.chunk(), payload.checksums());
             storedBytes += payload.sizeBytes();
           }
         } else {
@@ -227,7 +231,8 @@ public final class BucketFetchIngest implements TransferListener {
       image.orElseThrow().flush();
       archive
           .store()
-          .update(volume, before -> before.withProgress(operation.operationId(), 0, upTo));
+          .update(
+              volume, before -> before.withPartialImageProgress(operation.operationId(), 0, upTo));
       flushedAt = upTo;
     } catch (IOException e) {
       failure = Optional.of(e);

@@ -1,7 +1,7 @@
 package io.backstay.archive.ingest;
 
 import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.points.DiffDestination;
+import io.backstay.archive.points.DiffIngestStore;
 import io.backstay.archive.points.StaleVolumeDetector;
 import io.backstay.diff.DiffChecksums;
 import io.backstay.model.BackstayException;
@@ -44,13 +44,13 @@ public final class DiffIngest {
 
   private final ServerContext context;
   private final VolumeMetadataStore<ArchiveVolume> store;
-  private final DiffDestination diffs;
+  private final DiffIngestStore diffs;
   private final StaleVolumeDetector staleVolumes;
 
   public DiffIngest(
       ServerContext context,
       VolumeMetadataStore<ArchiveVolume> store,
-      DiffDestination diffs,
+      DiffIngestStore diffs,
       StaleVolumeDetector staleVolumes) {
     this.staleVolumes = staleVolumes;
     this.context = context;
@@ -76,7 +76,7 @@ public final class DiffIngest {
       switch (frame.message()) {
         case Message.WdiffOffer offer -> handleOffer(channel, volume, known, offer);
         case Message.WdiffIdle idle ->
-            diffs.recordQuiet(volume, idle.session(), idle.gid(), clampToNow(idle.at()));
+            diffs.recordNoWritesSinceCut(volume, idle.session(), idle.gid(), clampToNow(idle.at()));
         case Message other -> {
           frame.payload().close();
           throw new IOException("unexpected message in a wdiff transfer: " + other.description());
@@ -191,7 +191,8 @@ public final class DiffIngest {
     if (verdict != Verdict.ACCEPT)
       return new OfferResponse(verdict, diffs.describeVerdict(volume, sidecar));
     LogSession session = sidecar.session();
-    if (known.sessions().isClosed(session) || diffs.hasConflictingSession(volume, session))
+    if (known.sessions().isSessionSuperseded(session)
+        || diffs.hasConflictingSession(volume, session))
       return new OfferResponse(
           Verdict.CLOSED_SESSION, "%s is closed, or belongs to another log".formatted(session));
     if (sidecar.volumeBytes() > known.record().get().sizeBytes())
@@ -200,7 +201,7 @@ public final class DiffIngest {
           "the volume size is %d bytes on this archive, but %d bytes in the diff"
               .formatted(known.record().get().sizeBytes(), sidecar.volumeBytes()));
     try {
-      store.directory(volume).requireSpace(sidecar.fileBytes());
+      store.ensureVolumeDirectory(volume).requireSpace(sidecar.fileBytes());
     } catch (NoSpaceException | NoRedundancyException e) {
       return new OfferResponse(Verdict.NO_SPACE, e.getMessage());
     }
@@ -232,7 +233,7 @@ public final class DiffIngest {
     Optional<NoSpaceException> full = Optional.empty();
     DiffChecksums.StreamVerifier offered = new DiffChecksums(sidecar).new StreamVerifier();
     try (BufferPool.Lease lease = context.bufferPool().acquire();
-        DiffDestination.IncomingDiff incomingDiff =
+        DiffIngestStore.IncomingDiff incomingDiff =
             diffs.beginReceive(volume, sidecar, lease.buffer())) {
       for (long at = 0; at < sidecar.fileBytes(); ) {
         try (Payload payload = piece(channel, sidecar, at)) {

@@ -87,10 +87,10 @@ final class HashBackupIngest {
       PartialHashBackup from =
           fitting.isPresent()
               ? fitting.get().withOperation(open.operation())
-              : PartialHashBackup.begin(open, origin(open), recipe.endCut());
-      Directory directory = store.directory(open.volume());
+              : PartialHashBackup.initial(open, origin(open), recipe.endCut());
+      Directory directory = store.ensureVolumeDirectory(open.volume());
       try (HashBackupDraft draft =
-          HashBackupDraft.open(directory, from, compression(open.volume()))) {
+          HashBackupDraft.resumeOrCreate(directory, from, compression(open.volume()))) {
         return receive(channel, open, recipe, draft);
       }
     } finally {
@@ -105,7 +105,7 @@ final class HashBackupIngest {
    */
   private Optional<PartialHashBackup> findResumable(Message.OpenImage open) throws IOException {
     Optional<PartialHashBackup> resumable =
-        HashBackupDraft.savedProgress(store.directory(open.volume()))
+        HashBackupDraft.readSavedProgress(store.ensureVolumeDirectory(open.volume()))
             .filter(backup -> backup.hasSameSource(open));
     if (resumable.isEmpty() || open.isReplica()) return resumable;
     long begin = resumable.get().origin().begin().gid();
@@ -118,16 +118,16 @@ final class HashBackupIngest {
 
   /** Whether this gid is still free for a new point of a plain volume. */
   private boolean isFree(String volume, long gid) throws IOException {
-    return store.get(volume).nextPlainGid(0, diffStores.nextGid(volume)) <= gid;
+    return store.get(volume).nextGidForPlainVolume(0, diffStores.nextGid(volume)) <= gid;
   }
 
   /** The result of this operation, if it was already committed and only the reply was lost. */
   private Optional<Message.Committed> committed(Message.OpenImage open) throws IOException {
     DiffStore diffs = diffStores.diffStore(open.volume());
-    DiffList compared = diffs.all().fromHashBackups();
+    DiffList compared = diffs.all().hashBackupDiffs();
     for (StoredDiff storedDiff :
         compared.subList(Math.max(0, compared.size() - RECENT_MAX), compared.size()))
-      if (diffs.sidecar(storedDiff).operation().equals(Optional.of(open.operation())))
+      if (diffs.readSidecar(storedDiff).operation().equals(Optional.of(open.operation())))
         return Optional.of(committed(storedDiff));
     return Optional.empty();
   }
@@ -141,7 +141,7 @@ final class HashBackupIngest {
   private PointRecipe hold(Message.OpenImage open, Optional<PartialHashBackup> resumable)
       throws BackstayException, IOException {
     ArchiveVolume after =
-        store.change(
+        store.updateOrRefuse(
             open.volume(),
             before -> {
               RestorablePoints there = points.restorablePoints(before);
@@ -185,14 +185,14 @@ final class HashBackupIngest {
       Channel channel, Message.OpenImage open, PointRecipe recipe, HashBackupDraft draft)
       throws BackstayException, IOException, InterruptedException {
     String volume = open.volume();
-    Message.LogOrigin origin = draft.initialProgress().origin();
+    Message.LogOrigin origin = draft.progressAtAttemptStart().origin();
     DiffStore diffs = diffStores.diffStore(volume);
     PointImage point = points.open(volume, recipe.gid());
     long below = Math.min(point.sizeBytes(), open.sizeBytes());
     boolean isSuspect = isSuspect(volume);
     Message.ImageResume resume =
         new Message.ImageResume(
-            draft.initialProgress().upTo(),
+            draft.progressAtAttemptStart().upTo(),
             Optional.empty(),
             open.logOrigin().map(_ -> origin.begin()),
             below,
@@ -238,8 +238,10 @@ final class HashBackupIngest {
   private Message.LogOrigin origin(Message.OpenImage open) throws IOException {
     if (open.logOrigin().isPresent()) return open.logOrigin().get();
     long gid =
-        store.get(open.volume()).nextPlainGid(open.epoch(), diffStores.nextGid(open.volume()));
-    return SyntheticLogOrigin.of(
+        store
+            .get(open.volume())
+            .nextGidForPlainVolume(open.epoch(), diffStores.nextGid(open.volume()));
+    return SyntheticLogOrigin.forPlainVolumePoint(
         gid, open.frozenAt().orElse(context.env().now()), open.sizeBytes());
   }
 
@@ -248,7 +250,8 @@ final class HashBackupIngest {
       throws BackstayException, IOException {
     LogSession session = open.logOrigin().orElseThrow().session();
     Cut end = recipe.endCut();
-    long known = points.restorablePoints(open.volume()).latestGid().orElse(recipe.gid());
+    long known =
+        points.restorablePoints(open.volume()).highestGidIncludingDirty().orElse(recipe.gid());
     boolean lost =
         open.comparison().orElseThrow().releasedGid().filter(gid -> gid > known).isPresent();
     boolean sameLog = end.session() == session.number();
@@ -257,7 +260,7 @@ final class HashBackupIngest {
     if (isSuspect(open.volume()))
       throw ErrorCode.LOG_DIVERGED.exception(
           "the archive's copy differs from the source: starting a new log");
-    HashBackupDraft.discard(store.directory(open.volume()));
+    HashBackupDraft.discard(store.ensureVolumeDirectory(open.volume()));
     throw ErrorCode.LOG_INTACT
         .exception("the archive is not missing any part of the log")
         .attempted("hash backup of " + open.volume())
@@ -301,8 +304,8 @@ final class HashBackupIngest {
         open.sizeBytes(),
         record.version(),
         record.archives(),
-        writer.fileBytes(),
-        writer.packAddresses(),
+        writer.bytesWritten(),
+        writer.packStartSectors(),
         writer.checksums(),
         Optional.of(open.operation()),
         end.proof(),

@@ -47,7 +47,7 @@ final class HashBackupSink implements RangeSink {
   HashBackupSink(PointImage point, HashBackupDraft diff, ByteBuffer memory) {
     this.point = point;
     this.diff = diff;
-    this.position = diff.initialProgress().upTo();
+    this.position = diff.progressAtAttemptStart().upTo();
     this.old = memory.clear();
   }
 

@@ -33,7 +33,7 @@ abstract class ImageIngest {
   ImageIngest(ArchiveContext archive, Message.OpenImage open) throws IOException {
     this.archive = archive;
     this.open = open;
-    this.directory = archive.store().directory(open.volume());
+    this.directory = archive.store().ensureVolumeDirectory(open.volume());
   }
 
   static ImageIngest of(ArchiveContext archive, Message.OpenImage open) throws IOException {
@@ -68,7 +68,7 @@ abstract class ImageIngest {
       if (behind > 0) {
         // Make the metadata durable first. Otherwise, if an earlier metadata write failed, a crash
         // could bring back an older value that overstates the progress.
-        archive.store().readConfirmed(open.volume());
+        archive.store().ensureDurableAndGet(open.volume());
         files.image().zero(written, behind);
       }
       ImageSink sink =
@@ -81,7 +81,8 @@ abstract class ImageIngest {
                       .store()
                       .update(
                           open.volume(),
-                          before -> before.withProgress(open.operation(), upTo, stored)));
+                          before ->
+                              before.withPartialImageProgress(open.operation(), upTo, stored)));
       Message.ImageEnd end = receive(channel, partial, sink);
       return commit(complete(partial, sink.storedBytes(), end));
     }
@@ -109,7 +110,7 @@ abstract class ImageIngest {
   private PartialImage begin(ArchiveVolume volume) throws IOException {
     long serial = volume.nextSerial();
     ImageFiles.create(directory, serial, open.sizeBytes()).close();
-    PartialImage begun = PartialImage.begin(serial, open, archive.context().env().now());
+    PartialImage begun = PartialImage.initial(serial, open, archive.context().env().now());
     for (String deleted : ImageFiles.deleteOrphans(directory, store(begun)))
       LOG.info(
           "image of {}: discarded {}, which is replaced by image {}",
@@ -143,7 +144,7 @@ abstract class ImageIngest {
                 open.logOrigin()
                     .map(origin -> before.withPendingSession(origin.session()))
                     .orElse(before)
-                    .beginImage(partial));
+                    .withPartialImage(partial));
   }
 
   private boolean hasFiles(PartialImage partial) throws IOException {
@@ -211,8 +212,10 @@ abstract class ImageIngest {
 
   private Point commit(Function<ArchiveVolume, ImageRecord> complete) throws IOException {
     ArchiveVolume after =
-        archive.store().update(open.volume(), before -> before.commitImage(complete.apply(before)));
-    Point point = after.imageSentBy(open.operation()).orElseThrow().point();
+        archive
+            .store()
+            .update(open.volume(), before -> before.withCommittedImage(complete.apply(before)));
+    Point point = after.findImageByOperation(open.operation()).orElseThrow().point();
     LOG.info(
         "image of {} became point {}: {} bytes stored, {}",
         open.volume(),

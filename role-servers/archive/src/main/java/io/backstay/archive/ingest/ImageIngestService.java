@@ -51,12 +51,12 @@ public final class ImageIngestService {
     this.hashBackups = new HashBackupIngest(archive);
   }
 
-  public boolean isActive(String volume) {
+  public boolean hasActiveTransfer(String volume) {
     return active.isActive(volume);
   }
 
   /** Stops the volume's running transfer, if any, and waits for it to exit. */
-  public void preempt(String volume) throws InterruptedException {
+  public void stopTransferAndWait(String volume) throws InterruptedException {
     active.preempt(volume);
   }
 
@@ -89,7 +89,7 @@ public final class ImageIngestService {
   /**
    * Stores a point from a bucket. A backup of the volume interrupts this, as it does a replication.
    */
-  public void fetch(
+  public void ingestFromBucket(
       RunningOperation operation,
       BucketFetchIngest.FetchRequest fetchRequest,
       BucketFetchIngest.DownloadAction downloadAction)
@@ -103,12 +103,12 @@ public final class ImageIngestService {
     } finally {
       active.end(volume);
     }
-    archive.diffStores().cleanUp(volume);
+    archive.diffStores().writeNotesAndPruneFiles(volume);
   }
 
   /** An apply or a retention run that is under way might delete the new image unseen. */
   private void requireMayAddImage(String volume) throws BackstayException, IOException {
-    store.change(
+    store.updateOrRefuse(
         volume,
         now -> {
           if (now.ledger().runningKinds().stream()
@@ -130,7 +130,7 @@ public final class ImageIngestService {
     boolean isSource =
         peer.role() == Role.ARCHIVE
             ? open.isReplica() && record.allArchives().contains(peer.name())
-            : record.sendsLog(peer.name());
+            : record.isLogSentBy(peer.name());
     if (!isSource || !volume.isValidSize(open.sizeBytes())) {
       throw ErrorCode.NOT_AUTHORISED
           .exception("the sender is not allowed to send this image")
@@ -175,14 +175,16 @@ public final class ImageIngestService {
   private void requireSpace(Message.OpenImage open) throws IOException {
     long concurrency =
         (long) context.config().transfers().buffers() * Message.ImageChunk.RANGE_BYTES;
-    store.directory(open.volume()).requireSpace(Math.min(open.sizeBytes(), concurrency));
+    store
+        .ensureVolumeDirectory(open.volume())
+        .requireSpace(Math.min(open.sizeBytes(), concurrency));
   }
 
   /** Returns the final message for the caller to send. */
   private Message receive(Channel channel, Message.OpenImage open)
       throws BackstayException, IOException, InterruptedException {
     ArchiveVolume volume = store.get(open.volume());
-    Optional<ImageRecord> known = volume.imageSentBy(open.operation());
+    Optional<ImageRecord> known = volume.findImageByOperation(open.operation());
     if (known.isPresent()) {
       return new Message.ImageResume(open.sizeBytes(), Optional.of(committed(known.get().point())));
     }
@@ -192,10 +194,11 @@ public final class ImageIngestService {
     if (compares && volume.images().isEmpty()) throw HashBackupIngest.needsFullBackupError(open);
     // Check under the metadata lock, so that a concurrent operation either sees this transfer or is
     // already in the ledger.
-    store.change(
+    store.updateOrRefuse(
         open.volume(),
         now -> {
-          ArchiveVolume.TABLE.admit(open.volume(), now.state(), kind, now.ledger().runningKinds());
+          ArchiveVolume.TABLE.requireAllowedTransition(
+              open.volume(), now.state(), kind, now.ledger().runningKinds());
           return now;
         });
     if (open.logOrigin().isPresent()) requireOpen(volume, open);
@@ -220,7 +223,7 @@ public final class ImageIngestService {
           .found("a different cut with the same gid, or later cuts");
     boolean other =
         archive.diffStores().hasConflictingSession(open.volume(), origin.session())
-            || volume.sessions().isClosed(origin.session())
+            || volume.sessions().isSessionSuperseded(origin.session())
             || !open.isReplica() && isOvertaken(volume, origin);
     if (!other) return;
     throw ErrorCode.LOG_DIVERGED

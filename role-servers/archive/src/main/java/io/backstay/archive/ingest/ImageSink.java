@@ -88,12 +88,12 @@ public final class ImageSink implements RangeSink {
       for (Map.Entry<Long, WrittenRange> written : complete.entrySet()) {
         switch (written.getValue()) {
           case WrittenRange.Chunk(ImageChunk chunk, int[] checksums) -> {
-            entries.put(written.getKey(), chunk, checksums);
+            entries.putRange(written.getKey(), chunk, checksums);
             storedBytes += chunk.payloadBytes();
           }
           case WrittenRange.Unchanged(long ranges) -> {
             for (long range = written.getKey(); range < written.getKey() + ranges; range++) {
-              storedBytes += (long) entries.rewrite(range) * Payload.CHECKSUM_BLOCK;
+              storedBytes += (long) entries.rewriteRangeEntry(range) * Payload.CHECKSUM_BLOCK;
             }
           }
           case WrittenRange.Zeroes(long ranges) ->

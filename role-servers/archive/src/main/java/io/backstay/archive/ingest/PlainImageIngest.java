@@ -52,7 +52,7 @@ final class PlainImageIngest extends ImageIngest {
     return before -> {
       Point point =
           new Point(
-              before.nextPlainGid(open.epoch(), behindDiffs),
+              before.nextGidForPlainVolume(open.epoch(), behindDiffs),
               partial.begun(),
               Optional.empty(),
               true,
@@ -63,7 +63,7 @@ final class PlainImageIngest extends ImageIngest {
           partial.serial(),
           open.operation(),
           point,
-          CutRange.of(SyntheticLogOrigin.of(point)),
+          CutRange.of(SyntheticLogOrigin.forPlainVolumePoint(point)),
           Optional.empty(),
           rewrittenSince,
           Optional.empty());
@@ -78,13 +78,13 @@ final class PlainImageIngest extends ImageIngest {
     try {
       Optional<Point> newest = archive.points().restorablePoints(open.volume()).newest();
       if (newest.isEmpty()) return Optional.empty();
-      Directory directory = archive.store().directory(open.volume());
+      Directory directory = archive.store().ensureVolumeDirectory(open.volume());
       try (PointImage old = archive.points().open(open.volume(), newest.get().gid());
           PointImage now =
               new StoredImageReader(
                   ImageFiles.open(directory, partial.serial(), partial.sizeBytes()))) {
         boolean isRewritten =
-            RansomwareAlert.isRewriteBetween(newest.get(), old, partial.begun(), now);
+            RansomwareAlert.isIncompressibleRewrite(newest.get(), old, partial.begun(), now);
         return isRewritten ? newest.map(Point::time) : Optional.empty();
       }
     } catch (BackstayException | IOException e) {

@@ -136,7 +136,10 @@ final class RangeHashSender implements AutoCloseable {
       if (!sent) image.close();
     }
     position = resume.offset();
-    thread = context.env().fork("hashes", () -> run(resume.offset(), resume.compareBelow()));
+    thread =
+        context
+            .env()
+            .startVirtualThread("hashes", () -> run(resume.offset(), resume.compareBelow()));
     return this;
   }
 

@@ -1,7 +1,7 @@
 package io.backstay.archive.ingest;
 
 import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.points.DiffDestination;
+import io.backstay.archive.points.DiffIngestStore;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.LogSession;
@@ -31,11 +31,11 @@ public final class SessionNegotiator {
   private static final long FORGOTTEN_GIDS = 1L << 32;
 
   private final VolumeMetadataStore<ArchiveVolume> store;
-  private final DiffDestination diffs;
+  private final DiffIngestStore diffs;
   private final EpochValidator epochs;
 
   public SessionNegotiator(
-      VolumeMetadataStore<ArchiveVolume> store, DiffDestination diffs, EpochValidator epochs) {
+      VolumeMetadataStore<ArchiveVolume> store, DiffIngestStore diffs, EpochValidator epochs) {
     this.store = store;
     this.diffs = diffs;
     this.epochs = epochs;
@@ -51,7 +51,7 @@ public final class SessionNegotiator {
         store.get(wanted.volume()).ledger().epoch());
     long newGid = diffs.nextGid(wanted.volume());
     ArchiveVolume after =
-        store.change(
+        store.updateOrRefuse(
             wanted.volume(),
             before -> {
               require(peer, wanted, before);
@@ -76,7 +76,7 @@ public final class SessionNegotiator {
             .record()
             .orElseThrow(
                 () -> ErrorCode.UNKNOWN_VOLUME.exception("no volume " + wanted.volume() + " here"));
-    if (!record.sendsLog(peer.name()))
+    if (!record.isLogSentBy(peer.name()))
       throw ErrorCode.NOT_AUTHORISED
           .exception("the requester is not the volume's storage server")
           .attempted("start a log session for %s from %s".formatted(wanted.volume(), peer.name()))

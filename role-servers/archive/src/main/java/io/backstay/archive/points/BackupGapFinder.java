@@ -37,7 +37,7 @@ final class BackupGapFinder {
     this.span = span;
     this.hashBackups =
         restorables.chains().stream()
-            .flatMap(chain -> chain.diffs().fromHashBackups().stream())
+            .flatMap(chain -> chain.diffs().hashBackupDiffs().stream())
             .map(StoredDiff::toGid)
             .collect(Collectors.toCollection(TreeSet::new));
   }
@@ -102,7 +102,7 @@ final class BackupGapFinder {
     int session = restorables.ranges().getLast().last().session();
     if (volume.sessions().nextNumber() > session + 1)
       return Optional.of("the log was interrupted; the new log has no restore point yet");
-    return images.missingDiffs(volume.volume()).isEmpty()
+    return images.unrecoveredExcludedDiffs(volume.volume()).isEmpty()
         ? Optional.empty()
         : Optional.of("a diff after the newest point is missing or damaged");
   }

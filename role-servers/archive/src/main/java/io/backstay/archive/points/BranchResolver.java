@@ -41,7 +41,7 @@ public final class BranchResolver {
   private BranchResolver(ImageRecord image, DiffList all) {
     this.image = image;
     this.all = all;
-    this.hashBackups = new LinkedHashSet<>(all.fromHashBackups());
+    this.hashBackups = new LinkedHashSet<>(all.hashBackupDiffs());
   }
 
   /** The diffs of each branch, oldest first. */
@@ -121,9 +121,9 @@ public final class BranchResolver {
    * states, because more of the earlier log may arrive. For a plain volume: the points from which
    * several branches continue.
    */
-  public static Set<Long> hashBackupGids(ArchiveVolume volume, DiffStore diffs) {
+  public static Set<Long> branchBoundaryGids(ArchiveVolume volume, DiffStore diffs) {
     if (!volume.isLogged()) return forks(diffs.all());
-    return diffs.all().fromHashBackups().stream()
+    return diffs.all().hashBackupDiffs().stream()
         .map(StoredDiff::diff)
         .flatMap(diff -> Stream.of(diff.from(), diff.to()))
         .filter(Snap::isClean)

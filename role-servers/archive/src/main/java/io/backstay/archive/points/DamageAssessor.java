@@ -33,7 +33,7 @@ public final class DamageAssessor {
   }
 
   /** Time of the newest point proven to match the source; empty if damage was found later. */
-  public static Optional<Instant> lastVerifiedTime(ArchiveVolume volume) {
+  public static Optional<Instant> newestVerifiedPointTime(ArchiveVolume volume) {
     return volume.checks().proven();
   }
 
@@ -69,7 +69,10 @@ public final class DamageAssessor {
   public Optional<String> damageAffectingNewPoints(ArchiveVolume volume) {
     if (volume.images().isEmpty()) return Optional.empty();
     String lost =
-        points.lostImages().lostImages(volume.volume()).get(volume.images().getLast().serial());
+        points
+            .lostImageTracker()
+            .lostImages(volume.volume())
+            .get(volume.images().getLast().serial());
     if (lost != null) return Optional.of("%s has lost an image: %s".formatted(archive, lost));
     return newest(volume)
         .filter(report -> !isRepaired(volume, report))
@@ -82,14 +85,14 @@ public final class DamageAssessor {
     try {
       List<ReportedProblem> problems = new ArrayList<>();
       damageProblem(volume).or(() -> lostImages(volume)).ifPresent(problems::add);
-      List<ExcludedDiff> missing = points.missingDiffs(volume.volume());
+      List<ExcludedDiff> missing = points.unrecoveredExcludedDiffs(volume.volume());
       if (!missing.isEmpty())
         problems.add(
             new ReportedProblem(
                 ReportedProblem.Kind.DIFFS_MISSING,
-                ExcludedDiff.describe(missing, diff -> "%s at %s".formatted(diff, archive))));
+                ExcludedDiff.summarizeList(missing, diff -> "%s at %s".formatted(diff, archive))));
       points
-          .ransomwareAlert(volume)
+          .findRansomwareAlert(volume)
           .map(ransomwareAlert ->
               new ReportedProblem(ReportedProblem.Kind.REWRITTEN, ransomwareAlert.description()))
           .ifPresent(problems::add);
@@ -127,7 +130,7 @@ public final class DamageAssessor {
 
   /** Another archive may have the data. If a heal has already failed, only a new image helps. */
   private Optional<ReportedProblem> lostImages(ArchiveVolume volume) {
-    Map<Long, String> lost = points.lostImages().lostImages(volume.volume());
+    Map<Long, String> lost = points.lostImageTracker().lostImages(volume.volume());
     if (lost.isEmpty()) return Optional.empty();
     boolean isTried = !hasCopies(volume) || isUnhealable(volume);
     boolean isReplaced = !lost.containsKey(volume.images().getLast().serial());
@@ -147,13 +150,13 @@ public final class DamageAssessor {
     try {
       boolean hasNewImage =
           volume.images().stream()
-              .anyMatch(image -> image.lastBackupTime().isAfter(report.changed()));
+              .anyMatch(image -> image.lastFullSourceReadTime().isAfter(report.changed()));
       return hasNewImage
           || isOfAnOlderImage(volume, report)
           || diffStores
               .diffStore(volume.volume())
               .all()
-              .fromHashBackups()
+              .hashBackupDiffs()
               .lastOfEachSpan()
               .map(StoredDiff::end)
               .anyMatch(end -> end.time().isAfter(report.changed()));
@@ -164,11 +167,11 @@ public final class DamageAssessor {
 
   /** Whether the damaged point uses an older image than the newest point does. */
   private boolean isOfAnOlderImage(ArchiveVolume volume, LedgerEntry report) throws IOException {
-    OptionalLong gid = CheckResults.checkedGid(report.work());
+    OptionalLong gid = CheckResults.gidFullyReadBy(report.work());
     if (gid.isEmpty()) return false;
     RestorablePoints all = points.restorablePoints(volume);
-    Optional<Long> image = all.imageSerial(gid.getAsLong());
-    Optional<Long> ofNewest = all.newest().flatMap(newest -> all.imageSerial(newest.gid()));
+    Optional<Long> image = all.imageSerialOfPoint(gid.getAsLong());
+    Optional<Long> ofNewest = all.newest().flatMap(newest -> all.imageSerialOfPoint(newest.gid()));
     return image.isPresent() && ofNewest.isPresent() && image.get() < ofNewest.get();
   }
 

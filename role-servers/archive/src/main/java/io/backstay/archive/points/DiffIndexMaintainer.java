@@ -69,7 +69,8 @@ final class DiffIndexMaintainer {
 
   /** Starts the background thread once a history is long enough to need it. */
   void startIfNeeded(DiffStore diffs) {
-    if (!started.get() && diffs.needsIndex() && started.compareAndSet(false, true)) task.startNow();
+    if (!started.get() && diffs.isLargeEnoughToIndex() && started.compareAndSet(false, true))
+      task.startNow();
   }
 
   void stop() {
@@ -81,7 +82,7 @@ final class DiffIndexMaintainer {
   void run() throws IOException {
     nextPause = IDLE;
     nextPause = runRound();
-    if (nextPause.equals(IDLE)) diffStores.chainCache().trim();
+    if (nextPause.equals(IDLE)) diffStores.chainCache().evictUnownedCaches();
     for (VolumeTask volume : volumes.values())
       if (volume.failure.isPresent())
         throw new IOException(volume.name + ": " + volume.failure.get());
@@ -94,7 +95,7 @@ final class DiffIndexMaintainer {
     Duration pause = IDLE;
     for (Map.Entry<String, DiffStore> entry : open.entrySet()) {
       DiffStore diffs = entry.getValue();
-      if (stopped || !diffs.needsIndex() && !volumes.containsKey(diffs)) continue;
+      if (stopped || !diffs.isLargeEnoughToIndex() && !volumes.containsKey(diffs)) continue;
       Duration duration =
           volumes.computeIfAbsent(diffs, _ -> new VolumeTask(entry.getKey(), diffs)).runSlice();
       if (duration.compareTo(pause) < 0) pause = duration;
@@ -167,7 +168,7 @@ final class DiffIndexMaintainer {
 
     /** Returns whether there is more to build. */
     private boolean build() throws IOException {
-      long version = diffs.version();
+      long version = diffs.modificationCount();
       long began = env.nanoTime();
       if (version == builtVersion || began - buildFromNanos < 0) return false;
       buildFromNanos = began + RETRY_DELAY.toNanos();
@@ -184,11 +185,11 @@ final class DiffIndexMaintainer {
     }
 
     private Duration audit() throws IOException {
-      DiffList next = diffs.all().endingBetween(auditedGid, lastGid).nextBatch();
+      DiffList next = diffs.all().endingBetween(auditedGid, lastGid).upToEarliestSpanEnd();
       if (next.isEmpty()) return IDLE;
       long began = env.nanoTime();
       auditedGid = next.lastOfEachSpan().mapToLong(StoredDiff::toGid).max().orElseThrow();
-      for (DiffSpan span : next.spans()) diffs.reconcile(span);
+      for (DiffSpan span : next.spans()) diffs.reconcileWithFiles(span);
       diffStores.scheduleRetry(name, diffs);
       return Duration.ofNanos(env.nanoTime() - began).multipliedBy(AUDIT_PAUSE_FACTOR);
     }

@@ -46,7 +46,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The diffs of an archive's volumes, and how long each volume has gone without writes. */
-public final class DiffStoreRegistry implements DiffDestination {
+public final class DiffStoreRegistry implements DiffIngestStore {
   private static final Logger LOG = LoggerFactory.getLogger(DiffStoreRegistry.class);
 
   private static final Duration RETRY_MIN = Duration.ofSeconds(1);
@@ -103,11 +103,11 @@ public final class DiffStoreRegistry implements DiffDestination {
    * affect the others, and is retried on each use. Long histories are opened in the background, so
    * this method returns within a few seconds.
    */
-  public void start() {
+  public void openAllAtStartup() {
     for (ArchiveVolume volume : store.all()) {
       try {
         quietTimes.load(volume.volume());
-        if (beginOpening(volume.volume()).isEmpty()) cleanUp(volume.volume());
+        if (beginOpening(volume.volume()).isEmpty()) writeNotesAndPruneFiles(volume.volume());
       } catch (IOException e) {
         LOG.error("{}: cannot read the volume's diffs", volume.volume(), e);
       }
@@ -163,7 +163,7 @@ public final class DiffStoreRegistry implements DiffDestination {
     try (var _ = openLock.acquire()) {
       if (stores.containsKey(volume)) return Optional.empty();
       if (openings.containsKey(volume)) return Optional.of(openings.get(volume));
-      Directory directory = store.directory(volume);
+      Directory directory = store.ensureVolumeDirectory(volume);
       if (!DiffStore.hasManyFiles(directory)) {
         onOpened(volume, DiffStore.open(directory, store.cacheDirectory(volume), chainCache));
         return Optional.empty();
@@ -171,7 +171,8 @@ public final class DiffStoreRegistry implements DiffDestination {
       long deadline = env.nanoTime() + OPENING_TIMEOUT.toNanos();
       PendingOpen slow = new PendingOpen(env.newSignal(), deadline, new AtomicReference<>());
       openings.put(volume, slow);
-      env.fork("open diffs of " + volume, () -> openInBackground(volume, directory, slow));
+      env.startVirtualThread(
+          "open diffs of " + volume, () -> openInBackground(volume, directory, slow));
       return Optional.of(slow);
     }
   }
@@ -199,7 +200,7 @@ public final class DiffStoreRegistry implements DiffDestination {
       openers.release();
       slow.done.signal();
     }
-    if (stores.containsKey(volume)) cleanUp(volume);
+    if (stores.containsKey(volume)) writeNotesAndPruneFiles(volume);
   }
 
   private void await(PendingOpen slow) {
@@ -236,8 +237,8 @@ public final class DiffStoreRegistry implements DiffDestination {
   }
 
   void scheduleRetry(String volume, DiffStore diffs) {
-    if (!diffs.hasUnreadable() || !rereading.add(diffs)) return;
-    env.fork(
+    if (!diffs.hasRetryableDiffs() || !rereading.add(diffs)) return;
+    env.startVirtualThread(
         "read diffs of " + volume,
         () -> {
           try {
@@ -257,7 +258,7 @@ public final class DiffStoreRegistry implements DiffDestination {
         if (stores.get(volume) != diffs) return;
         if (hasUnreadable(volume, diffs)) continue;
         LOG.info("{}: finished reading all diffs", volume);
-        cleanUp(volume);
+        writeNotesAndPruneFiles(volume);
         return;
       }
       ended.signal(); // wake the other waiting threads too
@@ -298,7 +299,7 @@ public final class DiffStoreRegistry implements DiffDestination {
   }
 
   private DiffPresence match(String volume, DiffSidecar offered) throws IOException {
-    return diffStore(volume).matcher().match(offered, images(volume));
+    return diffStore(volume).matcher().checkPresence(offered, images(volume));
   }
 
   /** The cuts at which the volume's images begin. */
@@ -321,8 +322,8 @@ public final class DiffStoreRegistry implements DiffDestination {
             .filter(logSession -> !logSession.uuid().equals(session.uuid()));
     return mine.isPresent()
         && (known.sessions().current().equals(mine)
-            || known.isReceiving(mine.get())
-            || !diffStore(volume).ofSession(mine.get()).isEmpty());
+            || known.isReceivingSessionImage(mine.get())
+            || !diffStore(volume).diffsOfSession(mine.get()).isEmpty());
   }
 
   /** The newest stored cut of this or any later session. */
@@ -351,14 +352,14 @@ public final class DiffStoreRegistry implements DiffDestination {
 
   @Override
   public boolean isContinuousFrom(String volume, LogSession session, long gid) throws IOException {
-    DiffList diffs = diffStore(volume).ofSession(session);
+    DiffList diffs = diffStore(volume).diffsOfSession(session);
     Snap from = Snap.clean(gid);
-    Snap reached = diffs.longestChain(from, Long.MAX_VALUE).stateAfter(from);
+    Snap reached = diffs.longestChain(from, Long.MAX_VALUE).snapAfterApplying(from);
     return diffs.lastOfEachSpan().allMatch(last -> last.fromGid() <= reached.begin());
   }
 
   @Override
-  public void recordQuiet(String volume, int session, long gid, Instant at) {
+  public void recordNoWritesSinceCut(String volume, int session, long gid, Instant at) {
     quietTimes.record(volume, new QuietReport(session, gid, at));
   }
 
@@ -375,10 +376,10 @@ public final class DiffStoreRegistry implements DiffDestination {
 
       @Override
       public void commit() throws IOException {
-        DiffSidecar rest = diffs.matcher().remainder(offered, images(volume));
+        DiffSidecar rest = diffs.matcher().unstoredRemainder(offered, images(volume));
         // If the diff begins at a snapshot that a user asked for, merges must keep that point. This
         // does not apply to hash backups.
-        diffs.commit(draft, rest, !rest.compared() && !rest.begin().explicit());
+        diffs.commitDraft(draft, rest, !rest.compared() && !rest.begin().explicit());
       }
 
       @Override
@@ -393,15 +394,16 @@ public final class DiffStoreRegistry implements DiffDestination {
    * metadata, and diffs that every image already contains. If a file cannot be deleted now, it is
    * deleted at the next startup.
    */
-  public void cleanUp(String volume) {
+  public void writeNotesAndPruneFiles(String volume) {
     cleanUpLock.lock();
     try {
       ArchiveVolume now = store.get(volume);
-      if (now.isNew()) return;
-      for (String deleted : ImageFiles.deleteOrphans(store.directory(volume), now))
+      if (now.hasNeverStoredData()) return;
+      for (String deleted : ImageFiles.deleteOrphans(store.ensureVolumeDirectory(volume), now))
         LOG.info("{}: deleted {}, which no point uses", volume, deleted);
       // A diff may be deleted only after the note records that the image contains it.
-      for (ImageRecord image : now.images()) ImageNoteFile.write(store.directory(volume), image);
+      for (ImageRecord image : now.images())
+        ImageNoteFile.write(store.ensureVolumeDirectory(volume), image);
       if (now.state() == ArchiveVolume.State.CLEAR) {
         forget(volume);
         return;
@@ -411,7 +413,7 @@ public final class DiffStoreRegistry implements DiffDestination {
         diffStore(volume)
             .deleteUpTo(needed.getAsLong(), "the image at gid %d".formatted(needed.getAsLong()));
       HashBackupDraft.cleanUp(
-          store.directory(volume), () -> store.get(volume), diffStore(volume).all());
+          store.ensureVolumeDirectory(volume), () -> store.get(volume), diffStore(volume).all());
     } catch (IOException | UncheckedIOException e) {
       LOG.warn("{}: unneeded files will remain until the next restart: {}", volume, e.toString());
     } finally {
@@ -425,14 +427,17 @@ public final class DiffStoreRegistry implements DiffDestination {
    * @throws StillOpeningException if a background thread is reading the directory. That thread uses
    *     the path, so after the rename it would read the files of the next volume with this name
    */
-  public void release(String volume) throws StillOpeningException {
+  public void evictBeforeRename(String volume) throws StillOpeningException {
     try (var _ = openLock.acquire()) {
       if (openings.containsKey(volume)) throw new StillOpeningException(volume);
       onRenamed(volume);
     }
   }
 
-  /** Call after the rename. Drops any history that was cached again after {@link #release}. */
+  /**
+   * Call after the rename. Drops any history that was cached again after {@link
+   * #evictBeforeRename}.
+   */
   public void onRenamed(String volume) {
     try (var _ = openLock.acquire()) {
       openings.remove(volume);
@@ -447,9 +452,9 @@ public final class DiffStoreRegistry implements DiffDestination {
     try (var _ = openLock.acquire()) {
       stores.remove(volume);
       quietTimes.remove(volume);
-      store.dropCache(volume);
-      store.directory(volume).delete(DiffStore.DIRECTORY);
-      store.directory(volume).sync();
+      store.deleteCacheDirectory(volume);
+      store.ensureVolumeDirectory(volume).delete(DiffStore.DIRECTORY);
+      store.ensureVolumeDirectory(volume).sync();
     }
   }
 

@@ -37,25 +37,27 @@ public final class HashBackupDraft implements Closeable {
   private static final int BUFFER_BYTES = 256 << 10;
 
   private final Directory directory;
-  private final PartialHashBackup initialProgress;
+  private final PartialHashBackup progressAtAttemptStart;
   private final DiffDraft draft;
   private final SortedDiffWriter writer;
   private PartialHashBackup written;
 
   private HashBackupDraft(
-      Directory directory, PartialHashBackup initialProgress, Compression compression)
+      Directory directory, PartialHashBackup progressAtAttemptStart, Compression compression)
       throws IOException {
     this.directory = directory;
-    this.initialProgress = initialProgress;
-    this.written = initialProgress;
+    this.progressAtAttemptStart = progressAtAttemptStart;
+    this.written = progressAtAttemptStart;
     ByteBuffer memory = BufferPool.allocateAligned(BUFFER_BYTES);
-    this.draft = DiffDraft.openResumable(directory, DATA_FILE, initialProgress.fileBytes(), memory);
+    this.draft =
+        DiffDraft.openResumable(directory, DATA_FILE, progressAtAttemptStart.fileBytes(), memory);
     boolean opened = false;
     try {
       this.writer =
-          initialProgress.fileBytes() == 0
-              ? new SortedDiffWriter(draft, initialProgress.origin().session().uuid(), compression)
-              : SortedDiffWriter.resume(draft, draft.open(), compression);
+          progressAtAttemptStart.fileBytes() == 0
+              ? new SortedDiffWriter(
+                  draft, progressAtAttemptStart.origin().session().uuid(), compression)
+              : SortedDiffWriter.resume(draft, draft.openFinishedForReading(), compression);
       writer.enableChecksumTable(SortedDiffWriter.LISTED_BYTES_MAX);
       opened = true;
     } finally {
@@ -64,13 +66,13 @@ public final class HashBackupDraft implements Closeable {
   }
 
   /** Resumes the earlier attempt. Starts over if there is none, or if its files are damaged. */
-  public static HashBackupDraft open(
+  public static HashBackupDraft resumeOrCreate(
       Directory volume, PartialHashBackup from, Compression compression) throws IOException {
     boolean isNew = !volume.exists(DiffStore.DIRECTORY);
     Directory directory = volume.child(DiffStore.DIRECTORY);
     if (isNew) volume.sync();
     if (from.upTo() > 0) {
-      progressFile(directory).publish(from);
+      progressFile(directory).writeDurably(from);
       try {
         return new HashBackupDraft(directory, from, compression);
       } catch (IOException e) {
@@ -82,11 +84,11 @@ public final class HashBackupDraft implements Closeable {
     }
     delete(directory);
     PartialHashBackup anew = from.withProgress(0, 0);
-    progressFile(directory).publish(anew);
+    progressFile(directory).writeDurably(anew);
     return new HashBackupDraft(directory, anew, compression);
   }
 
-  public static Optional<PartialHashBackup> savedProgress(Directory volume) throws IOException {
+  public static Optional<PartialHashBackup> readSavedProgress(Directory volume) throws IOException {
     if (!volume.exists(DiffStore.DIRECTORY)) return Optional.empty();
     Directory directory = volume.child(DiffStore.DIRECTORY);
     try {
@@ -110,27 +112,27 @@ public final class HashBackupDraft implements Closeable {
    */
   static void cleanUp(Directory volume, Supplier<ArchiveVolume> metadata, DiffList diffs)
       throws IOException {
-    Optional<PartialHashBackup> left = savedProgress(volume);
+    Optional<PartialHashBackup> left = readSavedProgress(volume);
     if (left.isEmpty()) return;
     ArchiveVolume now = metadata.get();
     if (now.isHeldBy(left.get().operation())) return;
     long point = left.get().point().gid();
     long begin = left.get().origin().begin().gid();
     boolean exists =
-        now.image(point).isPresent()
-            || diffs.touching(point, point).stream()
+        now.findImageByGid(point).isPresent()
+            || diffs.touchingGidRange(point, point).stream()
                 .anyMatch(storedDiff -> storedDiff.end().gid() == point);
     boolean isReplaced =
         now.images().stream().anyMatch(image -> image.point().gid() >= begin)
             || diffs
-                .fromHashBackups()
+                .hashBackupDiffs()
                 .lastOfEachSpan()
                 .anyMatch(storedDiff -> storedDiff.end().gid() >= begin);
     if (!exists || isReplaced) discard(volume);
   }
 
   public static void discard(Directory volume) throws IOException {
-    if (savedProgress(volume).isEmpty()) return;
+    if (readSavedProgress(volume).isEmpty()) return;
     delete(volume.child(DiffStore.DIRECTORY));
     LOG.info("{}: deleted obsolete data from an unfinished hash backup", volume.description());
   }
@@ -152,8 +154,8 @@ public final class HashBackupDraft implements Closeable {
   }
 
   /** The progress at the start of this attempt. */
-  public PartialHashBackup initialProgress() {
-    return initialProgress;
+  public PartialHashBackup progressAtAttemptStart() {
+    return progressAtAttemptStart;
   }
 
   public SortedDiffWriter writer() {
@@ -164,13 +166,16 @@ public final class HashBackupDraft implements Closeable {
   public void writeBuffered(long upTo) throws IOException {
     writer.flush();
     draft.writeBuffered();
-    written = initialProgress.withProgress(upTo, writer.fileBytes());
+    written = progressAtAttemptStart.withProgress(upTo, writer.bytesWritten());
   }
 
-  /** Makes the data written by settle() durable. Another thread may add more data concurrently. */
+  /**
+   * Makes the data written by {@link #writeBuffered} durable. Another thread may add more data
+   * concurrently.
+   */
   public void checkpoint() throws IOException {
     draft.flush();
-    progressFile(directory).publish(written);
+    progressFile(directory).writeDurably(written);
   }
 
   /** Completes the diff. No more data may be added. */
@@ -179,7 +184,7 @@ public final class HashBackupDraft implements Closeable {
   }
 
   public StoredDiff commit(DiffStore diffs, DiffSidecar sidecar) throws IOException {
-    StoredDiff storedDiff = diffs.commit(draft, sidecar, false);
+    StoredDiff storedDiff = diffs.commitDraft(draft, sidecar, false);
     delete(directory);
     return storedDiff;
   }

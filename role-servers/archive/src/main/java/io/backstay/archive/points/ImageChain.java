@@ -26,7 +26,7 @@ public record ImageChain(ImageRecord image, DiffList branch, DiffList diffs) {
 
   public static ImageChain of(ImageRecord image, DiffList stored) {
     DiffList applying = pendingApplyDiffs(image, stored);
-    Snap reached = applying.stateAfter(image.base().snap());
+    Snap reached = applying.snapAfterApplying(image.base().snap());
     return new ImageChain(
         image, stored, applying.concat(stored.longestChain(reached, Long.MAX_VALUE)));
   }
@@ -48,14 +48,15 @@ public record ImageChain(ImageRecord image, DiffList branch, DiffList diffs) {
   Optional<PointRecipe> recipe(long gid) {
     if (gid < usableFrom()) return Optional.empty();
     DiffList made = branch.longestChain(image.base().snap(), gid);
-    if (!made.stateAfter(image.base().snap()).equals(Snap.clean(gid))) return Optional.empty();
+    if (!made.snapAfterApplying(image.base().snap()).equals(Snap.clean(gid)))
+      return Optional.empty();
     long sizeBytes = made.isEmpty() ? image.point().sizeBytes() : made.getLast().volumeBytes();
     return Optional.of(new PointRecipe(gid, image, made, sizeBytes));
   }
 
   /** The newest state of the chain, clean or dirty. */
   Snap newestState() {
-    return diffs.stateAfter(image.base().snap());
+    return diffs.snapAfterApplying(image.base().snap());
   }
 
   /** All clean states, oldest first. */
@@ -71,7 +72,7 @@ public record ImageChain(ImageRecord image, DiffList branch, DiffList diffs) {
       if (skipped < span.size())
         ranges.add(new PointRange(this, position + skipped, position + span.size()));
       position += span.size();
-      reached = DiffList.stateAfter(reached, span);
+      reached = DiffList.snapAfterApplying(reached, span);
     }
     return ranges;
   }
@@ -151,7 +152,7 @@ public record ImageChain(ImageRecord image, DiffList branch, DiffList diffs) {
   private Optional<Instant> quietAfter(int position, Optional<QuietReport> quiet) {
     Optional<Instant> until = Optional.empty();
     for (int at = position; at < diffs.size(); ) {
-      DiffSpan rest = diffs.spanFrom(at);
+      DiffSpan rest = diffs.spanFromIndex(at);
       // If the next diff starts before this cut, it does not record the first write after the cut.
       if (rest.getFirst().begin().gid() != cut(at).gid()) return until;
       long lsid = rest.getFirst().begin().lsid();

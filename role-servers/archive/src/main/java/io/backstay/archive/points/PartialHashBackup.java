@@ -23,7 +23,7 @@ public record PartialHashBackup(
     long upTo,
     long fileBytes) {
 
-  public static PartialHashBackup begin(
+  public static PartialHashBackup initial(
       Message.OpenImage open, Message.LogOrigin origin, Cut point) {
     return new PartialHashBackup(
         open.operation(), open.stamp(), open.sizeBytes(), point, origin, 0, 0);

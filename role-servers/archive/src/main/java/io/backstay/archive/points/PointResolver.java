@@ -38,7 +38,7 @@ public final class PointResolver {
 
   private final VolumeMetadataStore<ArchiveVolume> store;
   private final DiffStoreRegistry diffStores;
-  private final LostImageTracker lostImages;
+  private final LostImageTracker lostImageTracker;
   private final ImageReadTracker open = new ImageReadTracker();
   private final Map<String, CachedPoints> pointCache = new ConcurrentHashMap<>();
   private final Map<String, CachedAlert> alertCache = new ConcurrentHashMap<>();
@@ -56,14 +56,14 @@ public final class PointResolver {
   public PointResolver(VolumeMetadataStore<ArchiveVolume> store, DiffStoreRegistry diffStores) {
     this.store = store;
     this.diffStores = diffStores;
-    this.lostImages = new LostImageTracker(store, diffStores.env());
+    this.lostImageTracker = new LostImageTracker(store, diffStores.env());
     diffStores.startMaintenance(
         volume -> restorablePoints(volume).chains().stream().map(ImageChain::diffs).toList());
   }
 
   /** Images whose points cannot be restored. */
-  public LostImageTracker lostImages() {
-    return lostImages;
+  public LostImageTracker lostImageTracker() {
+    return lostImageTracker;
   }
 
   /**
@@ -71,7 +71,7 @@ public final class PointResolver {
    * missing files are no longer listed.
    */
   public void checkFilesIfDue(String volume) {
-    if (!lostImages.checkIfDue(volume)) return;
+    if (!lostImageTracker.checkIfDue(volume)) return;
     diffStores.checkForMissing(volume);
   }
 
@@ -83,8 +83,8 @@ public final class PointResolver {
    * The unusable diffs whose changes no point contains. Older unusable diffs are ignored if a later
    * point can be restored without them.
    */
-  public List<ExcludedDiff> missingDiffs(String volume) throws IOException {
-    long latest = restorablePoints(volume).latestGid().orElse(-1);
+  public List<ExcludedDiff> unrecoveredExcludedDiffs(String volume) throws IOException {
+    long latest = restorablePoints(volume).highestGidIncludingDirty().orElse(-1);
     return diffStores.diffStore(volume).excludedDiffs().stream()
         .filter(diff -> diff.diff().to().begin() > latest)
         .toList();
@@ -97,10 +97,10 @@ public final class PointResolver {
   /** The restorable points of a volume with this metadata. */
   public RestorablePoints restorablePoints(ArchiveVolume volume) throws IOException {
     DiffStore diffs = diffStores.diffStore(volume.volume());
-    long version = diffs.version();
+    long version = diffs.modificationCount();
     Optional<QuietTimeTracker.QuietReport> quiet = diffStores.quietReport(volume.volume());
     boolean mirrored = volume.record().filter(record -> !record.standbys().isEmpty()).isPresent();
-    Set<Long> gone = lostImages.lostImages(volume.volume()).keySet();
+    Set<Long> gone = lostImageTracker.lostImages(volume.volume()).keySet();
     Set<Long> deleted = volume.deletedPoints().keySet();
     CachedPoints last = pointCache.get(volume.volume());
     boolean same =
@@ -133,7 +133,7 @@ public final class PointResolver {
     return restorables;
   }
 
-  /** Caches the result of {@link #ransomwareAlert}, which many requests need. */
+  /** Caches the result of {@link #findRansomwareAlert}, which many requests need. */
   private record CachedAlert(
       List<ImageRecord> images,
       long version,
@@ -141,9 +141,9 @@ public final class PointResolver {
       Optional<RansomwareAlert> found) {}
 
   /** Any sudden rewrite of most of the volume that an operator has not yet acknowledged. */
-  public Optional<RansomwareAlert> ransomwareAlert(ArchiveVolume volume) throws IOException {
+  public Optional<RansomwareAlert> findRansomwareAlert(ArchiveVolume volume) throws IOException {
     DiffStore diffs = diffStores.diffStore(volume.volume());
-    long version = diffs.version();
+    long version = diffs.modificationCount();
     CachedAlert last = alertCache.get(volume.volume());
     Instant seen = RansomwareAlert.acknowledgedAt(volume);
     boolean isSame =
@@ -176,7 +176,7 @@ public final class PointResolver {
       throw new IOException(
           "the diffs of %s are changing too fast to open point %d".formatted(volume, gid));
     } catch (CorruptImageException | DamagedDiffException e) {
-      lostImages.recheck(volume);
+      lostImageTracker.recheck(volume);
       throw ErrorCode.CORRUPT
           .exception("the checksums or diffs of point %d are damaged".formatted(gid))
           .attempted("read point %d of %s".formatted(gid, volume))
@@ -198,7 +198,8 @@ public final class PointResolver {
     try {
       // This no-op change waits for any apply that is being admitted, so either the apply sees this
       // reader or this reader sees the apply.
-      Optional<ImageRecord> now = findUnchanged(recipe, store.change(volume, before -> before));
+      Optional<ImageRecord> now =
+          findUnchanged(recipe, store.updateOrRefuse(volume, before -> before));
       if (now.isEmpty()) return Optional.empty();
       Optional<PointImage> image = open(volume, now.get(), recipe, readLease);
       opened = image.isPresent();
@@ -240,7 +241,7 @@ public final class PointResolver {
     long sizeBytes = image.point().sizeBytes();
     return new StoredImageReader(
         ImageFiles.open(
-            store.directory(volume),
+            store.ensureVolumeDirectory(volume),
             image.serial(),
             sizeBytes,
             image.applying().map(ApplyProgress::sizeBytes).orElse(sizeBytes)));
@@ -273,7 +274,7 @@ public final class PointResolver {
 
     @Override
     public Optional<ImageSidecar.RangeChecksums> storedChecksums(long offset) throws IOException {
-      return readLease.isRewritten() ? Optional.empty() : image.storedChecksums(offset);
+      return readLease.wasImageRewritten() ? Optional.empty() : image.storedChecksums(offset);
     }
 
     @Override

@@ -155,7 +155,7 @@ final class PointTimeCertainty {
                 && !end.minus(monotonicSpan.clockOffset).isBefore(mine.last.minus(TRUSTED_AFTER));
     if (isNearChange)
       return byClocks(index).stream()
-          .map(point -> new TimeRange(point.earliestTime(), point.latestTime()))
+          .map(point -> new TimeRange(point.earliestPossibleTime(), point.latestPossibleTime()))
           .toList();
     return Stream.of(monotonicSpan.first, monotonicSpan.last)
         .map(time ->
@@ -204,7 +204,10 @@ final class PointTimeCertainty {
         && !until.isBefore(mine.last.minus(TRUSTED_AFTER)))
       possible.add(clockPeriods.get(index + 1));
     TimeRange times =
-        widen(new TimeRange(point.earliestTime(), point.latestTime()), steady, possible);
+        widen(
+            new TimeRange(point.earliestPossibleTime(), point.latestPossibleTime()),
+            steady,
+            possible);
     return with(point, times.earliest(), times.latest());
   }
 
@@ -234,17 +237,17 @@ final class PointTimeCertainty {
     Instant before = ofEarlier;
     for (int i = 0; i < points.size(); i++) {
       Point point = points.get(i);
-      if (isFall(before, point.latestTime()))
-        resolved.set(i, with(point, point.earliestTime(), before));
-      if (point.earliestTime().isAfter(before)) before = point.earliestTime();
+      if (isFall(before, point.latestPossibleTime()))
+        resolved.set(i, with(point, point.earliestPossibleTime(), before));
+      if (point.earliestPossibleTime().isAfter(before)) before = point.earliestPossibleTime();
     }
     Instant behind = ofLater;
     for (int i = points.size() - 1; i >= 0; i--) {
       Point point = points.get(i);
-      if (isFall(point.earliestTime(), behind))
-        resolved.set(i, with(resolved.get(i), behind, resolved.get(i).latestTime()));
+      if (isFall(point.earliestPossibleTime(), behind))
+        resolved.set(i, with(resolved.get(i), behind, resolved.get(i).latestPossibleTime()));
       if (isFall(point.unchangedUntil(), behind)) resolved.set(i, notQuiet(resolved.get(i)));
-      if (point.latestTime().isBefore(behind)) behind = point.latestTime();
+      if (point.latestPossibleTime().isBefore(behind)) behind = point.latestPossibleTime();
     }
     return resolved;
   }

@@ -66,7 +66,7 @@ final class QuietTimeTracker {
   }
 
   private MetadataFile<QuietReport> file(String volume) throws IOException {
-    return new MetadataFile<>(store.directory(volume), FILE, QuietReport.class);
+    return new MetadataFile<>(store.ensureVolumeDirectory(volume), FILE, QuietReport.class);
   }
 
   Optional<QuietReport> latest(String volume) {
@@ -94,7 +94,7 @@ final class QuietTimeTracker {
     if (now == null || last != null && last.quiet.equals(now)) return;
     saved.put(volume, new SavedReport(now, env.nanoTime()));
     try {
-      file(volume).publish(now);
+      file(volume).writeDurably(now);
     } catch (IOException e) {
       LOG.warn("{}: cannot record the volume's idle time: {}", volume, e.getMessage());
     }
@@ -119,7 +119,7 @@ final class QuietTimeTracker {
   void remove(String volume) throws IOException {
     try (var _ = saveLock.acquire()) {
       evict(volume);
-      store.directory(volume).delete(FILE);
+      store.ensureVolumeDirectory(volume).delete(FILE);
     }
   }
 }

@@ -88,7 +88,7 @@ public record RansomwareAlert(Instant since, Instant until, long bytes) {
   static Optional<RansomwareAlert> detect(long usedBytes, DiffList diffs) {
     if (usedBytes < USED_BYTES_MIN) return Optional.empty();
     Optional<RansomwareAlert> compared =
-        diffs.fromHashBackups().spans().stream()
+        diffs.hashBackupDiffs().spans().stream()
             .filter(span -> span.incompressibleBytes() > usedBytes / 2)
             .flatMap(DiffSpan::stream)
             .filter(diff -> diff.cuts() == 1)
@@ -155,8 +155,8 @@ public record RansomwareAlert(Instant since, Instant until, long bytes) {
    * Whether a full backup replaces most of the newest point's data with incompressible data.
    * Compares a sample of blocks from both images.
    */
-  public static boolean isRewriteBetween(Point before, PointImage old, Instant time, PointImage now)
-      throws IOException {
+  public static boolean isIncompressibleRewrite(
+      Point before, PointImage old, Instant time, PointImage now) throws IOException {
     if (before.time().plus(BETWEEN_BACKUPS).isBefore(time)) return false;
     ByteBuffer was = BufferPool.allocateAligned(Payload.CHECKSUM_BLOCK);
     ByteBuffer is = BufferPool.allocateAligned(Payload.CHECKSUM_BLOCK);
@@ -193,7 +193,7 @@ public record RansomwareAlert(Instant since, Instant until, long bytes) {
         .formatted(since, until);
   }
 
-  public PointRemovalDecision forceRetained(PointRemovalDecision decision) {
+  public PointRemovalDecision overrideDecisionToRetain(PointRemovalDecision decision) {
     return decision.isRetained()
         ? decision
         : new PointRemovalDecision(

@@ -95,7 +95,7 @@ public final class RestorablePoints {
   }
 
   /** The visible points between two gids, inclusive, oldest first. */
-  public List<Point> between(long fromGid, long toGid) {
+  public List<Point> betweenGids(long fromGid, long toGid) {
     int from = countBefore(fromGid);
     return points().subList(from, Math.max(from, visible(all.countUpTo(toGid))));
   }
@@ -106,16 +106,16 @@ public final class RestorablePoints {
    *
    * @param max the maximum number to return; if there are more, some in the middle are omitted
    */
-  public List<Point> candidatesAround(Instant time, int max) {
+  public List<Point> candidatesForTime(Instant time, int max) {
     List<Point> points = points();
     int next = visible(all.endOfCertainlyUpTo(time));
-    while (next > 0 && points.get(next - 1).latestTime().isAfter(time)) next--;
+    while (next > 0 && points.get(next - 1).latestPossibleTime().isAfter(time)) next--;
     List<Point> found =
         new ArrayList<>(points.subList(Math.max(0, next - 1), Math.min(next + 1, points.size())));
     // A point's uncertainty may reach back to the time of the previous point, so include one more.
     int end = Math.min(visible(all.endOfPossiblyUpTo(time)) + 1, points.size());
     for (int i = next + 1; i < end; i++) {
-      if (points.get(i).earliestTime().isAfter(time)) continue;
+      if (points.get(i).earliestPossibleTime().isAfter(time)) continue;
       if (found.size() == max) found.removeLast();
       found.add(points.get(i));
     }
@@ -140,7 +140,7 @@ public final class RestorablePoints {
   }
 
   /** The point with this gid, even if it is deleted. */
-  public Optional<Point> find(long gid) {
+  public Optional<Point> findIncludingDeleted(long gid) {
     return newestUpTo(gid).filter(point -> point.gid() == gid);
   }
 
@@ -170,8 +170,8 @@ public final class RestorablePoints {
     long serial = recipe.image().serial();
     return chains.stream()
         .filter(chain -> chain.image().serial() == serial && chain.recipe(gid).isEmpty())
-        .flatMap(chain -> chain.diffs().fromHashBackups().stream())
-        .filter(diff -> diff.fromGid() < gid && recipe.diffs().find(diff).isEmpty())
+        .flatMap(chain -> chain.diffs().hashBackupDiffs().stream())
+        .filter(diff -> diff.fromGid() < gid && recipe.diffs().findWithSameFiles(diff).isEmpty())
         .mapToLong(StoredDiff::fromGid)
         .min();
   }
@@ -192,7 +192,7 @@ public final class RestorablePoints {
   }
 
   /** Serial number of the image that the point needs. Empty if there is no such point. */
-  public Optional<Long> imageSerial(long gid) {
+  public Optional<Long> imageSerialOfPoint(long gid) {
     int index = all.indexOf(gid);
     return index < 0 ? Optional.empty() : Optional.of(all.image(index).serial());
   }
@@ -213,7 +213,7 @@ public final class RestorablePoints {
     List<ImageChain> rest =
         chains.stream().filter(chain -> chain.image().serial() != image.serial()).toList();
     RestorablePoints left = new RestorablePoints(volume, rest, Optional.empty(), true, Set.of());
-    return between(afterGid + 1, Long.MAX_VALUE).stream()
+    return betweenGids(afterGid + 1, Long.MAX_VALUE).stream()
         .filter(point -> !left.has(point.gid()))
         .findFirst();
   }
@@ -259,7 +259,7 @@ public final class RestorablePoints {
   }
 
   /** The highest gid in any chain, whether its state is clean or dirty. */
-  public OptionalLong latestGid() {
+  public OptionalLong highestGidIncludingDirty() {
     return chains.stream().mapToLong(chain -> chain.newestState().begin()).max();
   }
 }

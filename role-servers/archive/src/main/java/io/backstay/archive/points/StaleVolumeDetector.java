@@ -52,7 +52,8 @@ public final class StaleVolumeDetector {
 
   /** Compares all volumes with the catalog's records as soon as the catalog responds. */
   public void start() {
-    if (!store.all().isEmpty()) context.env().fork("compare with the catalog", this::compare);
+    if (!store.all().isEmpty())
+      context.env().startVirtualThread("compare with the catalog", this::compare);
   }
 
   public void stop() {
@@ -73,7 +74,7 @@ public final class StaleVolumeDetector {
 
   private boolean isCompared() throws InterruptedException {
     try {
-      CatalogView view = context.servers().catalog();
+      CatalogView view = context.servers().fetchCatalog();
       if (view.isCopy()) return false;
       quarantine(view);
       return true;
@@ -144,7 +145,7 @@ public final class StaleVolumeDetector {
           .exception("an earlier copy of this volume is still in use")
           .attempted("quarantine the points of %s".formatted(volume))
           .next("wait for operations on the earlier copy to finish, and close its exports");
-    diffStores.release(volume);
+    diffStores.evictBeforeRename(volume);
     String name = store.quarantine(volume, label, _ -> next);
     LOG.warn(
         "{}: the {} images on this archive belong to an earlier volume with the same name, or"

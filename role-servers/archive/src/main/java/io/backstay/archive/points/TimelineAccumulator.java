@@ -71,7 +71,7 @@ final class TimelineAccumulator {
   /** Notes which part of the period between two consecutive points is covered. */
   void addCoverageBetween(Point point, Point next, Duration maxGap) {
     if (point.timeRange().isPresent() || next.timeRange().isPresent()) {
-      span.mark(uncovered, point.earliestTime(), next.latestTime());
+      span.mark(uncovered, point.earliestPossibleTime(), next.latestPossibleTime());
     } else if (next.time().isAfter(point.unchangedUntil().plus(maxGap))) {
       addQuietPeriod(point);
       span.mark(uncovered, point.unchangedUntil(), next.time());

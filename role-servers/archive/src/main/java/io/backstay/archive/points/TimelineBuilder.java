@@ -120,7 +120,8 @@ public final class TimelineBuilder {
    * A rough timeline with one character for each step; see {@link Command.OutlinePoints}. It is
    * cheap enough to compute for all volumes, because a range without missing cuts is not read.
    */
-  public String outline(ArchiveVolume volume, Command.OutlinePoints request) throws IOException {
+  public String buildCoarseTimeline(ArchiveVolume volume, Command.OutlinePoints request)
+      throws IOException {
     RestorablePoints restorables = images.restorablePoints(volume);
     TimeSteps span = TimeSteps.of(request.from(), request.to(), Command.OutlinePoints.STEPS);
     BitSet points = new BitSet();

@@ -82,7 +82,7 @@ final class VirtualImage implements PointImage {
     boolean leaseTransferred = false;
     try {
       int length = (int) Math.min(ImageChunk.RANGE_BYTES, sizeBytes - offset);
-      DiffLayer.Overlay overlay = diffs.overlay(offset, length);
+      DiffLayer.Overlay overlay = diffs.overlayForRange(offset, length);
       if (overlay.isEmpty() && offset + length <= image.sizeBytes()) {
         leaseTransferred = true;
         return image.read(offset, lease);
@@ -107,15 +107,15 @@ final class VirtualImage implements PointImage {
     int length = (int) Math.min(ImageChunk.RANGE_BYTES, sizeBytes - offset);
     boolean isImage =
         offset + length <= image.sizeBytes()
-            && !readLease.isRewritten()
-            && diffs.overlay(offset, length).isEmpty();
+            && !readLease.wasImageRewritten()
+            && diffs.overlayForRange(offset, length).isEmpty();
     return isImage ? image.storedChecksums(offset) : Optional.empty();
   }
 
   @Override
   public void readBlock(long offset, ByteBuffer into) throws IOException {
     try {
-      DiffLayer.Overlay overlay = diffs.overlay(offset, into.remaining());
+      DiffLayer.Overlay overlay = diffs.overlayForRange(offset, into.remaining());
       readStored(offset, into, overlay);
       overlay.copyInto(into);
       into.position(into.limit());
@@ -127,7 +127,7 @@ final class VirtualImage implements PointImage {
   /** Reads the blocks that the diffs do not fully cover. */
   private void readStored(long offset, ByteBuffer into, DiffLayer.Overlay overlay)
       throws IOException {
-    int wanted = ~overlay.coveredMask();
+    int wanted = ~overlay.fullyCoveredBlockMask();
     int unsure = rewrittenMask(offset, into.remaining(), overlay);
     try {
       image.readInto(offset, into, wanted, unsure);
@@ -140,10 +140,10 @@ final class VirtualImage implements PointImage {
   }
 
   private int rewrittenMask(long offset, int lengthBytes, DiffLayer.Overlay overlay) {
-    if (!readLease.isRewritten()) return 0;
+    if (!readLease.wasImageRewritten()) return 0;
     // If the volume has grown, the apply makes the last block of the image longer.
     boolean grows = sizeBytes > image.sizeBytes() && offset + lengthBytes > image.sizeBytes();
-    return grows ? ~0 : overlay.touchedMask();
+    return grows ? ~0 : overlay.touchedBlockMask();
   }
 
   @Override

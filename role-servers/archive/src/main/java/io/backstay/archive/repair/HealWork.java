@@ -80,7 +80,7 @@ public final class HealWork implements OperationTask<ArchiveVolume, HealRequest>
     if (run.supersededImages().isEmpty()) return new Completion<>(healed, before -> before);
     String volume = operation.volume();
     for (ImageRecord image : run.supersededImages())
-      ImageFiles.quarantine(store.directory(volume), image.serial());
+      ImageFiles.quarantine(store.ensureVolumeDirectory(volume), image.serial());
     Set<Long> gone =
         run.supersededImages().stream().map(ImageRecord::serial).collect(Collectors.toSet());
     return new Completion<>(
@@ -91,7 +91,7 @@ public final class HealWork implements OperationTask<ArchiveVolume, HealRequest>
   }
 
   boolean isImageSuperseded(String volume, ImageRecord image) {
-    Set<Long> lost = points.lostImages().lostImages(volume).keySet();
+    Set<Long> lost = points.lostImageTracker().lostImages(volume).keySet();
     return store.get(volume).images().stream()
         .anyMatch(record ->
             record.point().gid() > image.point().gid() && !lost.contains(record.serial()));

@@ -110,7 +110,10 @@ public final class MetadataRebuilder {
   }
 
   private static long nextSerial(Directory directory) throws IOException {
-    return ImageFiles.serials(directory).stream().mapToLong(serial -> serial + 1).max().orElse(0);
+    return ImageFiles.listSerials(directory).stream()
+        .mapToLong(serial -> serial + 1)
+        .max()
+        .orElse(0);
   }
 
   /** The newest image's session is the current session. Later sessions are pending. */

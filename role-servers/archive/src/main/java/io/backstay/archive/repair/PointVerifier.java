@@ -37,8 +37,8 @@ public final class PointVerifier {
 
   public WorkResult.Verified verify(RunningOperation operation, PointImage image)
       throws BackstayException, IOException, InterruptedException {
-    operation.step("reading and comparing", image.sizeBytes());
-    operation.beginAttemptAt(0);
+    operation.setStep("reading and comparing", image.sizeBytes());
+    operation.beginAttemptAtOffset(0);
     ImageReadVerifier walk =
         new ImageReadVerifier(
             context.env(), context.bufferPool(), operation, work.bytesPerSecondMax());

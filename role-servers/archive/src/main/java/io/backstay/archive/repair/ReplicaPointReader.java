@@ -56,7 +56,7 @@ final class ReplicaPointReader implements AutoCloseable {
       ServerContext context, String archive, String volume, String holder, ImageRecord image)
       throws BackstayException, IOException, InterruptedException {
     for (Cut cut : Stream.of(image.base().end(), image.base().begin()).distinct().toList()) {
-      Command ask = Command.ListPoints.of(volume, cut.gid());
+      Command ask = Command.ListPoints.forGid(volume, cut.gid());
       boolean exists =
           call(context, archive, ask, Reply.Points.class).points().stream()
               .filter(Point::clean)

@@ -42,8 +42,8 @@ public final class RestoreDrillRunner {
   public WorkResult.Drilled run(RunningOperation operation, PointImage image)
       throws BackstayException, IOException, InterruptedException {
     long begun = context.env().nanoTime();
-    operation.step("restoring to a scratch file", image.sizeBytes());
-    operation.beginAttemptAt(0);
+    operation.setStep("restoring to a scratch file", image.sizeBytes());
+    operation.beginAttemptAtOffset(0);
     try {
       // Delete the file of an earlier attempt first, to free the space that this attempt needs.
       directory.delete(FILE);
@@ -64,7 +64,7 @@ public final class RestoreDrillRunner {
     } finally {
       directory.delete(FILE);
     }
-    Duration age = Duration.between(point.unchangedUntil(), operation.entry().started());
+    Duration age = Duration.between(point.unchangedUntil(), operation.ledgerEntry().started());
     return new WorkResult.Drilled(
         point.gid(),
         context.config().host(),

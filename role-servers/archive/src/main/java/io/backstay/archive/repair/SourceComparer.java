@@ -100,8 +100,8 @@ final class SourceComparer {
   private SourceVerified compared() throws BackstayException, IOException, InterruptedException {
     SourceHashes begin = queryHashes(List.of(), Optional.empty());
     remaining.set(0, Math.toIntExact((begin.sizeBytes() + RANGE_BYTES - 1) / RANGE_BYTES));
-    operation.step("comparing with the source", begin.sizeBytes());
-    operation.beginAttemptAt(0);
+    operation.setStep("comparing with the source", begin.sizeBytes());
+    operation.beginAttemptAtOffset(0);
     compareFrom(0, Integer.MAX_VALUE, begin);
     if (!owner.store().get(volume).isLogged()) return verifyPlain(begin);
     for (int pass = 2; pass <= PASSES; pass++)
@@ -135,14 +135,14 @@ final class SourceComparer {
     if (gid.isPresent()) await(gid.get());
     owner
         .store()
-        .change(
+        .updateOrRefuse(
             volume,
             before -> {
               RestorablePoints there = owner.points().restorablePoints(before);
               point =
                   gid.isEmpty()
                       ? there.newest()
-                      : there.between(gid.get(), gid.get()).stream().findFirst();
+                      : there.betweenGids(gid.get(), gid.get()).stream().findFirst();
               // The point may be deleted before it is held. The next attempt picks another point.
               if (point.isEmpty())
                 throw new IOException("the point to compare with no longer exists");
@@ -178,7 +178,7 @@ final class SourceComparer {
   /** If that cut's diff is here but the point is not restorable, an earlier diff is missing. */
   private void requireNoGap(long gid) throws BackstayException, IOException {
     RestorablePoints here = owner.points().restorablePoints(volume);
-    long latest = here.latestGid().orElse(0);
+    long latest = here.highestGidIncludingDirty().orElse(0);
     boolean isTorn =
         owner
             .diffStores()
@@ -239,7 +239,7 @@ final class SourceComparer {
     FutureTask<Comparison> request =
         new FutureTask<>(
             () -> compare(image, some, queryHashes(some, Optional.of(moment.moment()))));
-    owner.context().env().fork("compare with the source", request);
+    owner.context().env().startVirtualThread("compare with the source", request);
     return request;
   }
 
@@ -323,7 +323,7 @@ final class SourceComparer {
       case ImageRange.Chunk data -> {
         try (var payload = data.payload()) {
           mismatchCollector.compare(
-              offset, RangeHash.expandRange(data.chunk(), payload.bytes()), source);
+              offset, RangeHash.rebuildRangeData(data.chunk(), payload.bytes()), source);
         }
       }
       case ImageRange.Unchanged unchanged ->

@@ -86,21 +86,21 @@ final class VolumeHealer {
   WorkResult.Healed heal() throws BackstayException, IOException, InterruptedException {
     DiffStore diffs = owner.diffStores().diffStore(volume);
     List<ImageRecord> images = owner.store().get(volume).images();
-    operation.step(
+    operation.setStep(
         "verifying stored data against its checksums",
         diffs.all().bytes() + images.stream().mapToLong(image -> image.point().sizeBytes()).sum());
-    operation.beginAttemptAt(0);
+    operation.beginAttemptAtOffset(0);
     // Fetch each span from the current list, which may change during the hours that a heal can
     // take.
     for (long gid = -1, last = diffs.nextGid(); ; ) {
-      DiffList next = diffs.all().endingBetween(gid, last).nextBatch();
+      DiffList next = diffs.all().endingBetween(gid, last).upToEarliestSpanEnd();
       if (next.isEmpty()) break;
       gid = next.lastOfEachSpan().mapToLong(StoredDiff::toGid).max().orElseThrow();
       for (StoredDiff storedDiff : List.copyOf(next)) heal(diffs, storedDiff);
     }
     for (ImageRecord image : images) heal(image);
     if (!unhealedPlaces.isEmpty()) throw stillDamagedError();
-    List<ExcludedDiff> missing = owner.points().missingDiffs(volume);
+    List<ExcludedDiff> missing = owner.points().unrecoveredExcludedDiffs(volume);
     if (!missing.isEmpty()) throw incompleteError(missing);
     return new WorkResult.Healed(work.from(), healed, received, operation.elapsedSeconds());
   }
@@ -139,7 +139,7 @@ final class VolumeHealer {
         .attempted("heal %s using data from %s".formatted(volume, work.from()))
         .found(
             "healed: %d blocks of 64 KiB; %s"
-                .formatted(healed, ExcludedDiff.describe(missing, Diff::toString)))
+                .formatted(healed, ExcludedDiff.summarizeList(missing, Diff::toString)))
         .next(
             "run 'backstay replicate %s --to %s --archive %s', then retry this command"
                 .formatted(volume, self(), work.from()));
@@ -183,13 +183,13 @@ final class VolumeHealer {
     Optional<DiffStore.Pin> pinned = diffs.pin(List.of(storedDiff));
     if (pinned.isEmpty()) return;
     try (DiffStore.Pin pin = pinned.get();
-        BlockDevice device = pin.open(storedDiff)) {
-      DiffSidecar sidecar = pin.sidecar(storedDiff);
+        BlockDevice device = pin.openDiff(storedDiff)) {
+      DiffSidecar sidecar = pin.readSidecar(storedDiff);
       long before = unhealed;
       if (!isIntact(device, sidecar)) replace(diffs, storedDiff, device, sidecar);
       if (unhealed == before) owner.scrubber().onHealed(volume, storedDiff);
     } catch (DamagedDiffException e) {
-      diffs.exclude(storedDiff, e.getMessage());
+      diffs.excludeUnreadable(storedDiff, e.getMessage());
     }
     recordProgress(storedDiff.fileBytes());
   }
@@ -232,7 +232,7 @@ final class VolumeHealer {
   private void replace(
       DiffStore diffs, StoredDiff storedDiff, BlockDevice device, DiffSidecar sidecar)
       throws BackstayException, IOException, InterruptedException {
-    owner.store().directory(volume).requireSpace(sidecar.fileBytes());
+    owner.store().ensureVolumeDirectory(volume).requireSpace(sidecar.fileBytes());
     DiffRepair repair = new DiffRepair(device, sidecar);
     try (BufferPool.Lease lease = owner.context().bufferPool().acquire();
         DiffDraft draft = diffs.createDraft(lease.buffer())) {
@@ -244,7 +244,7 @@ final class VolumeHealer {
         recordUnhealed("%d blocks of %s".formatted(repair.lost, storedDiff.diff().fileName()));
         return;
       }
-      diffs.heal(storedDiff, draft);
+      diffs.replaceDamagedFile(storedDiff, draft);
     }
     healed += repair.fetched;
     LOG.info("{}: {} is healed: {} blocks", volume, storedDiff, repair.fetched);
@@ -293,7 +293,7 @@ final class VolumeHealer {
     /** The block's checksum; empty if its table block is damaged at every archive. */
     private Optional<Integer> expectedChecksum(int block)
         throws BackstayException, IOException, InterruptedException {
-      Optional<Integer> needed = checksums.tableBlock(block);
+      Optional<Integer> needed = checksums.findChecksumTableBlock(block);
       if (needed.isPresent() && !needed.get().equals(table.getKey()))
         table = Map.entry(needed.get(), readBlocks(needed.get(), 1));
       if (needed.isPresent() && table.getValue().isEmpty()) return Optional.empty();
@@ -312,8 +312,10 @@ final class VolumeHealer {
     int named = unhealedPlaces.size();
     ImageFiles files =
         isLost
-            ? ImageFiles.openToHeal(owner.store().directory(volume), image.serial(), sizeBytes)
-            : ImageFiles.open(owner.store().directory(volume), image.serial(), sizeBytes);
+            ? ImageFiles.openToHeal(
+                owner.store().ensureVolumeDirectory(volume), image.serial(), sizeBytes)
+            : ImageFiles.open(
+                owner.store().ensureVolumeDirectory(volume), image.serial(), sizeBytes);
     try (StoredImageReader stored = new StoredImageReader(files)) {
       for (long offset = 0; offset < sizeBytes; ) {
         long next = stored.nextDataOffset(offset);
@@ -328,7 +330,7 @@ final class VolumeHealer {
       if (replica.isPresent()) replica.get().close();
       replica = Optional.empty();
     }
-    owner.points().lostImages().recheck(volume);
+    owner.points().lostImageTracker().recheck(volume);
     if (unhealed == before) owner.scrubber().onHealed(volume, image);
     if (!isLost || unhealed == before) return;
     if (owner.isImageSuperseded(volume, image)) {
@@ -347,7 +349,7 @@ final class VolumeHealer {
 
   private boolean isLost(ImageRecord image) throws IOException {
     try {
-      ImageFiles.requireComplete(owner.store().directory(volume), image);
+      ImageFiles.requireComplete(owner.store().ensureVolumeDirectory(volume), image);
       return false;
     } catch (CorruptImageException e) {
       LOG.info("{}: {} is created again: {}", volume, image, e.getMessage());
@@ -427,7 +429,7 @@ final class VolumeHealer {
               owner.context(), work.from(), volume, operation.operationId(), image);
     if (replica.isEmpty()) return false;
     int length = (int) Math.min(ImageChunk.RANGE_BYTES, image.point().sizeBytes() - offset);
-    owner.store().directory(volume).requireSpace(length);
+    owner.store().ensureVolumeDirectory(volume).requireSpace(length);
     BufferPool.Lease lease = owner.context().bufferPool().acquire();
     ByteBuffer bytes = lease.buffer().clear().limit(length);
     ImageRange range = null;
@@ -445,7 +447,7 @@ final class VolumeHealer {
       if (range instanceof ImageRange.Chunk(ImageChunk chunk, Payload payload)) {
         try (payload) {
           sink.write(chunk, payload.bytes());
-          entries.put(number, chunk, payload.checksums());
+          entries.putRange(number, chunk, payload.checksums());
         }
       } else {
         sink.zero(offset, length);

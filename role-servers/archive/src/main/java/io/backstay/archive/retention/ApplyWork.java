@@ -79,13 +79,13 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
   }
 
   /** The points that {@link #admit} would destroy, and the new oldest point. */
-  public Iterable<PointRemovalDecision> decisions(
+  public Iterable<PointRemovalDecision> previewPointRemovals(
       ArchiveVolume volume, Command.StartOperation start, Work.Apply apply)
       throws BackstayException, IOException {
     RestorablePoints restorables = archive.points().restorablePoints(volume);
     long oldest = allowedTarget(volume, restorables, start, apply).gid();
     return LazyRemovalDecisions.of(
-        restorables.between(0, oldest),
+        restorables.betweenGids(0, oldest),
         point ->
             PointRemovalDecision.of(
                 point, point.gid() < oldest ? List.of() : List.of("becomes the oldest point")));
@@ -146,7 +146,9 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
     return before.withLedger(
         before.images().stream()
             .map(image ->
-                image.serial() == recipe.image().serial() ? image.with(Optional.of(next)) : image)
+                image.serial() == recipe.image().serial()
+                    ? image.withApplyProgress(Optional.of(next))
+                    : image)
             .toList());
   }
 
@@ -165,10 +167,10 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
     long chainBytes = chain.bytes();
     Instant lastBackup =
         chain
-            .fromHashBackups()
+            .hashBackupDiffs()
             .lastOfEachSpan()
             .map(storedDiff -> storedDiff.end().time())
-            .reduce(image.lastBackupTime(), (_, later) -> later);
+            .reduce(image.lastFullSourceReadTime(), (_, later) -> later);
     StoredDiff last = chain.getLast();
     long storedBytes = rewrite(operation, image, chain);
     ImageRecord applied = appliedImage(image, applying, last, storedBytes, lastBackup);
@@ -181,7 +183,7 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
             freed,
             operation.elapsedSeconds()),
         before -> before.withLedger(remainingImages(before, applied)),
-        () -> archive.diffStores().cleanUp(volume));
+        () -> archive.diffStores().writeNotesAndPruneFiles(volume));
   }
 
   private long rewrite(RunningOperation operation, ImageRecord image, DiffList chain)
@@ -199,11 +201,11 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
             DiffLayer.openWithoutStoredIndexes(pin, chain, archive.diffStores().chainCache());
         ImageFiles files =
             ImageFiles.open(
-                archive.store().directory(volume).withReserveAccess(),
+                archive.store().ensureVolumeDirectory(volume).withReserveAccess(),
                 image.serial(),
                 image.point().sizeBytes(),
                 applying.sizeBytes())) {
-      ImageNoteFile.write(archive.store().directory(volume), image);
+      ImageNoteFile.write(archive.store().ensureVolumeDirectory(volume), image);
       archive.points().open().markRewritten(volume, image.serial());
       return new InPlaceApplier(
               archive.context(),
@@ -230,7 +232,7 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
         before.images().stream()
             .map(record ->
                 record.serial() == image.serial()
-                    ? record.with(
+                    ? record.withApplyProgress(
                         record.applying().map(applying -> applying.withProgress(done, begun)))
                     : record)
             .toList());
@@ -298,7 +300,7 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
           validator.requireStillNotHeld(before, gid -> gid < target.gid());
           return before.withLedger(remainingImages(before, image));
         },
-        () -> archive.diffStores().cleanUp(volume));
+        () -> archive.diffStores().writeNotesAndPruneFiles(volume));
   }
 
   /** If the apply has not written any data yet, no point is lost. */
@@ -306,8 +308,9 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
   public ArchiveVolume onAborted(ArchiveVolume before, LedgerEntry entry, Work.Apply apply) {
     return before.withLedger(
         before.images().stream()
-            .map(
-                image -> image.with(image.applying().filter(progress -> progress.begunBytes() > 0)))
+            .map(image ->
+                image.withApplyProgress(
+                    image.applying().filter(progress -> progress.begunBytes() > 0)))
             .toList());
   }
 }

@@ -55,7 +55,7 @@ public final class DeletePointWork implements OperationTask<ArchiveVolume, Work.
           .attempted("delete point %d of %s".formatted(delete.gid(), start.volume()))
           .next("create a newer point first, or delete the volume");
     validator.requireNotHeld(before, start, gid -> gid == delete.gid());
-    if (BranchResolver.hashBackupGids(before, diffStores.diffStore(start.volume()))
+    if (BranchResolver.branchBoundaryGids(before, diffStores.diffStore(start.volume()))
         .contains(delete.gid()))
       throw stillNeededError(start, delete.gid(), restorables.newest().orElseThrow());
     requireUnneeded(before, restorables, start, delete.gid());
@@ -96,7 +96,11 @@ public final class DeletePointWork implements OperationTask<ArchiveVolume, Work.
     long gid = delete.gid();
     DeletionMarker deletion = DeletionMarker.of(operation.operationId(), context.holdClock().now());
     long bytes =
-        points.restorablePoints(operation.volume()).find(gid).map(Point::storedBytes).orElse(0L);
+        points
+            .restorablePoints(operation.volume())
+            .findIncludingDeleted(gid)
+            .map(Point::storedBytes)
+            .orElse(0L);
     return new Completion<>(
         new WorkResult.PointDeleted(gid, bytes, Optional.of(deletion.until())),
         before -> {

@@ -19,7 +19,7 @@ import java.util.function.LongPredicate;
 record FormerPolicy(Optional<RetentionPolicy> policy, Instant until) {
   /** The replaced policies that are still in effect, newest first. */
   static List<FormerPolicy> inGracePeriod(ArchiveVolume volume, Instant now) {
-    return volume.policies().inGracePeriod(now).stream()
+    return volume.policies().policiesInGracePeriod(now).stream()
         .map(policy -> new FormerPolicy(policy.policy(), policy.until()))
         .toList();
   }

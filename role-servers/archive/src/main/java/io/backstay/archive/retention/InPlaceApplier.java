@@ -80,8 +80,8 @@ final class InPlaceApplier {
    * @return number of data bytes in the new image
    */
   long run(RunningOperation operation) throws BackstayException, IOException, InterruptedException {
-    operation.step("applying", applying.sizeBytes());
-    operation.beginAttemptAt(applying.doneBytes());
+    operation.setStep("applying", applying.sizeBytes());
+    operation.beginAttemptAtOffset(applying.doneBytes());
     context.requireRedundancy();
     // Verify the new data before making the first change to the image.
     if (applying.begunBytes() == 0) diffs.verifyAll();
@@ -104,9 +104,9 @@ final class InPlaceApplier {
       operation.onDurable(Math.min(end, applying.sizeBytes()));
       batch = nextBatch(end);
     }
-    files.sidecar().grow(applying.sizeBytes());
+    files.sidecar().growRecordedImageSize(applying.sizeBytes());
     files.sidecar().flush();
-    return files.sidecar().storedBytes(applying.sizeBytes());
+    return files.sidecar().countImageDataBytes(applying.sizeBytes());
   }
 
   /** Extends the image to the volume's size at the target cut. The new part is zeroed first. */
@@ -153,14 +153,15 @@ final class InPlaceApplier {
   private void rewrite(long offset, RunningOperation operation)
       throws IOException, InterruptedException {
     int length = (int) Math.min(ImageChunk.RANGE_BYTES, applying.sizeBytes() - offset);
-    DiffLayer.Overlay overlay = diffs.overlay(offset, length);
+    DiffLayer.Overlay overlay = diffs.overlayForRange(offset, length);
     BufferPool.Lease lease = context.bufferPool().acquire();
     ImageRange range;
     boolean leaseTransferred = false;
     try {
       ByteBuffer bytes = lease.buffer().clear().limit(length);
       try (DiffLayer.Prefetch _ = overlay.prefetch(context.env())) {
-        image.readInto(offset, bytes, ~overlay.coveredMask(), rewrittenMask(offset, overlay));
+        image.readInto(
+            offset, bytes, ~overlay.fullyCoveredBlockMask(), rewrittenMask(offset, overlay));
       }
       overlay.copyInto(bytes);
       range = ImageRange.of(offset, bytes, lease);
@@ -171,7 +172,7 @@ final class InPlaceApplier {
     switch (range) {
       case ImageRange.Chunk(ImageChunk chunk, Payload payload) -> {
         try (payload) {
-          write(chunk, payload.bytes(), overlay.touchedMask());
+          write(chunk, payload.bytes(), overlay.touchedBlockMask());
           unrecorded.add(new ChecksumUpdate(chunk, payload.checksums()));
           operation.onTransferred(offset + length, payload.sizeBytes());
         }
@@ -190,7 +191,7 @@ final class InPlaceApplier {
     boolean grows =
         applying.sizeBytes() > image.sizeBytes()
             && offset + ImageChunk.RANGE_BYTES > image.sizeBytes();
-    return grows ? ~0 : overlay.touchedMask();
+    return grows ? ~0 : overlay.touchedBlockMask();
   }
 
   /** Writes the blocks that the diffs change, coalescing adjacent ones. */
@@ -225,7 +226,7 @@ final class InPlaceApplier {
       for (SidecarUpdate update : unrecorded) {
         switch (update) {
           case ChecksumUpdate(ImageChunk chunk, int[] checksums) ->
-              entries.put(ranges(chunk.offset()), chunk, checksums);
+              entries.putRange(ranges(chunk.offset()), chunk, checksums);
           case HoleUpdate(long offset, long end) -> entries.putHoles(ranges(offset), ranges(end));
         }
       }

@@ -35,14 +35,14 @@ public final class MergePlanner {
   static Optional<List<StoredDiff>> nextGroup(
       List<StoredDiff> chain, int from, LongPredicate isRetained) {
     for (int index = from; index < chain.size(); index++) {
-      List<StoredDiff> group = groupAt(chain, index, isRetained);
+      List<StoredDiff> group = mergeGroupFromIndex(chain, index, isRetained);
       if (group.size() > 1) return Optional.of(group);
     }
     return Optional.empty();
   }
 
   /** The diff at this index, plus the following diffs that are merged with it in one step. */
-  public static List<StoredDiff> groupAt(
+  public static List<StoredDiff> mergeGroupFromIndex(
       List<StoredDiff> chain, int from, LongPredicate isRetained) {
     List<StoredDiff> group = new ArrayList<>(List.of(chain.get(from)));
     Diff merged = group.getFirst().diff();

@@ -58,19 +58,22 @@ public final class MergeWork implements OperationTask<ArchiveVolume, Work.Merge>
 
   private int destroyedCount(ArchiveVolume volume, Work.Merge merge) throws IOException {
     int destroyed = 0;
-    for (PointRemovalDecision decision : decisions(volume, merge))
+    for (PointRemovalDecision decision : previewPointRemovals(volume, merge))
       if (!decision.isRetained()) destroyed++;
     return destroyed;
   }
 
   /** The effect of the merge on the points between the two gids. */
-  public Iterable<PointRemovalDecision> decisions(ArchiveVolume volume, Work.Merge merge)
+  public Iterable<PointRemovalDecision> previewPointRemovals(ArchiveVolume volume, Work.Merge merge)
       throws IOException {
     DiffList chain = chain(volume, merge);
     LongPredicate isRetained = retainedGids(volume);
     LongPredicate held = validator.heldError(volume);
     return LazyRemovalDecisions.of(
-        archive.points().restorablePoints(volume).between(merge.fromGid() + 1, merge.toGid() - 1),
+        archive
+            .points()
+            .restorablePoints(volume)
+            .betweenGids(merge.fromGid() + 1, merge.toGid() - 1),
         point ->
             RetentionLocker.annotateDecision(
                 volume,
@@ -108,14 +111,14 @@ public final class MergeWork implements OperationTask<ArchiveVolume, Work.Merge>
 
   private List<DiffList> chains(ArchiveVolume volume, long fromGid, long toGid) throws IOException {
     return archive.points().restorablePoints(volume).chains().stream()
-        .map(chain -> chain.diffs().within(fromGid, toGid))
+        .map(chain -> chain.diffs().withinGidRange(fromGid, toGid))
         .toList();
   }
 
   /** Points that must be kept: held points and the starting points of hash backups. */
   public LongPredicate retainedGids(ArchiveVolume volume) throws IOException {
     Set<Long> hashBackupGids =
-        BranchResolver.hashBackupGids(volume, archive.diffStores().diffStore(volume.volume()));
+        BranchResolver.branchBoundaryGids(volume, archive.diffStores().diffStore(volume.volume()));
     return validator.heldError(volume).or(hashBackupGids::contains);
   }
 
@@ -127,8 +130,8 @@ public final class MergeWork implements OperationTask<ArchiveVolume, Work.Merge>
     DiffList before = chain(first, merge);
     long bytesBefore = before.bytes();
     int destroyed = destroyedCount(first, merge);
-    operation.step("merging", bytesBefore);
-    operation.beginAttemptAt(0);
+    operation.setStep("merging", bytesBefore);
+    operation.beginAttemptAtOffset(0);
     mergeChains(operation, now -> List.of(chain(now, merge)), _ -> false);
     DiffList after = chain(archive.store().get(volume), merge);
     return new Completion<>(
@@ -203,7 +206,7 @@ public final class MergeWork implements OperationTask<ArchiveVolume, Work.Merge>
               step,
               operation,
               (draft, sidecar) -> {
-                archive.store().change(volume, now -> replace(now, step, draft, sidecar));
+                archive.store().updateOrRefuse(volume, now -> replace(now, step, draft, sidecar));
                 return sidecar;
               });
     } catch (NoSpaceException e) {
@@ -217,9 +220,9 @@ public final class MergeWork implements OperationTask<ArchiveVolume, Work.Merge>
     DiffStore diffs = archive.diffStores().diffStore(now.volume());
     List<Long> removed = MergePlanner.removedGids(step);
     validator.requireStillNotHeld(now, removed::contains);
-    if (!Collections.disjoint(BranchResolver.hashBackupGids(now, diffs), removed))
+    if (!Collections.disjoint(BranchResolver.branchBoundaryGids(now, diffs), removed))
       throw new IOException("a hash backup now starts from a point between these diffs");
-    diffs.replace(step, draft, sidecar);
+    diffs.replaceWithMerged(step, draft, sidecar);
     return now;
   }
 

@@ -87,13 +87,13 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
       Optional<RetentionPolicy> policy,
       List<FormerPolicy> former)
       throws IOException {
-    ArchiveVolume volume = locks.applyLocks(before);
+    ArchiveVolume volume = locks.withRequiredLocks(before);
     Function<Point, PointRemovalDecision> wanted =
         policyDecider(volume, restorables.points(), policy, former);
-    Optional<RansomwareAlert> rewrite = points.ransomwareAlert(volume);
-    if (rewrite.isPresent()) return wanted.andThen(rewrite.get()::forceRetained);
+    Optional<RansomwareAlert> rewrite = points.findRansomwareAlert(volume);
+    if (rewrite.isPresent()) return wanted.andThen(rewrite.get()::overrideDecisionToRetain);
     Set<Long> hashBackupGids =
-        BranchResolver.hashBackupGids(volume, diffStores.diffStore(volume.volume()));
+        BranchResolver.branchBoundaryGids(volume, diffStores.diffStore(volume.volume()));
     RetainedGids retainedGids =
         new RetainedGids(LazyRemovalDecisions.of(restorables.pointsIncludingDeleted(), wanted));
     Set<Long> junctions = RequiredPoints.of(volume, restorables, hashBackupGids, retainedGids);
@@ -150,7 +150,7 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
   }
 
   /** Shows the effect of a policy, without changing anything. */
-  public Reply.RemovalDecisionList plan(Command.PlanRetention plan) throws IOException {
+  public Reply.RemovalDecisionList previewRetention(Command.PlanRetention plan) throws IOException {
     ArchiveVolume volume = asPlanned(plan);
     Optional<RetentionPolicy> policy = volume.retention().or(plan::shared);
     if (policy.isEmpty()) return new Reply.RemovalDecisionList(PointRemovalPreview.NONE);
@@ -166,7 +166,8 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
   /** The metadata as it would be with the plan's policies. The result is not stored. */
   private ArchiveVolume asPlanned(Command.PlanRetention plan) {
     ArchiveVolume volume = store.get(plan.volume());
-    if (plan.policy().isPresent()) return volume.withPolicy(plan.policy(), context.env().now());
+    if (plan.policy().isPresent())
+      return volume.withOwnRetentionPolicy(plan.policy(), context.env().now());
     return plan.shared()
         .map(value -> volume.withSharedPolicy(value, context.env().now()))
         .orElse(volume);
@@ -211,8 +212,8 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
                 decider(volume, restorables, policy(volume, retain), formerPolicies(volume))));
     int retained = decisions.retainedCount();
     int gone = decisions.removedCount();
-    operation.step("removing %d of %d points".formatted(gone, retained + gone), 0);
-    operation.beginAttemptAt(0);
+    operation.setStep("removing %d of %d points".formatted(gone, retained + gone), 0);
+    operation.beginAttemptAtOffset(0);
     WorkResult.Retained result =
         new WorkResult.Retained(retained, gone, operation.elapsedSeconds());
     if (gone == 0) return new Completion<>(result, this::withoutRemoved);
@@ -229,9 +230,10 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
     before
         .deletedPoints()
         .forEach((gid, deletion) -> {
-          if (restorables.imageSerial(gid).isEmpty()) return;
+          if (restorables.imageSerialOfPoint(gid).isEmpty()) return;
           boolean isOver = context.holdClock().isExpired(deletion.until());
-          left.put(gid, isOver ? deletion.until(context.holdClock().now().plus(LATER)) : deletion);
+          left.put(
+              gid, isOver ? deletion.withExpiry(context.holdClock().now().plus(LATER)) : deletion);
         });
     return before.withDeletedPoints(left);
   }
@@ -245,7 +247,8 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
     String volume = operation.volume();
     DiffStore diffs = diffStores.diffStore(volume);
     // Unlabelled snapshots are marked as kept, but the policy may still remove them.
-    diffs.allowMerging(gid -> decisions.isRemoved(gid) && decided.imageSerial(gid).isPresent());
+    diffs.allowMerging(
+        gid -> decisions.isRemoved(gid) && decided.imageSerialOfPoint(gid).isPresent());
     long newest = decisions.newest();
     long oldest = decisions.oldestRetained();
     if (oldest < newest)
@@ -261,7 +264,9 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
         if (decisions.isRemoved(point.gid())) deleteChainTail(volume, point.gid());
     if (decisions.leadingRemovedCount() == 0)
       return new Completion<>(
-          result, before -> withoutUnneeded(before, decisions), () -> diffStores.cleanUp(volume));
+          result,
+          before -> withoutUnneeded(before, decisions),
+          () -> diffStores.writeNotesAndPruneFiles(volume));
     Completion<ArchiveVolume> applied = apply(operation, oldest);
     return new Completion<>(
         result,
@@ -271,7 +276,7 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
 
   private Completion<ArchiveVolume> apply(RunningOperation operation, long oldest)
       throws BackstayException, IOException, InterruptedException {
-    store.change(operation.volume(), before -> applyWork.begin(before, oldest));
+    store.updateOrRefuse(operation.volume(), before -> applyWork.begin(before, oldest));
     return applyWork.attempt(operation, new Work.Apply(oldest, Optional.empty()));
   }
 
@@ -298,11 +303,11 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
    */
   private void deleteChainTail(String volume, long gid) throws BackstayException, IOException {
     DiffStore diffs = diffStores.diffStore(volume);
-    store.change(
+    store.updateOrRefuse(
         volume,
         before -> {
           boolean continues =
-              diffs.all().touching(gid, gid).stream()
+              diffs.all().touchingGidRange(gid, gid).stream()
                   .anyMatch(storedDiff -> storedDiff.fromGid() == gid);
           if (continues || validator.heldError(before).test(gid)) return before;
           diffs.deleteDiffs(

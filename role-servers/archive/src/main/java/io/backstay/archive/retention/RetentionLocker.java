@@ -28,10 +28,10 @@ public final class RetentionLocker {
    * Adds the locks that the current policy requires. Call this in the transaction that destroys
    * points, so that a new point cannot be removed before it is locked.
    */
-  public ArchiveVolume applyLocks(ArchiveVolume before) throws IOException {
+  public ArchiveVolume withRequiredLocks(ArchiveVolume before) throws IOException {
     Instant now = context.holdClock().now();
     ArchiveVolume locked =
-        before.withoutHolds(
+        before.withoutHoldsMatching(
             hold -> hold.isRetentionLock() && context.holdClock().isExpired(hold.expiry()));
     RetentionPolicy policy = before.retention().orElse(null);
     if (policy == null || policy.lock().isZero()) return locked;
@@ -47,13 +47,14 @@ public final class RetentionLocker {
 
   /** Adds lock information to points, for listings. */
   public List<Point> annotatePoints(ArchiveVolume volume, List<Point> some) throws IOException {
-    List<Hold> locks = applyLocks(volume).holds().stream().filter(Hold::isRetentionLock).toList();
+    List<Hold> locks =
+        withRequiredLocks(volume).holds().stream().filter(Hold::isRetentionLock).toList();
     return some.stream()
         .map(point ->
             locks.stream()
                 .filter(lock -> lock.gid() == point.gid())
                 .findFirst()
-                .map(lock -> point.lockedUntil(lock.expiry()))
+                .map(lock -> point.withLockUntil(lock.expiry()))
                 .orElse(point))
         .toList();
   }

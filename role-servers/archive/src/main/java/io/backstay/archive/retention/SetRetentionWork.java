@@ -30,6 +30,7 @@ public final class SetRetentionWork implements OperationTask<ArchiveVolume, Work
   @Override
   public Completion<ArchiveVolume> attempt(RunningOperation operation, Work.SetRetention set) {
     return new Completion<>(
-        new WorkResult.RetentionSet(), before -> before.withPolicy(set.policy(), env.now()));
+        new WorkResult.RetentionSet(),
+        before -> before.withOwnRetentionPolicy(set.policy(), env.now()));
   }
 }

@@ -124,11 +124,12 @@ public final class StoredDiffMerger {
 
   /** Reads the diff sequentially and verifies each block against its checksum. */
   private static DiffSource source(DiffStore.Pin pin, StoredDiff storedDiff) throws IOException {
-    BlockDevice device = pin.open(storedDiff);
+    BlockDevice device = pin.openDiff(storedDiff);
     boolean opened = false;
     try {
       String name = storedDiff.diff().fileName();
-      DiffSource source = new SortedDiffReader(DiffInput.of(name, device, pin.sidecar(storedDiff)));
+      DiffSource source =
+          new SortedDiffReader(DiffInput.of(name, device, pin.readSidecar(storedDiff)));
       opened = true;
       return source;
     } finally {
@@ -142,7 +143,7 @@ public final class StoredDiffMerger {
     Set<Cut> ends = parts.stream().map(StoredDiff::end).collect(Collectors.toSet());
     DiffSidecar last = null;
     for (StoredDiff part : parts) {
-      last = diffs.sidecar(part);
+      last = diffs.readSidecar(part);
       for (Cut cut : last.cuts())
         if (cuts.isEmpty() || cut.gid() > cuts.getLast().gid()) cuts.add(cut);
       thinCuts(cuts, parts.getFirst().begin(), ends);
@@ -158,8 +159,8 @@ public final class StoredDiffMerger {
         last.volumeBytes(),
         last.recordVersion(),
         last.archives(),
-        writer.fileBytes(),
-        writer.packAddresses(),
+        writer.bytesWritten(),
+        writer.packStartSectors(),
         writer.checksums(),
         last.operation(),
         last.proof(),

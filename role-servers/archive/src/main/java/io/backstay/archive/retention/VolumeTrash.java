@@ -72,11 +72,11 @@ public final class VolumeTrash {
    */
   public ArchiveVolume moveToTrash(String volume, String operation)
       throws BackstayException, IOException {
-    Optional<ArchiveVolume> retained = trashedBy(operation);
+    Optional<ArchiveVolume> retained = findTrashedByOperation(operation);
     if (retained.isPresent()) return retained.get();
     Instant now = context.holdClock().now();
-    store.update(volume, before -> before.withDeletion(DeletionMarker.of(operation, now)));
-    diffStores.release(volume);
+    store.update(volume, before -> before.withDeletionMarker(DeletionMarker.of(operation, now)));
+    diffStores.evictBeforeRename(volume);
     String day = now.atOffset(ZoneOffset.UTC).toLocalDate().toString();
     String trashed =
         store.quarantine(
@@ -84,7 +84,7 @@ public final class VolumeTrash {
             day,
             before -> {
               requireUnused(before);
-              return before.clear();
+              return before.withoutPoints();
             });
     // A transfer that was still running may have reopened the diffs.
     diffStores.onRenamed(volume);
@@ -108,7 +108,7 @@ public final class VolumeTrash {
   }
 
   /** The volume that this operation deleted and renamed. */
-  public Optional<ArchiveVolume> trashedBy(String operation) {
+  public Optional<ArchiveVolume> findTrashedByOperation(String operation) {
     return all().stream()
         .filter(volume -> volume.deletion().orElseThrow().operation().equals(operation))
         .findFirst();
@@ -145,8 +145,8 @@ public final class VolumeTrash {
       if (retained.isEmpty()) return;
       String trashed = retained.get().volume();
       requireUnused(retained.get());
-      diffStores.release(trashed);
-      diffStores.release(record.volume());
+      diffStores.evictBeforeRename(trashed);
+      diffStores.evictBeforeRename(record.volume());
       store.unquarantine(
           trashed,
           record.volume(),
@@ -164,11 +164,11 @@ public final class VolumeTrash {
   // ---- purging
 
   /** Purges expired volumes, and also unexpired ones while the disk is full. Call regularly. */
-  public void purgeExpired(CatalogView now) {
+  public void purgeExpiredOrIfDiskFull(CatalogView now) {
     for (ArchiveVolume volume : all())
       if (context.holdClock().isExpired(volume.deletion().orElseThrow().until())
           && !isUndeleted(volume, now)) delete(volume, "its undelete period has expired");
-    reclaimSpace();
+    purgeOldestIfDiskFull();
   }
 
   /** Whether an operator undeleted the volume while this archive was offline. */
@@ -179,7 +179,7 @@ public final class VolumeTrash {
   }
 
   /** Purges the oldest deleted data if the disk is full, regardless of what filled it. */
-  public void reclaimSpace() {
+  public void purgeOldestIfDiskFull() {
     try {
       context.dataDirectory().requireSpace(0);
     } catch (NoRedundancyException e) {
@@ -213,9 +213,10 @@ public final class VolumeTrash {
   private boolean delete(DeletedPoint point) {
     try (var _ = deleteLock.acquire()) {
       int before = store.get(point.volume).images().size();
-      int after = store.change(point.volume, now -> without(now, point.gid)).images().size();
+      int after =
+          store.updateOrRefuse(point.volume, now -> without(now, point.gid)).images().size();
       if (after >= before) return false;
-      diffStores.cleanUp(point.volume);
+      diffStores.writeNotesAndPruneFiles(point.volume);
       LOG.info(
           "{}: point {} was permanently deleted because the disk is full", point.volume, point.gid);
       return true;
@@ -243,14 +244,14 @@ public final class VolumeTrash {
     String name = volume.volume();
     try (var _ = deleteLock.acquire()) {
       if (!store.get(name).isDeleted()) return false;
-      store.change(
+      store.updateOrRefuse(
           name,
           before -> {
             requireUnused(before);
-            return before.clear();
+            return before.withoutPoints();
           });
-      diffStores.cleanUp(name);
-      diffStores.release(name);
+      diffStores.writeNotesAndPruneFiles(name);
+      diffStores.evictBeforeRename(name);
       store.deleteQuarantined(name);
       LOG.info("{}: permanently deleted because {}", name, reason);
       return true;

@@ -51,7 +51,7 @@ record DamageLocation(Kind kind, long number, String file, long offset, Instant 
       first = Math.min(first, from.get());
       last = Math.max(last, to);
     }
-    return last < 0 ? List.of() : all.between(first, last);
+    return last < 0 ? List.of() : all.betweenGids(first, last);
   }
 
   private Optional<Long> firstGid(ImageChain chain) {
@@ -81,7 +81,7 @@ record DamageLocation(Kind kind, long number, String file, long offset, Instant 
   private long beforeHashBackup(ImageChain chain, long firstGid, long last) {
     if (kind != Kind.DIFF && chain.image().sourceRead().filter(found::isBefore).isPresent())
       return -1;
-    for (StoredDiff compared : chain.diffs().endingBetween(firstGid, last).fromHashBackups())
+    for (StoredDiff compared : chain.diffs().endingBetween(firstGid, last).hashBackupDiffs())
       if (compared.end().time().isAfter(found)) return compared.fromGid();
     return last;
   }

@@ -98,7 +98,9 @@ final class ScrubDamageTracker {
     archive
         .store()
         .update(
-            volume, before -> before.images().isEmpty() ? before : before.withFinished(entry, now));
+            volume,
+            before ->
+                before.images().isEmpty() ? before : before.withFinishedOperation(entry, now));
   }
 
   /** After a complete pass: forgets the files that are gone, and withdraws obsolete doubts. */
@@ -114,7 +116,7 @@ final class ScrubDamageTracker {
           .update(
               volume,
               before ->
-                  before.withoutFoundDamage(report -> report.operation().startsWith(OPERATION)));
+                  before.withoutDamageReports(report -> report.operation().startsWith(OPERATION)));
   }
 
   void onHealed(String volume, String file) {
@@ -144,7 +146,7 @@ final class ScrubDamageTracker {
         new ScrubInfo.Damage(
             found,
             files,
-            comparable && archive.points().lostImages().lostImages(volume).isEmpty()));
+            comparable && archive.points().lostImageTracker().lostImages(volume).isEmpty()));
   }
 
   private List<Point> affectedPoints(String volume, RestorablePoints all, DamageLocation place) {
@@ -188,12 +190,13 @@ final class ScrubDamageTracker {
   List<DamageLocation> lostFiles(String volume) throws IOException {
     Instant now = archive.context().env().now();
     List<DamageLocation> lost = new ArrayList<>();
-    for (long serial : archive.points().lostImages().lostImages(volume).keySet())
+    for (long serial : archive.points().lostImageTracker().lostImages(volume).keySet())
       lost.add(new DamageLocation(Kind.LOST_IMAGE, serial, ImageFiles.rawFileName(serial), 0, now));
     DiffStore diffs = archive.diffStores().diffStore(volume);
     for (ExcludedDiff diff : diffs.excludedDiffs()) {
       long gid = diff.diff().to().begin();
-      if (diffs.all().touching(gid, gid).stream().noneMatch(storedDiff -> covers(storedDiff, gid)))
+      if (diffs.all().touchingGidRange(gid, gid).stream()
+          .noneMatch(storedDiff -> covers(storedDiff, gid)))
         lost.add(new DamageLocation(Kind.LOST_DIFF, gid, diff.diff().formatGids(), 0, now));
     }
     return lost;

@@ -142,7 +142,7 @@ final class ScrubStateStore {
     try (var _ = saveLock.acquire()) {
       savedNanos = env.nanoTime();
       SavedState now = new SavedState(new TreeMap<>(subjects));
-      if (!now.equals(saved)) file.publish(now);
+      if (!now.equals(saved)) file.writeDurably(now);
       saved = now;
     } catch (IOException e) {
       LOG.warn("cannot save the progress of the scrub: {}", e.getMessage());

@@ -213,13 +213,13 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
     Counts all = Counts.NONE;
     long poolBytes = 0;
     if (work.reading() == ScrubRequest.Scope.POOL_AND_VOLUME && pool.isPresent()) {
-      poolBytes = pool.get().fileBytes();
-      operation.step("checking the parity of the pool", poolBytes + storedBytes(volume));
+      poolBytes = pool.get().totalStripedFileBytes();
+      operation.setStep("checking the parity of the pool", poolBytes + storedBytes(volume));
       all = request(operation, ScrubStateStore.POOL, 0, poolBytes);
     }
     if (work.reading() != ScrubRequest.Scope.NOTHING) {
       long bytes = storedBytes(volume);
-      operation.step("reading images and diffs", poolBytes + bytes);
+      operation.setStep("reading images and diffs", poolBytes + bytes);
       all = all.plus(request(operation, volume, poolBytes, bytes));
     }
     List<String> damage =
@@ -247,7 +247,7 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
       if (!state.findOrCreate(name).pass().flatMap(ScrubPass::operation).equals(id))
         begin(name, id);
       LongSupplier done = () -> fromBytes + Math.min(bytes, counts(name).doneBytes());
-      operation.beginAttemptAt(done.getAsLong());
+      operation.beginAttemptAtOffset(done.getAsLong());
       finish(
           name,
           _ -> {
@@ -304,7 +304,7 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
   private void scanPool(Pool.ScrubCursor from, VolumeScanner.Throttler throttler)
       throws BackstayException, IOException, InterruptedException {
     for (Pool.ScrubCursor cursor = from; ; ) {
-      Pool.ScrubStepResult step = pool.orElseThrow().scrub(cursor);
+      Pool.ScrubStepResult step = pool.orElseThrow().scrubStep(cursor);
       cursor = step.next().orElse(cursor);
       recordProgress(
           ScrubStateStore.POOL,
@@ -336,7 +336,7 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
     findings.onHealed(volume, storedDiff.diff().formatGids());
   }
 
-  public Optional<ScrubInfo> info(ArchiveVolume volume) {
+  public Optional<ScrubInfo> scrubInfoOfVolume(ArchiveVolume volume) {
     if (volume.images().isEmpty()) return Optional.empty();
     return state
         .find(volume.volume())
@@ -381,7 +381,8 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
     return () -> {
       Map<Tags, ScrubInfo> all = new LinkedHashMap<>();
       for (ArchiveVolume volume : archive.store().all())
-        info(volume).ifPresent(info -> all.put(Tags.of("volume", volume.volume()), info));
+        scrubInfoOfVolume(volume)
+            .ifPresent(info -> all.put(Tags.of("volume", volume.volume()), info));
       ages.register(
           rows(all, info -> Duration.between(info.unreadSince(), env.now()).toSeconds()), true);
       damaged.register(rows(all, info -> info.damage().isPresent() ? 1 : 0), true);

@@ -99,7 +99,7 @@ final class VolumeScanner {
           scan(image, image.serial() == from.number() ? from.offset() : 0);
       scanDiffs(new ScrubPosition(Stage.DIFFS, 0, "", 0));
     } else scanDiffs(from);
-    archive.points().lostImages().recheck(volume);
+    archive.points().lostImageTracker().recheck(volume);
     findings.recordScan(volume, DamageLocation::isLost, findings.lostFiles(volume));
     findings.onPassComplete(volume);
   }
@@ -120,8 +120,8 @@ final class VolumeScanner {
     Optional<ImageFiles> opened = open(image, heal);
     if (opened.isEmpty()) return;
     try (StoredImageReader stored = new StoredImageReader(opened.get())) {
-      if (!ImageNoteFile.isUpToDate(archive.store().directory(volume), image)) {
-        archive.diffStores().cleanUp(volume);
+      if (!ImageNoteFile.isUpToDate(archive.store().ensureVolumeDirectory(volume), image)) {
+        archive.diffStores().writeNotesAndPruneFiles(volume);
         scanListener.onProgress(start, Counts.REPAIRED);
       }
       ImageSidecar sidecar = opened.get().sidecar();
@@ -149,7 +149,7 @@ final class VolumeScanner {
 
   private static long skipHoles(ImageSidecar sidecar, long first) {
     try {
-      long next = sidecar.skipHoles(first);
+      long next = sidecar.nextRangeToScrub(first);
       return next - next % ImageSidecar.ENTRIES_MAX;
     } catch (IOException e) {
       return first; // Reading these ranges will report the damage.
@@ -183,7 +183,7 @@ final class VolumeScanner {
       throws BackstayException, IOException {
     archive
         .store()
-        .change(
+        .updateOrRefuse(
             volume,
             now -> {
               requireUnchanged(now, image, heal);
@@ -196,7 +196,7 @@ final class VolumeScanner {
 
   private ImageFiles files(ImageRecord image) throws IOException {
     return ImageFiles.open(
-        archive.store().directory(volume), image.serial(), image.point().sizeBytes());
+        archive.store().ensureVolumeDirectory(volume), image.serial(), image.point().sizeBytes());
   }
 
   private void requireUnchanged(ArchiveVolume now, ImageRecord image, Optional<LedgerEntry> heal)
@@ -263,10 +263,10 @@ final class VolumeScanner {
     DiffStore diffs = archive.diffStores().diffStore(volume);
     ByteBuffer buffer = BufferPool.allocateAligned(ImageChunk.RANGE_BYTES);
     for (long gid = from.number() - 1, last = diffs.nextGid(); ; ) {
-      DiffList next = diffs.all().endingBetween(gid, last).nextBatch();
+      DiffList next = diffs.all().endingBetween(gid, last).upToEarliestSpanEnd();
       if (next.isEmpty()) return;
       gid = next.lastOfEachSpan().mapToLong(StoredDiff::toGid).max().orElseThrow();
-      for (DiffSpan span : next.spans()) diffs.reconcile(span);
+      for (DiffSpan span : next.spans()) diffs.reconcileWithFiles(span);
       for (StoredDiff storedDiff :
           next.stream().sorted(Comparator.comparingLong(StoredDiff::toGid)).toList())
         scan(
@@ -292,8 +292,8 @@ final class VolumeScanner {
       if (pinned.isEmpty()) return;
       List<DamageLocation> damage = new ArrayList<>();
       try (DiffStore.Pin pin = pinned.get();
-          BlockDevice device = pin.open(storedDiff)) {
-        DiffChecksums checksums = new DiffChecksums(pin.sidecar(storedDiff));
+          BlockDevice device = pin.openDiff(storedDiff)) {
+        DiffChecksums checksums = new DiffChecksums(pin.readSidecar(storedDiff));
         if (offset == 0 && diffs.repairSidecar(storedDiff))
           scanListener.onProgress(start, Counts.REPAIRED);
         for (long range = offset; range < end; range += RANGE) {
@@ -305,7 +305,7 @@ final class VolumeScanner {
         }
       } catch (DamagedDiffException e) {
         requireCurrent(diffs, heal);
-        diffs.exclude(storedDiff, e.getMessage());
+        diffs.excludeUnreadable(storedDiff, e.getMessage());
         return;
       }
       requireCurrent(diffs, heal);

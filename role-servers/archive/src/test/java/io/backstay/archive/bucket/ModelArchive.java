@@ -51,16 +51,21 @@ final class ModelArchive implements BucketRegistry.ArchiveServices {
 
   final MemoryDisk disk = new MemoryDisk();
   final ModelVolume volume;
-  private final ObjectStore store;
+  private final ObjectStore openObjectStore;
   private final BucketSettings settings;
   private final Env env;
   PieceUploader.Limits limits = SMALL;
   AttachedBucket attached;
 
   ModelArchive(
-      ObjectStore store, Bytes key, Duration lock, String history, ModelVolume volume, Env env)
+      ObjectStore openObjectStore,
+      Bytes key,
+      Duration lock,
+      String history,
+      ModelVolume volume,
+      Env env)
       throws IOException {
-    this.store = store;
+    this.openObjectStore = openObjectStore;
     this.volume = volume;
     this.env = env;
     this.settings =
@@ -85,8 +90,8 @@ final class ModelArchive implements BucketRegistry.ArchiveServices {
   }
 
   @Override
-  public ObjectStore store(BucketSettings given) {
-    return store;
+  public ObjectStore openObjectStore(BucketSettings given) {
+    return openObjectStore;
   }
 
   @Override
@@ -95,12 +100,12 @@ final class ModelArchive implements BucketRegistry.ArchiveServices {
   }
 
   @Override
-  public KitAndCatalogUploader.SourceFile kit() {
+  public KitAndCatalogUploader.SourceFile kitFile() {
     return new KitAndCatalogUploader.SourceFile("digest", () -> "a kit".getBytes(UTF_8));
   }
 
   @Override
-  public Optional<KitAndCatalogUploader.SourceFile> catalog() {
+  public Optional<KitAndCatalogUploader.SourceFile> catalogCopyFile() {
     return Optional.empty();
   }
 

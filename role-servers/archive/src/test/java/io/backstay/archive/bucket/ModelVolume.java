@@ -115,8 +115,8 @@ final class ModelVolume implements UploadSource {
   }
 
   @Override
-  public Message.LogOrigin origin(Point point) {
-    return SyntheticLogOrigin.of(point);
+  public Message.LogOrigin logOriginOf(Point point) {
+    return SyntheticLogOrigin.forPlainVolumePoint(point);
   }
 
   @Override
@@ -148,12 +148,12 @@ final class ModelVolume implements UploadSource {
   }
 
   @Override
-  public void hold(HoldPurpose purpose, Point point) {
+  public void holdPoint(HoldPurpose purpose, Point point) {
     held.put(purpose, point.gid());
   }
 
   @Override
-  public void release(HoldPurpose purpose) {
+  public void releaseHold(HoldPurpose purpose) {
     held.remove(purpose);
   }
 }

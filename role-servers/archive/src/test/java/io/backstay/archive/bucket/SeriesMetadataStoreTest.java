@@ -198,8 +198,8 @@ class SeriesMetadataStoreTest {
     List<StoredPoint> all = archive.listPoints();
     StoredPoint damaged =
         all.stream().filter(point -> point.base().isPresent()).findFirst().orElseThrow();
-    assertThat(PointUploads.of(damaged, all).all()).hasSize(2);
-    PointUploads.of(damaged, all).downloadAny(archive::assertRestores);
+    assertThat(PointUploads.collectForSamePoint(damaged, all).all()).hasSize(2);
+    PointUploads.collectForSamePoint(damaged, all).downloadFirstUndamaged(archive::assertRestores);
   }
 
   @Test

@@ -38,8 +38,8 @@ final class TimeSkippingEnv implements Env {
   }
 
   @Override
-  public Thread fork(String name, Runnable body) {
-    return Env.system().fork(name, body);
+  public Thread startVirtualThread(String name, Runnable body) {
+    return Env.system().startVirtualThread(name, body);
   }
 
   @Override

@@ -197,8 +197,8 @@ public final class DiffGenerator {
         currentImage.length,
         1,
         List.of("a0"),
-        writer.fileBytes(),
-        writer.packAddresses(),
+        writer.bytesWritten(),
+        writer.packStartSectors(),
         writer.checksums());
   }
 
@@ -211,7 +211,7 @@ public final class DiffGenerator {
   public static StoredDiff store(DiffStore store, GeneratedDiff generatedDiff) throws IOException {
     try (DiffDraft draft = store.createDraft(BufferPool.allocateAligned(8192))) {
       draft.write(ByteBuffer.wrap(generatedDiff.wdiff()));
-      return store.commit(
+      return store.commitDraft(
           draft, generatedDiff.sidecar(), !generatedDiff.sidecar().begin().explicit());
     }
   }

@@ -58,11 +58,11 @@ class DiffLayerIT {
     ByteBuffer range = BufferPool.allocateAligned(MIB);
     for (int at = 0; at < sizeBytes; at += MIB) {
       int length = Math.min(MIB, sizeBytes - at);
-      DiffLayer.Overlay overlay = layer.overlay(at, length);
+      DiffLayer.Overlay overlay = layer.overlayForRange(at, length);
       range.clear().limit(length).put(result, at, length).flip();
       for (int i = 0; i < Payload.blockCount(length); i++) {
         // Completely covered blocks must not be read from the base.
-        if ((overlay.coveredMask() >>> i & 1) == 0) continue;
+        if ((overlay.fullyCoveredBlockMask() >>> i & 1) == 0) continue;
         for (int b = i * Payload.CHECKSUM_BLOCK;
             b < Math.min(length, (i + 1) * Payload.CHECKSUM_BLOCK);
             b++) range.put(b, (byte) 0x55);
@@ -75,7 +75,7 @@ class DiffLayerIT {
         int end = Math.min(length, from + Payload.CHECKSUM_BLOCK);
         boolean same =
             Arrays.equals(composed, from, end, Arrays.copyOf(base, sizeBytes), at + from, at + end);
-        if (!same) assertThat(overlay.touchedMask() >>> i & 1).isEqualTo(1);
+        if (!same) assertThat(overlay.touchedBlockMask() >>> i & 1).isEqualTo(1);
       }
       System.arraycopy(composed, 0, result, at, length);
     }
@@ -127,7 +127,10 @@ class DiffLayerIT {
                     for (int at = 0;
                         at < history.currentImage().length;
                         at += Payload.CHECKSUM_BLOCK)
-                      layer.overlay(at, Payload.CHECKSUM_BLOCK).prefetch(Env.system()).close();
+                      layer
+                          .overlayForRange(at, Payload.CHECKSUM_BLOCK)
+                          .prefetch(Env.system())
+                          .close();
                     assertThat(over(history.imageAt(0), history.currentImage().length, layer))
                         .isEqualTo(history.currentImage());
                   }
@@ -161,7 +164,7 @@ class DiffLayerIT {
       assertThat(layer.nextCoveredOffset(0)).contains(5000L * 512);
       assertThat(layer.nextCoveredOffset(5006L * 512 + 1)).contains(5006L * 512 + 1);
       assertThat(layer.nextCoveredOffset(5007L * 512)).isEqualTo(Optional.empty());
-      assertThat(layer.overlay(0, MIB).isEmpty()).isTrue();
+      assertThat(layer.overlayForRange(0, MIB).isEmpty()).isTrue();
     }
   }
 
@@ -169,7 +172,7 @@ class DiffLayerIT {
   void aLayerWithoutDiffsHoldsNothing() throws IOException {
     try (DiffLayer layer = layer(List.of())) {
       assertThat(layer.nextCoveredOffset(0)).isEmpty();
-      assertThat(layer.overlay(0, MIB).isEmpty()).isTrue();
+      assertThat(layer.overlayForRange(0, MIB).isEmpty()).isTrue();
     }
   }
 

@@ -49,22 +49,22 @@ class DiffMatcherTest extends DiffStoreFixture {
     add(store, 5, 6);
     try (DiffDraft draft = store.createDraft(BufferPool.allocateAligned(8192))) {
       draft.write(ByteBuffer.wrap(content(5, 6)));
-      assertThatThrownBy(() -> store.commit(draft, other(5, 6, 50, 61), true))
+      assertThatThrownBy(() -> store.commitDraft(draft, other(5, 6, 50, 61), true))
           .isInstanceOf(IOException.class);
     }
-    assertThat(crashAndReopen().sidecar(store.all().getFirst())).isEqualTo(sidecar(5, 6));
+    assertThat(crashAndReopen().readSidecar(store.all().getFirst())).isEqualTo(sidecar(5, 6));
   }
 
   @Test
   void aStoredDiffIsRecognisedAndAContradictingOneConflicts() throws IOException {
     add(store, 5, 6);
-    assertThat(store.matcher().match(sidecar(5, 6), List.of()))
+    assertThat(store.matcher().checkPresence(sidecar(5, 6), List.of()))
         .isInstanceOf(DiffPresence.AlreadyStored.class);
-    assertThat(store.matcher().match(sidecar(6, 7), List.of()))
+    assertThat(store.matcher().checkPresence(sidecar(6, 7), List.of()))
         .isInstanceOf(DiffPresence.Wanted.class);
-    assertThat(store.matcher().match(other(5, 6, 50, 61), List.of()))
+    assertThat(store.matcher().checkPresence(other(5, 6, 50, 61), List.of()))
         .isInstanceOf(DiffPresence.Conflict.class);
-    assertThat(store.matcher().match(other(6, 7, 61, 70), List.of()))
+    assertThat(store.matcher().checkPresence(other(6, 7, 61, 70), List.of()))
         .isInstanceOf(DiffPresence.Conflict.class);
   }
 
@@ -74,14 +74,14 @@ class DiffMatcherTest extends DiffStoreFixture {
   @Test
   void cutsWithDifferentTimesDifferEvenAtTheSameLogPosition() throws IOException {
     add(store, 5, 6);
-    assertThat(store.matcher().match(later(5, 6), List.of()))
+    assertThat(store.matcher().checkPresence(later(5, 6), List.of()))
         .isInstanceOf(DiffPresence.Conflict.class);
-    assertThat(store.matcher().match(later(6, 7), List.of()))
+    assertThat(store.matcher().checkPresence(later(6, 7), List.of()))
         .isInstanceOf(DiffPresence.Wanted.class);
     store.deleteUpTo(6, "image |6|");
-    assertThat(store.matcher().match(later(5, 6), List.of(cut(6))))
+    assertThat(store.matcher().checkPresence(later(5, 6), List.of(cut(6))))
         .isInstanceOf(DiffPresence.Conflict.class);
-    assertThat(store.matcher().match(later(2, 3), List.of(cut(6))))
+    assertThat(store.matcher().checkPresence(later(2, 3), List.of(cut(6))))
         .as("of which nothing is known but that the image is older")
         .isInstanceOf(DiffPresence.Conflict.class);
   }
@@ -102,12 +102,12 @@ class DiffMatcherTest extends DiffStoreFixture {
     crashAndReopen();
     try (DiffDraft draft = store.createDraft(BufferPool.allocateAligned(8192))) {
       draft.write(ByteBuffer.wrap(content(5, 6)));
-      store.commit(draft, sidecar(cut(5), List.of(here), content(5, 6)), true);
+      store.commitDraft(draft, sidecar(cut(5), List.of(here), content(5, 6)), true);
     }
     DiffSidecar asked = sidecar(cut(5), List.of(offered), content(5, 6));
-    DiffPresence before = store.matcher().match(asked, List.of());
+    DiffPresence before = store.matcher().checkPresence(asked, List.of());
     store.deleteUpTo(6, "image |6|");
-    assertThat(store.matcher().match(asked, List.of(here))).hasSameClassAs(before);
+    assertThat(store.matcher().checkPresence(asked, List.of(here))).hasSameClassAs(before);
     return before;
   }
 
@@ -138,11 +138,11 @@ class DiffMatcherTest extends DiffStoreFixture {
   @Test
   void aPartOfAMergedDiffCountsAsStored() throws IOException {
     add(store, 5, 9);
-    assertThat(store.matcher().match(sidecar(6, 8), List.of()))
+    assertThat(store.matcher().checkPresence(sidecar(6, 8), List.of()))
         .isInstanceOf(DiffPresence.AlreadyStored.class);
-    assertThat(store.matcher().match(sidecar(8, 10), List.of()))
+    assertThat(store.matcher().checkPresence(sidecar(8, 10), List.of()))
         .isInstanceOf(DiffPresence.Wanted.class);
-    assertThat(store.matcher().match(other(6, 8, 60, 81), List.of()))
+    assertThat(store.matcher().checkPresence(other(6, 8, 60, 81), List.of()))
         .isInstanceOf(DiffPresence.Conflict.class);
   }
 
@@ -151,13 +151,13 @@ class DiffMatcherTest extends DiffStoreFixture {
   void aMergedDiffContinuesFromTheLastStoredPoint() throws IOException {
     add(store, 5, 6);
     add(store, 6, 8);
-    DiffSidecar rest = store.matcher().remainder(sidecar(5, 10), List.of());
+    DiffSidecar rest = store.matcher().unstoredRemainder(sidecar(5, 10), List.of());
     assertThat(rest.begin()).isEqualTo(cut(8));
     assertThat(rest.cuts()).containsExactly(cut(9), cut(10));
-    assertThat(store.matcher().remainder(sidecar(5, 10), List.of(cut(9))).begin())
+    assertThat(store.matcher().unstoredRemainder(sidecar(5, 10), List.of(cut(9))).begin())
         .isEqualTo(cut(9));
     add(store, rest, content(5, 10));
-    assertThat(store.matcher().match(sidecar(5, 10), List.of()))
+    assertThat(store.matcher().checkPresence(sidecar(5, 10), List.of()))
         .isInstanceOf(DiffPresence.AlreadyStored.class);
   }
 
@@ -168,11 +168,11 @@ class DiffMatcherTest extends DiffStoreFixture {
     assertThat(store.deleteUpTo(9, "image |9|")).isEqualTo(2);
     crashAndReopen();
     assertThat(files().list()).containsExactly("applied-cuts");
-    assertThat(store.matcher().match(sidecar(7, 8), List.of(cut(9))))
+    assertThat(store.matcher().checkPresence(sidecar(7, 8), List.of(cut(9))))
         .isInstanceOf(DiffPresence.AlreadyStored.class);
-    assertThat(store.matcher().match(other(7, 8, 70, 81), List.of(cut(9))))
+    assertThat(store.matcher().checkPresence(other(7, 8, 70, 81), List.of(cut(9))))
         .isInstanceOf(DiffPresence.Conflict.class);
-    assertThat(store.matcher().match(sidecar(9, 10), List.of(cut(9))))
+    assertThat(store.matcher().checkPresence(sidecar(9, 10), List.of(cut(9))))
         .isInstanceOf(DiffPresence.Wanted.class);
   }
 
@@ -185,7 +185,7 @@ class DiffMatcherTest extends DiffStoreFixture {
     }
     add(crashAndReopen(), 6, 7);
     store.deleteUpTo(7, "image |7|");
-    assertThat(store.matcher().match(other(6, 7, 60, 71), List.of(cut(7))))
+    assertThat(store.matcher().checkPresence(other(6, 7, 60, 71), List.of(cut(7))))
         .isInstanceOf(DiffPresence.Conflict.class);
   }
 
@@ -198,7 +198,9 @@ class DiffMatcherTest extends DiffStoreFixture {
         .as("of an older image")
         .isTrue();
     assertThat(
-            store.matcher().match(sidecar(again, List.of(cut(7)), content(6, 7)), List.of(cut(6))))
+            store
+                .matcher()
+                .checkPresence(sidecar(again, List.of(cut(7)), content(6, 7)), List.of(cut(6))))
         .isInstanceOf(DiffPresence.Conflict.class);
     add(store, 5, 6);
     assertThat(store.matcher().isLogDiverged(cut(6), List.of(cut(6)))).isFalse();

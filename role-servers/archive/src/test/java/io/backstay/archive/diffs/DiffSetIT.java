@@ -45,7 +45,7 @@ class DiffSetIT {
       case 0 -> add(TestDiffs.diff(from, from + 1 + random.nextInt(60), random.nextBoolean()));
       case 1 ->
           add(TestDiffs.dirtyHashBackup(from, from + 1 + random.nextInt(9), random.nextInt(40)));
-      case 2 -> remove(List.copyOf(set.all().within(from, from + random.nextInt(5))));
+      case 2 -> remove(List.copyOf(set.all().withinGidRange(from, from + random.nextInt(5))));
       default -> {
         int step = random.nextInt(6) == 0 ? 3 : 1;
         long end = from + random.nextInt(150);
@@ -64,16 +64,16 @@ class DiffSetIT {
       long from = random.nextInt(400);
       long to = from + random.nextInt(200);
       assertSelects(
-          set.all().touching(from, to),
+          set.all().touchingGidRange(from, to),
           diff -> diff.begin().gid() <= to && diff.end().gid() >= from);
       assertSelects(
-          set.all().within(from, to), diff -> diff.fromGid() >= from && diff.toGid() <= to);
+          set.all().withinGidRange(from, to), diff -> diff.fromGid() >= from && diff.toGid() <= to);
       Snap base = new Snap(from, from + (random.nextBoolean() ? 0 : random.nextInt(30)));
       List<Diff> expected =
           ReferenceChain.within(base, model.values().stream().map(StoredDiff::diff).toList(), to);
       DiffList chain = set.all().longestChain(base, to);
       assertThat(chain.stream().map(StoredDiff::diff).toList()).isEqualTo(expected);
-      assertThat(chain.stateAfter(base)).isEqualTo(ReferenceChain.end(base, expected));
+      assertThat(chain.snapAfterApplying(base)).isEqualTo(ReferenceChain.end(base, expected));
     }
   }
 
@@ -94,7 +94,7 @@ class DiffSetIT {
   void segmentsAreJoinedAgainAfterTheirDiffsWereMerged() {
     for (long gid = 0; gid < 3000; gid++) add(TestDiffs.diff(gid, gid + 1, false));
     for (long gid = 0; gid < 3000; gid += 50) {
-      List<StoredDiff> parts = List.copyOf(set.all().within(gid, gid + 50));
+      List<StoredDiff> parts = List.copyOf(set.all().withinGidRange(gid, gid + 50));
       add(TestDiffs.diff(gid, gid + 50, false));
       remove(parts);
     }

@@ -29,7 +29,7 @@ class DiffStoreIT extends DiffStoreFixture {
   void aDiffIsFoundByTheNextProcessAsItWasCommitted() throws IOException {
     StoredDiff stored = add(store, 5, 6);
     assertThat(crashAndReopen().all()).containsExactly(stored);
-    assertThat(store.sidecar(stored)).isEqualTo(sidecar(5, 6));
+    assertThat(store.readSidecar(stored)).isEqualTo(sidecar(5, 6));
     assertThat(files().list()).containsExactly("1-5-6.side", "20261121080030-M--5-6.wdiff");
   }
 
@@ -72,7 +72,7 @@ class DiffStoreIT extends DiffStoreFixture {
   void aDraftWhoseSizeDiffersFromItsSidecarIsRefused() throws IOException {
     try (DiffDraft draft = store.createDraft(BufferPool.allocateAligned(8192))) {
       draft.write(ByteBuffer.wrap(new byte[7]));
-      assertThatThrownBy(() -> store.commit(draft, sidecar(5, 6), true))
+      assertThatThrownBy(() -> store.commitDraft(draft, sidecar(5, 6), true))
           .isInstanceOf(IOException.class)
           .hasMessageContaining("7 bytes");
     }
@@ -131,7 +131,7 @@ class DiffStoreIT extends DiffStoreFixture {
   }
 
   private static byte[] bytes(DiffStore.Pin pin, StoredDiff stored) throws IOException {
-    try (BlockDevice device = pin.open(stored)) {
+    try (BlockDevice device = pin.openDiff(stored)) {
       ByteBuffer buffer = BufferPool.allocateAligned((int) device.sizeBytes());
       device.read(0, buffer);
       byte[] content = new byte[buffer.capacity()];
@@ -146,8 +146,8 @@ class DiffStoreIT extends DiffStoreFixture {
         DiffDraft second = store.createDraft(BufferPool.allocateAligned(8192))) {
       first.write(ByteBuffer.wrap(content(5, 6)));
       second.write(ByteBuffer.wrap(content(5, 6)));
-      store.commit(first, sidecar(5, 6), true);
-      store.commit(second, sidecar(5, 6), true);
+      store.commitDraft(first, sidecar(5, 6), true);
+      store.commitDraft(second, sidecar(5, 6), true);
     }
     assertThat(gids(store)).containsExactly("5-6");
     assertThat(files().list()).hasSize(2);
@@ -159,7 +159,7 @@ class DiffStoreIT extends DiffStoreFixture {
       if (operation.startsWith("rename to 2026")) disk.failNextFlush(VOLUME + "/diffs");
     });
     assertThatThrownBy(() -> add(store, 5, 6)).isInstanceOf(IOException.class);
-    assertThat(store.matcher().match(sidecar(5, 6), List.of()))
+    assertThat(store.matcher().checkPresence(sidecar(5, 6), List.of()))
         .isInstanceOf(DiffPresence.Wanted.class);
     disk.beforeEachOperation(operation -> {});
     add(store, 5, 6);
@@ -202,7 +202,7 @@ class DiffStoreIT extends DiffStoreFixture {
     long to = parts.getLast().end().gid();
     try (DiffDraft draft = store.createDraft(BufferPool.allocateAligned(4096))) {
       draft.write(ByteBuffer.wrap(content(from, to)));
-      store.replace(parts, draft, sidecar(from, to));
+      store.replaceWithMerged(parts, draft, sidecar(from, to));
     }
   }
 
@@ -211,7 +211,7 @@ class DiffStoreIT extends DiffStoreFixture {
   void aPointMarkedAsKeptDuringAMergeIsKept() throws IOException {
     for (long gid = 5; gid < 8; gid++) add(store, gid, gid + 1);
     List<StoredDiff> parts = store.all();
-    assertThat(store.setKept(6, true)).isTrue();
+    assertThat(store.setMergeProtected(6, true)).isTrue();
     assertThatThrownBy(() -> merge(store, parts))
         .hasMessageContaining("has since been marked to be kept");
     assertThat(gids(crashAndReopen())).containsExactly("5-6", "6-7", "7-8");
@@ -221,7 +221,7 @@ class DiffStoreIT extends DiffStoreFixture {
   void aKeepFlagSetDuringAMergeIsRecordedInTheMergedDiffsName() throws IOException {
     for (long gid = 5; gid < 8; gid++) add(store, gid, gid + 1);
     List<StoredDiff> parts = store.all();
-    assertThat(store.setKept(5, true)).isTrue();
+    assertThat(store.setMergeProtected(5, true)).isTrue();
     merge(store, parts);
     assertThat(crashAndReopen().all().getFirst().diff().mergeable()).isFalse();
   }
@@ -229,12 +229,12 @@ class DiffStoreIT extends DiffStoreFixture {
   @Test
   void theMergeableFlagIsRecordedInTheFileName() throws IOException {
     add(store, 5, 6);
-    assertThat(store.setKept(5, true)).isTrue();
-    assertThat(store.setKept(6, true)).isFalse();
+    assertThat(store.setMergeProtected(5, true)).isTrue();
+    assertThat(store.setMergeProtected(6, true)).isFalse();
     disk.powerLoss(new Random(1));
     store = open();
     assertThat(store.all().getFirst().diff().mergeable()).isFalse();
-    assertThat(store.setKept(5, false)).isTrue();
+    assertThat(store.setMergeProtected(5, false)).isTrue();
     assertThat(files().list()).contains("20261121080030-M--5-6.wdiff");
   }
 
@@ -243,7 +243,7 @@ class DiffStoreIT extends DiffStoreFixture {
     StoredDiff stored = add(store, 5, 6);
     DiffStore.Pin first = store.pin(List.of(stored)).orElseThrow();
     DiffStore.Pin second = store.pin(List.of(stored)).orElseThrow();
-    store.setKept(5, true);
+    store.setMergeProtected(5, true);
     store.deleteUpTo(6, "image |6|");
     assertThat(store.all()).isEmpty();
     assertThat(store.pin(List.of(stored))).isEmpty();
@@ -274,7 +274,7 @@ class DiffStoreIT extends DiffStoreFixture {
     add(store, 6, 7);
     disk.failReads(VOLUME + "/diffs/1-5-6.side", 0, Long.MAX_VALUE);
     crashAndReopen();
-    long version = store.version();
+    long version = store.modificationCount();
     for (int i = 0; i < 2; i++) {
       assertThat(gids(store)).containsExactly("6-7");
       assertThat(store.excludedDiffs()).singleElement().asString().contains("Input/output error");
@@ -284,7 +284,7 @@ class DiffStoreIT extends DiffStoreFixture {
     assertThat(store.retryUnreadable()).isFalse();
     assertThat(gids(store)).containsExactly("5-6", "6-7");
     assertThat(store.excludedDiffs()).isEmpty();
-    assertThat(store.version()).isGreaterThan(version);
+    assertThat(store.modificationCount()).isGreaterThan(version);
   }
 
   @Test

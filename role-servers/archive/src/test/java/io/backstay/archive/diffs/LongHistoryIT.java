@@ -88,7 +88,7 @@ class LongHistoryIT {
     AgedVolume.State state = AGED.contentAt(gid);
     ByteBuffer range = BufferPool.allocateAligned(MIB);
     for (long at = 0; at < AGED.sizeBytes(); at += MIB) {
-      DiffLayer.Overlay overlay = layer.overlay(at, MIB);
+      DiffLayer.Overlay overlay = layer.overlayForRange(at, MIB);
       overlay.prefetch(Env.system()).close();
       overlay.copyInto(range.clear().put(new byte[MIB]).flip());
       assertThat(range.mismatch(ByteBuffer.wrap(state.bytes(at, MIB))))
@@ -183,7 +183,7 @@ class LongHistoryIT {
   void aDamagedIndexLosesNoPoint(Damage damage) throws IOException {
     List<StoredDiff> before = List.copyOf(open().all());
     damageIndex(damage);
-    memory.trim();
+    memory.evictUnownedCaches();
     assertThat(store.all()).as("while the archive runs").isEqualTo(before);
     assertPointIsRight(AGED.lastGid());
     damageIndex(damage);
@@ -197,7 +197,7 @@ class LongHistoryIT {
   void anOutdatedIndexIsNotTrusted() throws IOException {
     Map<String, byte[]> old = new TreeMap<>();
     for (String name : index().list()) old.put(name, index().read(name));
-    open().setKept(700, true);
+    open().setMergeProtected(700, true);
     merge(1100, 1160);
     store.deleteDiffs(store.all().endingBetween(2150, Long.MAX_VALUE), "nothing");
     List<StoredDiff> now = List.copyOf(store.all());
@@ -212,7 +212,8 @@ class LongHistoryIT {
     DiffGenerator.GeneratedDiff merged = AGED.diff("vol0", 1, List.of("a0"), from, to);
     try (DiffDraft draft = store.createDraft(BufferPool.allocateAligned(8192))) {
       draft.write(ByteBuffer.wrap(merged.wdiff()));
-      store.replace(List.copyOf(store.all().within(from, to)), draft, merged.sidecar());
+      store.replaceWithMerged(
+          List.copyOf(store.all().withinGidRange(from, to)), draft, merged.sidecar());
     }
   }
 
@@ -240,7 +241,7 @@ class LongHistoryIT {
     merge(1000, 2000);
     store.deleteObsoleteSegments();
     store.deleteObsoleteSegments();
-    memory.trim();
+    memory.evictUnownedCaches();
     assertIsRight(reader, AGED.lastGid());
     List<StoredDiff> merged = List.copyOf(store.all());
     MemoryDisk crashed = disk.copy();
@@ -254,13 +255,14 @@ class LongHistoryIT {
   /** Rules G1 and G3. */
   @Test
   void aLostDiffIsNeverAcknowledgedAndIsReported() throws IOException {
-    DiffSidecar lost = open().sidecar(store.all().get(1500));
-    DiffSidecar alsoLost = store.sidecar(store.all().get(500));
-    assertThat(store.matcher().match(lost, List.of()))
+    DiffSidecar lost = open().readSidecar(store.all().get(1500));
+    DiffSidecar alsoLost = store.readSidecar(store.all().get(500));
+    assertThat(store.matcher().checkPresence(lost, List.of()))
         .isInstanceOf(DiffPresence.AlreadyStored.class);
     files().delete(lost.toDiff(true).fileName());
     files().delete(alsoLost.toDiff(true).fileName());
-    assertThat(store.matcher().match(lost, List.of())).isInstanceOf(DiffPresence.Wanted.class);
+    assertThat(store.matcher().checkPresence(lost, List.of()))
+        .isInstanceOf(DiffPresence.Wanted.class);
     store.excludeMissing();
     assertThat(store.excludedDiffs()).hasSize(2);
     assertThat(chain(store, Long.MAX_VALUE)).hasSize(500);
@@ -271,9 +273,9 @@ class LongHistoryIT {
     StoredDiff stored = open().all().get(1500);
     files().writeAtomically(stored.diff().fileName(), new byte[100]);
     assertThat(open().excludedDiffs()).isEmpty();
-    for (DiffSpan span : store.all().spans()) store.reconcile(span);
+    for (DiffSpan span : store.all().spans()) store.reconcileWithFiles(span);
     assertThat(store.excludedDiffs()).singleElement().asString().contains("it has 100 bytes");
-    assertThat(store.all().find(stored)).isEmpty();
+    assertThat(store.all().findWithSameFiles(stored)).isEmpty();
   }
 
   @Test
@@ -288,7 +290,7 @@ class LongHistoryIT {
       assertThat(open().all()).hasSize(99);
       try (DiffLayer layer = layer(small.lastGid())) {
         ByteBuffer range = BufferPool.allocateAligned(MIB);
-        layer.overlay(0, MIB).copyInto(range);
+        layer.overlayForRange(0, MIB).copyInto(range);
         assertThat(range)
             .isEqualTo(ByteBuffer.wrap(small.contentAt(small.lastGid()).bytes(0, MIB)));
       }

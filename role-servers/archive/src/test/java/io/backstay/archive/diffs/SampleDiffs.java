@@ -71,7 +71,7 @@ final class SampleDiffs {
   static StoredDiff add(DiffStore store, DiffSidecar sidecar, byte[] content) throws IOException {
     try (DiffDraft draft = store.createDraft(BufferPool.allocateAligned(8192))) {
       draft.write(ByteBuffer.wrap(content));
-      return store.commit(draft, sidecar, true);
+      return store.commitDraft(draft, sidecar, true);
     }
   }
 }

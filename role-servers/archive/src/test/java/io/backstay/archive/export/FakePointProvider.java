@@ -43,7 +43,7 @@ final class FakePointProvider implements PointProvider {
   }
 
   @Override
-  public void release(String volume, String holder) throws IOException {
+  public void releaseHold(String volume, String holder) throws IOException {
     if (!releases) throw new IOException("a test's metadata cannot be written");
     Directory directory = directory();
     directory.delete(fileOf(holder));
@@ -82,7 +82,7 @@ final class FakePointProvider implements PointProvider {
   }
 
   @Override
-  public PointReader open(String volume, long gid) throws BackstayException, IOException {
+  public PointReader openHeldPoint(String volume, long gid) throws BackstayException, IOException {
     require(volume, gid);
     if (deadly) {
       disk.killProcess();

@@ -90,7 +90,7 @@ final class MemoryPoint implements PointReader {
   }
 
   @Override
-  public long nextData(long offset, long end) {
+  public long nextDataOffset(long offset, long end) {
     int last = (int) Math.min(end, bytes.length);
     for (int page = (int) offset / PAGE_BYTES; page * PAGE_BYTES < last; page++) {
       int from = Math.max((int) offset, page * PAGE_BYTES);
@@ -101,7 +101,7 @@ final class MemoryPoint implements PointReader {
   }
 
   @Override
-  public int extentBytes() {
+  public int extentGranularityBytes() {
     return PAGE_BYTES;
   }
 

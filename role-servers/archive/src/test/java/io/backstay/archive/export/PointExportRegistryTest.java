@@ -62,7 +62,7 @@ class PointExportRegistryTest {
             crashes,
             archive,
             24);
-    exports.start();
+    exports.recoverAtStartup();
   }
 
   private BlockingExportClient client(String name) {
@@ -80,14 +80,14 @@ class PointExportRegistryTest {
 
   private ErrorCode errorCode(Command.OpenExport wanted) {
     ErrorCode[] code = new ErrorCode[1];
-    assertThatThrownBy(() -> exports.open(wanted))
+    assertThatThrownBy(() -> exports.openExport(wanted))
         .isInstanceOfSatisfying(BackstayException.class, e -> code[0] = e.error().code());
     return code[0];
   }
 
   @Test
   void anOpenedPointIsServedAndHeldUntilItIsClosed() throws Exception {
-    ExportInfo info = exports.open(READ_ONLY);
+    ExportInfo info = exports.openExport(READ_ONLY);
     assertThat(info.nbdUri()).contains("memory:reading");
     assertThat(info.error()).isEmpty();
     assertThat(client("reading").read(0, 4096)).isEqualTo(archive.point.bytes(0, 4096));
@@ -101,8 +101,8 @@ class PointExportRegistryTest {
 
   @Test
   void writesSurviveARestartAndAreDeletedWhenTheExportIsClosed() throws Exception {
-    exports.open(WRITABLE);
-    exports.open(READ_ONLY);
+    exports.openExport(WRITABLE);
+    exports.openExport(READ_ONLY);
     byte[] bytes = new byte[4096];
     Arrays.fill(bytes, (byte) 9);
     assertThat(client("writing").write(512, bytes, false)).isZero();
@@ -110,10 +110,10 @@ class PointExportRegistryTest {
     start();
     assertThat(client("writing").read(512, 4096)).isEqualTo(bytes);
     assertThat(client("reading").read(512, 4096)).isEqualTo(archive.point.bytes(512, 4096));
-    assertThat(exports.open(WRITABLE).nbdUri()).contains("memory:writing");
+    assertThat(exports.openExport(WRITABLE).nbdUri()).contains("memory:writing");
     exports.close(new Command.CloseExport("vol0", "writing"));
     assertThat(ownDirectories()).isEmpty();
-    exports.open(WRITABLE);
+    exports.openExport(WRITABLE);
     assertThat(client("writing").read(512, 4096)).isEqualTo(archive.point.bytes(512, 4096));
   }
 
@@ -121,8 +121,8 @@ class PointExportRegistryTest {
   @ParameterizedTest
   @EnumSource(FileDamage.class)
   void aDamagedListOfExportsIsRebuilt(FileDamage damage) throws Exception {
-    exports.open(WRITABLE);
-    exports.open(READ_ONLY);
+    exports.openExport(WRITABLE);
+    exports.openExport(READ_ONLY);
     byte[] bytes = new byte[4096];
     Arrays.fill(bytes, (byte) 9);
     assertThat(client("writing").write(512, bytes, false)).isZero();
@@ -139,8 +139,8 @@ class PointExportRegistryTest {
   @Test
   void twoExportsOfOnePointAreIndependentAndEachHoldsIt() throws Exception {
     Command.OpenExport other = new Command.OpenExport("vol0", 7, "other", true);
-    exports.open(WRITABLE);
-    exports.open(other);
+    exports.openExport(WRITABLE);
+    exports.openExport(other);
     byte[] bytes = new byte[4096];
     Arrays.fill(bytes, (byte) 9);
     assertThat(client("writing").write(0, bytes, false)).isZero();
@@ -153,7 +153,7 @@ class PointExportRegistryTest {
 
   @Test
   void aCleanShutdownMakesWritesDurable() throws Exception {
-    exports.open(WRITABLE);
+    exports.openExport(WRITABLE);
     assertThat(client("writing").write(0, new byte[8192], false)).isZero();
     exports.stop();
     assertThat(endpoint.export("writing")).isNull();
@@ -164,8 +164,8 @@ class PointExportRegistryTest {
 
   @Test
   void namesAreUniqueAndARepeatedRequestReturnsTheSameExport() throws Exception {
-    ExportInfo first = exports.open(READ_ONLY);
-    assertThat(exports.open(READ_ONLY)).isEqualTo(first);
+    ExportInfo first = exports.openExport(READ_ONLY);
+    assertThat(exports.openExport(READ_ONLY)).isEqualTo(first);
     assertThat(errorCode(new Command.OpenExport("vol0", 7, "reading", true)))
         .isEqualTo(ErrorCode.ALREADY_EXISTS);
     assertThat(errorCode(new Command.OpenExport("vol0", 8, "reading", false)))
@@ -186,37 +186,37 @@ class PointExportRegistryTest {
   @Test
   void theNumberOfOpenExportsIsLimited() throws Exception {
     for (int i = 0; i < PointExportRegistry.EXPORTS_MAX; i++)
-      exports.open(new Command.OpenExport("vol0", 7, "x" + i, false));
+      exports.openExport(new Command.OpenExport("vol0", 7, "x" + i, false));
     assertThat(errorCode(READ_ONLY)).isEqualTo(ErrorCode.WRONG_STATE);
     exports.close(new Command.CloseExport("vol0", "x3"));
-    exports.open(READ_ONLY);
+    exports.openExport(READ_ONLY);
   }
 
   @Test
   void onlyTheVolumesExportsAreListed() throws Exception {
-    exports.open(READ_ONLY);
+    exports.openExport(READ_ONLY);
     assertThat(exports.list(Optional.of("vol0"))).hasSize(1);
     assertThat(exports.list(Optional.of("vol1"))).isEmpty();
   }
 
   @Test
   void anExportThatCannotBeServedReportsTheReasonAndIsRetriedOnRequest() throws Exception {
-    exports.open(READ_ONLY);
+    exports.openExport(READ_ONLY);
     disk.killProcess();
     archive.damaged = true;
     start();
     while (exports.list(Optional.empty()).getFirst().error().isEmpty()) Thread.onSpinWait();
     assertThat(exports.list(Optional.empty()).getFirst().error().get()).contains("damaged");
-    assertThatThrownBy(() -> exports.open(READ_ONLY)).isInstanceOf(IOException.class);
+    assertThatThrownBy(() -> exports.openExport(READ_ONLY)).isInstanceOf(IOException.class);
     archive.damaged = false;
-    assertThat(exports.open(READ_ONLY).error()).isEmpty();
+    assertThat(exports.openExport(READ_ONLY).error()).isEmpty();
     assertThat(client("reading").read(0, 512)).isEqualTo(archive.point.bytes(0, 512));
   }
 
   @Test
   void anExportThatKeepsCrashingItsArchiveIsDelayedAndCanBeClosed() throws Exception {
-    exports.open(READ_ONLY);
-    exports.open(WRITABLE);
+    exports.openExport(READ_ONLY);
+    exports.openExport(WRITABLE);
     exports.close(new Command.CloseExport("vol0", "writing"));
     archive.deadly = true;
     for (int deaths = 0; deaths < 2; deaths++) {
@@ -228,10 +228,11 @@ class PointExportRegistryTest {
     start();
     assertThat(exports.list(Optional.empty()).getFirst().error().orElseThrow())
         .contains("crashed 3 times", "the next attempt is at");
-    assertThat(exports.problem("vol0").orElseThrow().found()).startsWith("its export reading: ");
+    assertThat(exports.findProblemForVolume("vol0").orElseThrow().found())
+        .startsWith("its export reading: ");
     exports.close(new Command.CloseExport("vol0", "reading"));
     assertThat(names()).isEmpty();
-    assertThat(exports.problem("vol0")).isEmpty();
+    assertThat(exports.findProblemForVolume("vol0")).isEmpty();
   }
 
   private static void awaitDeath(Directory ofProcess) throws IOException {
@@ -247,15 +248,15 @@ class PointExportRegistryTest {
 
   @Test
   void anExportThatFailedToCloseDoesNotKeepTheOthersFromStarting() throws Exception {
-    exports.open(READ_ONLY);
-    exports.open(WRITABLE);
+    exports.openExport(READ_ONLY);
+    exports.openExport(WRITABLE);
     archive.releases = false;
     assertThatThrownBy(() -> exports.close(new Command.CloseExport("vol0", "writing")))
         .isInstanceOf(IOException.class);
     disk.killProcess();
     start();
     assertThat(client("reading").read(0, 512)).isEqualTo(archive.point.bytes(0, 512));
-    assertThat(exports.problem("vol0").orElseThrow().found())
+    assertThat(exports.findProblemForVolume("vol0").orElseThrow().found())
         .contains("writing", "retry closing it");
     archive.releases = true;
     exports.close(new Command.CloseExport("vol0", "writing"));
@@ -279,7 +280,7 @@ class PointExportRegistryTest {
             return List.of();
           }
         });
-    assertThatThrownBy(() -> exports.open(WRITABLE)).hasMessageContaining("no such door");
+    assertThatThrownBy(() -> exports.openExport(WRITABLE)).hasMessageContaining("no such door");
     assertThat(names()).isEmpty();
     assertThat(archive.holds()).isEmpty();
     assertThat(ownDirectories()).isEmpty();
@@ -287,7 +288,7 @@ class PointExportRegistryTest {
 
   @Test
   void anOpenExportIsStillServedAfterAPowerLoss() throws Exception {
-    exports.open(WRITABLE);
+    exports.openExport(WRITABLE);
     disk.powerLoss(new Random(2));
     start();
     assertThat(client("writing").read(0, 512)).isEqualTo(archive.point.bytes(0, 512));
@@ -314,7 +315,7 @@ class PointExportRegistryTest {
       else disk.killProcess();
     });
     try {
-      exports.open(WRITABLE);
+      exports.openExport(WRITABLE);
       exports.close(new Command.CloseExport("vol0", "writing"));
     } catch (ProcessDiedError died) {
       // the intended crash
@@ -339,7 +340,7 @@ class PointExportRegistryTest {
   @Test
   void aTemporaryExportDoesNotSurviveARestart() throws Exception {
     start();
-    exports.open(READ_ONLY);
+    exports.openExport(READ_ONLY);
     assertThat(exports.isServed(exports.openTemporary("vol0", 7).name())).isTrue();
 
     disk.killProcess();

@@ -85,7 +85,7 @@ class RealClientsOfExportsIT {
               endpoint,
               new CrashLoopBreaker(FileDirectory.openOrCreate(state), Env.system()),
               this);
-      exports.start();
+      exports.recoverAtStartup();
     }
 
     @Override
@@ -97,10 +97,10 @@ class RealClientsOfExportsIT {
     }
 
     @Override
-    public void release(String volume, String holder) {}
+    public void releaseHold(String volume, String holder) {}
 
     @Override
-    public PointReader open(String volume, long gid) throws IOException {
+    public PointReader openHeldPoint(String volume, long gid) throws IOException {
       return new FilePoint(devices.openReadOnly(point.toString()));
     }
 
@@ -117,13 +117,13 @@ class RealClientsOfExportsIT {
     }
 
     @Override
-    public long nextData(long offset, long end) throws IOException {
+    public long nextDataOffset(long offset, long end) throws IOException {
       long aligned = offset / PAGE_BYTES * PAGE_BYTES;
       return Math.clamp(device.nextDataOffset(aligned), offset, end);
     }
 
     @Override
-    public int extentBytes() {
+    public int extentGranularityBytes() {
       return PAGE_BYTES;
     }
 
@@ -161,7 +161,7 @@ class RealClientsOfExportsIT {
       NbdListener listener = listeners.remove(volume);
       if (listener == null) return;
       listener.close();
-      server.remove(volume);
+      server.removeExport(volume);
     }
   }
 
@@ -172,7 +172,7 @@ class RealClientsOfExportsIT {
   private String export(String name, boolean writable) throws Exception {
     return archiveProcess
         .exports
-        .open(new Command.OpenExport("vol0", 7, name, writable))
+        .openExport(new Command.OpenExport("vol0", 7, name, writable))
         .nbdUri()
         .orElseThrow();
   }

@@ -31,7 +31,7 @@ class PointMountCacheTest {
       }
 
       @Override
-      public boolean isServed() {
+      public boolean isExportOpen() {
         return isServed;
       }
 

@@ -65,7 +65,7 @@ class ImageSidecarTest {
   private void write() throws IOException {
     try (ImageSidecar sidecar = ImageSidecar.format(files(true), IMAGE_BYTES)) {
       try (SidecarWriter entries = new SidecarWriter(sidecar)) {
-        entries.put(
+        entries.putRange(
             0,
             new ImageChunk(0, ImageChunk.RANGE_BYTES, 0b101, HASH),
             new int[] {0x11223344, 0x55667788});

@@ -25,29 +25,34 @@ class PolicyHistoryTest {
 
   @Test
   void aPolicyThatIsReplacedAfterFiveYearsWaitsSevenDays() throws Exception {
-    ArchiveVolume volume = NEW.withPolicy(last(100), day(0)).withPolicy(last(2), day(1825));
+    ArchiveVolume volume =
+        NEW.withOwnRetentionPolicy(last(100), day(0)).withOwnRetentionPolicy(last(2), day(1825));
     PolicyHistory stored = Cbor.read(Cbor.write(volume), ArchiveVolume.class).policies();
     assertThat(stored.lastSet()).contains(day(1825));
-    assertThat(stored.inGracePeriod(day(1831)))
+    assertThat(stored.policiesInGracePeriod(day(1831)))
         .containsExactly(new ReplacedPolicy(last(100), day(1832)));
-    assertThat(stored.inGracePeriod(day(1832))).isEmpty();
+    assertThat(stored.policiesInGracePeriod(day(1832))).isEmpty();
   }
 
   @Test
   void theFirstPolicyDoesNotWaitUnlessKeepAllWasChosen() {
-    assertThat(NEW.withPolicy(last(2), day(0)).policies().replaced()).isEmpty();
+    assertThat(NEW.withOwnRetentionPolicy(last(2), day(0)).policies().replaced()).isEmpty();
     assertThat(NEW.withSharedPolicy(last(2).get(), day(0)).policies().replaced()).isEmpty();
-    ArchiveVolume chosen = NEW.withPolicy(Optional.empty(), day(0)).withPolicy(last(2), day(90));
+    ArchiveVolume chosen =
+        NEW.withOwnRetentionPolicy(Optional.empty(), day(0))
+            .withOwnRetentionPolicy(last(2), day(90));
     assertThat(chosen.policies().replaced())
         .containsExactly(new ReplacedPolicy(Optional.empty(), day(97)));
   }
 
   @Test
   void settingAPolicyAgainDoesNotPostponeItsFirstRun() {
-    ArchiveVolume volume = NEW.withPolicy(last(2), day(0)).withPolicy(last(2), day(5));
+    ArchiveVolume volume =
+        NEW.withOwnRetentionPolicy(last(2), day(0)).withOwnRetentionPolicy(last(2), day(5));
     assertThat(volume.policies().automaticFrom()).contains(day(1).minus(Duration.ofHours(1)));
     assertThat(volume.policies().replaced()).isEmpty();
-    assertThat(volume.withPolicy(Optional.empty(), day(6)).policies().automaticFrom()).isEmpty();
+    assertThat(volume.withOwnRetentionPolicy(Optional.empty(), day(6)).policies().automaticFrom())
+        .isEmpty();
   }
 
   @Test
@@ -58,16 +63,16 @@ class PolicyHistoryTest {
           volume
               .withSharedPolicy(last(100).get(), day(day))
               .withSharedPolicy(last(2).get(), day(day));
-    assertThat(volume.policies().inGracePeriod(day(100)))
+    assertThat(volume.policies().policiesInGracePeriod(day(100)))
         .extracting(ReplacedPolicy::policy)
         .containsExactly(last(100), last(2));
   }
 
   @Test
   void manyChangesCannotPushOutAPolicy() {
-    ArchiveVolume volume = NEW.withPolicy(last(1000), day(0));
-    for (int i = 1; i < 100; i++) volume = volume.withPolicy(last(i), day(1));
-    assertThat(volume.policies().inGracePeriod(day(7)))
+    ArchiveVolume volume = NEW.withOwnRetentionPolicy(last(1000), day(0));
+    for (int i = 1; i < 100; i++) volume = volume.withOwnRetentionPolicy(last(i), day(1));
+    assertThat(volume.policies().policiesInGracePeriod(day(7)))
         .hasSize(PolicyHistory.REPLACED_MAX)
         .contains(new ReplacedPolicy(Optional.empty(), day(8)));
   }

@@ -76,7 +76,7 @@ class SidecarCrashTest {
           if (checksum == 0) continue;
           entries.putHoles(next, range);
           ImageChunk chunk = new ImageChunk(0, ImageChunk.RANGE_BYTES, 1, Bytes.of(new byte[16]));
-          entries.put(range, chunk, new int[] {checksum});
+          entries.putRange(range, chunk, new int[] {checksum});
           next = range + 1;
         }
         entries.putHoles(next, RANGES);

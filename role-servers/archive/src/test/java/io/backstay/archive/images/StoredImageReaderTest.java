@@ -29,7 +29,7 @@ class StoredImageReaderTest {
       try (SidecarWriter entries = new SidecarWriter(files.sidecar())) {
         ImageChunk chunk =
             new ImageChunk(0, (int) MIB, 1, ImageSidecar.RangeChecksums.EMPTY.sourceHash());
-        for (long range : ranges) entries.put(range, chunk, new int[1]);
+        for (long range : ranges) entries.putRange(range, chunk, new int[1]);
       }
       disk.beforeEachOperation(operation -> {
         if (operation.startsWith("read") && operation.endsWith(".sums")) reads.incrementAndGet();
@@ -78,7 +78,7 @@ class StoredImageReaderTest {
     int[] checksums = IntStream.range(0, 16).filter(i -> i != HOLE).map(i -> all[i]).toArray();
     ImageChunk chunk = new ImageChunk(0, (int) MIB, 0xffff & ~(1 << HOLE), RangeHash.of(range));
     try (SidecarWriter entries = new SidecarWriter(files.sidecar())) {
-      entries.put(0, chunk, checksums);
+      entries.putRange(0, chunk, checksums);
     }
     return files;
   }

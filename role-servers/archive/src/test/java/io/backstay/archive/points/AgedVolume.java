@@ -174,7 +174,7 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
     writeImage(store, volume, 0, 0);
     writeImage(store, volume, secondImageGid(), secondImageGid() + DIRTY_CUTS);
     VolumeRecord record = store.get(volume).record().orElseThrow();
-    writeDiffs(store.directory(volume), volume, record.version(), record.archives());
+    writeDiffs(store.ensureVolumeDirectory(volume), volume, record.version(), record.archives());
     if (lastGid() > LABEL_INTERVAL) {
       Hold lock = Hold.forRetentionLock(LABEL_INTERVAL, env.now().plus(Duration.ofDays(30)));
       store.update(volume, before -> before.withHold(lock));
@@ -232,8 +232,8 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
               sizeBytes,
               version,
               archives,
-              writer.fileBytes(),
-              writer.packAddresses(),
+              writer.bytesWritten(),
+              writer.packStartSectors(),
               writer.checksums(),
               Optional.of("hash-backup").filter(_ -> isHashBackup),
               Point.ConsistencyProof.FROZEN,

@@ -149,7 +149,7 @@ final class HistoryFixture {
     store =
         new VolumeMetadataStore<>(
             context.dataDirectory(), caches, ArchiveVolume.class, ArchiveVolume::empty);
-    store.load();
+    store.loadAll();
     histories = new DiffStoreRegistry(store, context.env());
     points = new PointResolver(store, histories);
     ImageIngestService ingestService = new ImageIngestService(context, store, histories, points);
@@ -168,7 +168,7 @@ final class HistoryFixture {
             new BucketRegistry(archive));
     operations =
         new OperationExecutor<>(context, store, role, new DestroyAuthoriser(new LenientCatalog()));
-    histories.start();
+    histories.openAllAtStartup();
   }
 
   /** Kills the process, or cuts its host's power, before the n-th disk operation from now. */
@@ -425,7 +425,7 @@ final class HistoryFixture {
   }
 
   void stop() throws InterruptedException {
-    operations.stop();
+    operations.suspendAllOperations();
     histories.stop();
   }
 }

@@ -24,7 +24,7 @@ final class LenientCatalog implements ServerRpc {
   }
 
   @Override
-  public CatalogView catalog() {
+  public CatalogView fetchCatalog() {
     List<ServerRecord> catalog = List.of(new ServerRecord("c0", Role.CATALOG, "n0", "c0:1", ""));
     return RecordFixtures.catalogView(
         new CatalogVersion(new GroupHistory("0000000a", List.of()), 1),

@@ -84,7 +84,7 @@ class PointTimeCertaintyTest {
   }
 
   private boolean isSure(int point, int minute) {
-    return judged().get(point / 10).isExactAt(TEN.plusSeconds(60L * minute));
+    return judged().get(point / 10).matchesVolumeAt(TEN.plusSeconds(60L * minute));
   }
 
   @Test

@@ -115,12 +115,12 @@ class PointsOfDiffsIT {
     fixture.send(history.cut());
     history.write(5, 1, Kind.NORMAL);
     fixture.send(history.cut());
-    fixture.histories.recordQuiet(VOLUME, 1, 2, Instant.parse("2026-11-21T09:00:00Z"));
+    fixture.histories.recordNoWritesSinceCut(VOLUME, 1, 2, Instant.parse("2026-11-21T09:00:00Z"));
     List<Point> points = fixture.points.restorablePoints(VOLUME).points();
     // Quiet until the first write before the second cut, 1.7 s after the first cut.
     assertThat(points.get(1).quietUntil()).contains(points.get(1).time().plusMillis(1700));
     assertThat(points.get(2).quietUntil()).contains(Instant.parse("2026-11-21T09:00:00Z"));
-    fixture.histories.recordQuiet(VOLUME, 1, 1, Instant.parse("2026-11-21T10:00:00Z"));
+    fixture.histories.recordNoWritesSinceCut(VOLUME, 1, 1, Instant.parse("2026-11-21T10:00:00Z"));
     assertThat(fixture.histories.quietReport(VOLUME).map(QuietReport::gid)).isPresent();
   }
 
@@ -133,18 +133,18 @@ class PointsOfDiffsIT {
   void theQuietPeriodSurvivesARestart() throws Exception {
     Instant nine = Instant.parse("2026-11-21T09:00:00Z");
     fixture.addImage(history, 0, 0, random);
-    fixture.histories.recordQuiet(VOLUME, 1, 0, nine);
+    fixture.histories.recordNoWritesSinceCut(VOLUME, 1, 0, nine);
     fixture.disk.powerLoss(random);
     fixture.reopen();
     assertThat(quietUntil()).contains(nine);
     // Not every report is persisted, unless the process stops cleanly.
-    fixture.histories.recordQuiet(VOLUME, 1, 0, nine.plusSeconds(5));
-    fixture.histories.recordQuiet(VOLUME, 1, 0, nine.plusSeconds(6));
+    fixture.histories.recordNoWritesSinceCut(VOLUME, 1, 0, nine.plusSeconds(5));
+    fixture.histories.recordNoWritesSinceCut(VOLUME, 1, 0, nine.plusSeconds(6));
     assertThat(quietUntil()).contains(nine.plusSeconds(6));
     fixture.reopen();
     assertThat(quietUntil()).contains(nine.plusSeconds(5));
-    fixture.histories.recordQuiet(VOLUME, 1, 0, nine.plusSeconds(8));
-    fixture.histories.recordQuiet(VOLUME, 1, 0, nine.plusSeconds(9));
+    fixture.histories.recordNoWritesSinceCut(VOLUME, 1, 0, nine.plusSeconds(8));
+    fixture.histories.recordNoWritesSinceCut(VOLUME, 1, 0, nine.plusSeconds(9));
     fixture.histories.stop();
     fixture.reopen();
     assertThat(quietUntil()).contains(nine.plusSeconds(9));
@@ -156,9 +156,9 @@ class PointsOfDiffsIT {
     Instant nine = Instant.parse("2026-11-21T09:00:00Z");
     fixture.addImage(history, 0, 0, random);
     fixture.send(history.cut());
-    fixture.histories.recordQuiet(VOLUME, 1, 1, nine);
-    fixture.histories.recordQuiet(VOLUME, 1, 1, nine.minusSeconds(5));
-    fixture.histories.recordQuiet(VOLUME, 1, 0, nine.plusSeconds(5));
+    fixture.histories.recordNoWritesSinceCut(VOLUME, 1, 1, nine);
+    fixture.histories.recordNoWritesSinceCut(VOLUME, 1, 1, nine.minusSeconds(5));
+    fixture.histories.recordNoWritesSinceCut(VOLUME, 1, 0, nine.plusSeconds(5));
     assertThat(quietUntil()).contains(nine);
   }
 
@@ -279,7 +279,8 @@ class PointsOfDiffsIT {
   void aReaderBetweenMergedDiffsCanKeepReading() throws Exception {
     takeDirtyImage();
     try (PointImage reading = fixture.points.open(VOLUME, 5)) {
-      for (long gid = 1; gid < 8; gid++) fixture.histories.diffStore(VOLUME).setKept(gid, false);
+      for (long gid = 1; gid < 8; gid++)
+        fixture.histories.diffStore(VOLUME).setMergeProtected(gid, false);
       assertThat(fixture.run("r1/merge", mergeWork(1, 8)).state()).isEqualTo(State.DONE);
       assertThat(fixture.gids()).containsExactly(8L);
       assertThat(fixture.read(reading)).isEqualTo(history.imageAt(5));
@@ -370,7 +371,7 @@ class PointsOfDiffsIT {
     takeDirtyImage();
     fixture.addImage(history, 6, 8, random);
     send(2);
-    fixture.histories.cleanUp(VOLUME);
+    fixture.histories.writeNotesAndPruneFiles(VOLUME);
     ArchiveVolume lost = fixture.store.get(VOLUME);
     fixture.rebuildMetadata();
     ArchiveVolume made = fixture.store.get(VOLUME);

@@ -37,7 +37,7 @@ final class TestImages {
     String operation = "backup-" + serial;
     Message.LogOrigin origin = new Message.LogOrigin(cuts.session(), cuts.begin());
     PartialImage partial =
-        PartialImage.begin(
+        PartialImage.initial(
             serial,
             new Message.OpenImage(
                 operation,
@@ -48,9 +48,10 @@ final class TestImages {
                 new ImageSource.Logged(origin),
                 Optional.empty()),
             cuts.begin().time());
-    ImageFiles.create(store.directory(volume), serial, sizeBytes).close();
-    store.update(volume, before -> before.withPendingSession(cuts.session()).beginImage(partial));
-    long stored = write(store.directory(volume), partial, sizeBytes, ranges);
+    ImageFiles.create(store.ensureVolumeDirectory(volume), serial, sizeBytes).close();
+    store.update(
+        volume, before -> before.withPendingSession(cuts.session()).withPartialImage(partial));
+    long stored = write(store.ensureVolumeDirectory(volume), partial, sizeBytes, ranges);
     Cut last = cuts.end();
     boolean isClean = cuts.begin().equals(last);
     Point point =
@@ -63,7 +64,8 @@ final class TestImages {
             stored,
             Point.ConsistencyProof.FROZEN);
     store.update(
-        volume, before -> before.commitImage(new ImageRecord(serial, operation, point, cuts)));
+        volume,
+        before -> before.withCommittedImage(new ImageRecord(serial, operation, point, cuts)));
   }
 
   private static long write(

@@ -164,7 +164,7 @@ class TimelineBuilderTest {
     Instant to = NOW.plus(Duration.ofMinutes(28));
     String outline =
         new TimelineBuilder("a0", fixture.points, to)
-            .outline(
+            .buildCoarseTimeline(
                 fixture.store.get(VOLUME),
                 new Command.OutlinePoints(to.minus(Duration.ofHours(48)), to));
 

@@ -143,7 +143,7 @@ final class ArchiveWorkload {
     Set<Long> staying =
         plan.rows().stream()
             .filter(PointRemovalPreview.Row::isRetained)
-            .flatMap(row -> before.stream().filter(row::covers))
+            .flatMap(row -> before.stream().filter(row::containsGid))
             .collect(Collectors.toSet());
     StoredRun run = retain(volume, archive);
     // While the clocks differ too much, no point expires (rule T3).

@@ -67,7 +67,9 @@ final class ClientWorkload implements SimulatedNbdClients.Context {
         here = served;
         SimulatedServer.Incarnation incarnation = storage.incarnation().orElseThrow();
         LoggedVolume theirs = (LoggedVolume) served.get();
-        incarnation.env().fork("clients of " + volume.name(), () -> use(theirs, incarnation));
+        incarnation
+            .env()
+            .startVirtualThread("clients of " + volume.name(), () -> use(theirs, incarnation));
       }
       group.scheduler().sleep(random.nextLong(FOUND_NANOS_MAX) + 1);
     }
@@ -99,7 +101,7 @@ final class ClientWorkload implements SimulatedNbdClients.Context {
       copyModel.checkContent(all);
       volume.mirror().ifPresent(SimulatedRaid1::onProcessStart);
       copyModel.gidHistory().check(served);
-      env.fork("watch " + volume.name(), () -> watch(served, env));
+      env.startVirtualThread("watch " + volume.name(), () -> watch(served, env));
       while ((!quiet || isSecond()) && served.failure().isEmpty()) {
         int burst = 1 + random.nextInt(1 << random.nextInt(7));
         if (isSecond()) volume.mirror().orElseThrow().catchUp(clients);

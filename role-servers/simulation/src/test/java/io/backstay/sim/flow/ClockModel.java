@@ -83,7 +83,7 @@ final class ClockModel {
     Instant first = point.time();
     Instant last = point.unchangedUntil();
     for (Instant shown : List.of(first, last)) {
-      if (!point.isExactAt(shown)) continue;
+      if (!point.matchesVolumeAt(shown)) continue;
       Optional<Long> then = nanosOf(storage, shown);
       if (then.isEmpty()) continue;
       if (!volume.issuerOf(point.gid()).gidHistory().canMatchTime(point.gid(), then.get()))

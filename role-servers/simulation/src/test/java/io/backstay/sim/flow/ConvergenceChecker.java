@@ -339,7 +339,7 @@ final class ConvergenceChecker {
     List<String> all = new ArrayList<>();
     for (String proxy : volume.firstRecord().shipping().orElseThrow().proxies()) {
       group.server(proxy).host().list("volumes", volume.name(), "spool").stream()
-          .filter(name -> Diff.parse(name).isPresent())
+          .filter(name -> Diff.parseFileName(name).isPresent())
           .forEach(all::add);
     }
     return all;

@@ -201,10 +201,10 @@ final class DurabilityChecker {
     Map<String, String> sidecars = new HashMap<>();
     for (String name : names)
       sidecarGids
-          .computeIfAbsent(name, DiffSidecar::parseGids)
+          .computeIfAbsent(name, DiffSidecar::parseGidsFromFileName)
           .ifPresent(gids -> sidecars.put(gids, name));
     for (String name : names) {
-      Optional<Diff> diff = diffs.computeIfAbsent(name, Diff::parse);
+      Optional<Diff> diff = diffs.computeIfAbsent(name, Diff::parseFileName);
       if (diff.isEmpty()) continue;
       String sidecar = sidecars.get(diff.get().formatGids());
       if (sidecar == null)

@@ -89,10 +89,15 @@ final class ExportWorkload {
     boolean open = pendingExport.run().outcome().orElseThrow() instanceof SimulatedRunOutcome.Done;
     if (open) {
       exportModel.volume().listings().onExported(exportModel.archive().name(), exportModel.gid());
-      group.worldEnv().fork("borrowers of " + exportModel.name(), () -> untilClosed(exportModel));
+      group
+          .worldEnv()
+          .startVirtualThread("borrowers of " + exportModel.name(), () -> untilClosed(exportModel));
     }
     long until = group.scheduler().nanos() + (open ? 1 + random.nextLong(atMost.toNanos()) : 0);
-    group.worldEnv().fork("end of " + exportModel.name(), () -> release(exportModel, open, until));
+    group
+        .worldEnv()
+        .startVirtualThread(
+            "end of " + exportModel.name(), () -> release(exportModel, open, until));
     return open;
   }
 
@@ -125,7 +130,7 @@ final class ExportWorkload {
     SimulatedExportClient exportClient =
         new SimulatedExportClient(group, replyChecker, exportModel, export, env);
     exportModel.usedBy(incarnation.process());
-    env.fork(
+    env.startVirtualThread(
         "borrower of " + exportModel.name(),
         () -> {
           try {

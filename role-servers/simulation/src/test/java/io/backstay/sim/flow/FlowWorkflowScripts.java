@@ -282,7 +282,7 @@ final class FlowWorkflowScripts {
 
   /** The points that the archive would remove. */
   StoredRun.Script planRetention(String volume, String archive) {
-    Command plan = Command.PlanRetention.of(volume);
+    Command plan = Command.PlanRetention.forCurrentPolicy(volume);
     return steps ->
         steps.step(
             "plan", () -> steps.query(archive, plan, Reply.RemovalDecisionList.class).summary());
@@ -300,7 +300,7 @@ final class FlowWorkflowScripts {
     while (ask.isPresent()) {
       Reply.Points page = steps.query(archive, ask.get(), Reply.Points.class);
       points.addAll(page.points());
-      ask = ask.get().nextPage(page);
+      ask = ask.get().nextPageRequest(page);
     }
     return points;
   }

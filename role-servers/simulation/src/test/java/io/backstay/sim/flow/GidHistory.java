@@ -121,9 +121,9 @@ final class GidHistory {
   /** Checks the volume's own reports, on a thread of its process. */
   void check(LoggedVolume served) {
     int mine = ++checks;
-    LogWatermarks before = served.position();
+    LogWatermarks before = served.logWatermarks();
     LogSessionStatus now = served.sessionStatus();
-    LogWatermarks after = served.position();
+    LogWatermarks after = served.logWatermarks();
     // A later check has started meanwhile.
     if (mine != checks) return;
     int number = now.session().number();

@@ -146,7 +146,7 @@ final class PlacementWorkload {
   private static VolumeRecord succeeding(VolumeRecord now, String to) {
     List<Standby> next =
         now.standbys().stream()
-            .map(standby -> standby.withSuccessor(standby.storage().equals(to)))
+            .map(standby -> standby.withSuccessorFlag(standby.storage().equals(to)))
             .toList();
     return next.equals(now.standbys()) ? now : now.withStandbys(next);
   }

@@ -48,7 +48,7 @@ final class SettingsMutator {
       List<String> former = former(now.shipping().orElseThrow(), proxies);
       VolumeRecord next =
           now.withLogSettings(
-              log.withOptions(log.onFull(), cutSeconds),
+              log.withPolicyAndCutInterval(log.onFull(), cutSeconds),
               new ShippingSettings(proxies, releasePolicy, compression, rate, 0L, former));
       // From now on, the log also goes to that archive, even if it is missing data (rule R6).
       return primary.equals(now.primary())

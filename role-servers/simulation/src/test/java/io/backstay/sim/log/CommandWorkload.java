@@ -39,7 +39,7 @@ final class CommandWorkload {
    * @param many number of commands
    */
   void start(int many) {
-    env.fork("commands", () -> run(many));
+    env.startVirtualThread("commands", () -> run(many));
   }
 
   /** From now on, refusals and failures are expected. */
@@ -59,7 +59,8 @@ final class CommandWorkload {
         else if (choice < 46) reset();
         else if (choice < 49) openAgain();
         else if (choice < 52) openTooLate();
-        else if (inFlight < IN_FLIGHT_MAX) env.fork("cut", () -> requestCut(choice % 3 > 0));
+        else if (inFlight < IN_FLIGHT_MAX)
+          env.startVirtualThread("cut", () -> requestCut(choice % 3 > 0));
         if (!stopping) cuts.check(volume);
       }
     } catch (InterruptedException e) {
@@ -87,7 +88,7 @@ final class CommandWorkload {
     inFlight++;
     try {
       world.trace("a cut is asked for, everything up to moment " + floor);
-      Cut cut = explicit ? volume.snapshot(label, Optional.empty()) : volume.cut();
+      Cut cut = explicit ? volume.takeSnapshot(label, Optional.empty()) : volume.makeCut();
       world.trace("it is " + cut);
       cuts.recordReportedCut(cut, explicit, label, floor);
     } catch (BackstayException e) {
@@ -117,7 +118,7 @@ final class CommandWorkload {
     SessionUuid uuid = new SessionUuid(random.nextLong(), random.nextLong());
     world.trace("session %d is to begin with gid %d".formatted(number, gid));
     cuts.onSessionRequested(number, uuid, gid);
-    change(() -> volume.openSession(number, uuid, gid));
+    change(() -> volume.startShippingSession(number, uuid, gid));
   }
 
   private void reset() throws InterruptedException {
@@ -154,7 +155,7 @@ final class CommandWorkload {
     world.trace("the same session again");
     try {
       LogSession same =
-          volume.openSession(here.number(), here.uuid(), here.firstGid().orElseThrow());
+          volume.startShippingSession(here.number(), here.uuid(), here.firstGid().orElseThrow());
       if (!same.equals(here))
         throw new InvariantViolation("M2", "%s is %s now".formatted(here, same));
     } catch (BackstayException e) {
@@ -173,7 +174,8 @@ final class CommandWorkload {
     world.trace("a session that is too late");
     try {
       SessionUuid uuid = new SessionUuid(random.nextLong(), 1);
-      LogSession begun = volume.openSession(old ? here : here + 1, uuid, old ? gid + 9 : gid);
+      LogSession begun =
+          volume.startShippingSession(old ? here : here + 1, uuid, old ? gid + 9 : gid);
       throw new InvariantViolation("M2", "%s began, after gid %d".formatted(begun, gid));
     } catch (BackstayException e) {
       world.trace("refused, as it must be");

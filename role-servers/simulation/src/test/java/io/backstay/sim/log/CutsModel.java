@@ -126,9 +126,9 @@ final class CutsModel {
   /** Checks the volume's own reports, at any time. */
   void check(LoggedVolume volume) {
     int mine = ++checks;
-    LogWatermarks before = volume.position();
+    LogWatermarks before = volume.logWatermarks();
     LogSessionStatus now = volume.sessionStatus();
-    LogWatermarks after = volume.position();
+    LogWatermarks after = volume.logWatermarks();
     // A later check has started meanwhile.
     if (mine != checks) return;
     take(now.session());
@@ -241,7 +241,7 @@ final class CutsModel {
   void requireSizeCuts(LoggedVolume volume) {
     LogSessionStatus now = volume.sessionStatus();
     if (!now.isRetainingLog()) return;
-    long since = volume.position().durable() - now.cuts().getLast().lsid();
+    long since = volume.logWatermarks().durable() - now.cuts().getLast().lsid();
     if (since >= worldConfig.cutBytes() / 4096)
       throw new InvariantViolation(
           "M1", "%d blocks of log after the last of %s".formatted(since, now));

@@ -59,7 +59,7 @@ final class LogFollower {
 
     void start() {
       if (world.config().followMode() != LogWorldConfig.FollowMode.NEVER)
-        env.fork("archive", this::follow);
+        env.startVirtualThread("archive", this::follow);
     }
 
     private void follow() {
@@ -160,7 +160,7 @@ final class LogFollower {
       Cut cut = followed.orElseThrow().cut;
       world.trace("the log below %d is released".formatted(cut.lsid()));
       cuts.recordRelease(cut);
-      volume.releaseLog(cut.lsid());
+      volume.releaseLogBelow(cut.lsid());
     }
   }
 

@@ -58,7 +58,7 @@ class LogRegressionIT {
               FakeLogContexts.of(
                   disk, env, new LogSettings(TAIL_BYTES, SECOND, SECOND, onFull, 64 << 10));
           try {
-            LoggedVolume.format(context, BYTES);
+            LoggedVolume.formatLog(context, BYTES);
             worldScenario.run(env, disk, context);
             over[0] = true;
           } catch (Exception e) {
@@ -85,10 +85,10 @@ class LogRegressionIT {
         LogFullPolicy.BLOCK,
         (env, disk, context) -> {
           LoggedVolume volume = LoggedVolume.open(context, false);
-          volume.openSession(1, new SessionUuid(1, 1), 0);
+          volume.startShippingSession(1, new SessionUuid(1, 1), 0);
           List<Integer> answers = new ArrayList<>();
           int asked = 0;
-          while (asked - answers.size() < 10 || !volume.position().full()) {
+          while (asked - answers.size() < 10 || !volume.logWatermarks().full()) {
             if (write(volume, asked % 256, answers) == Export.DONE) answers.add(Export.DONE);
             if (++asked % 16 == 0) env.sleep(SECOND);
           }
@@ -108,7 +108,7 @@ class LogRegressionIT {
           LogFullPolicy.OVERFLOW,
           (env, disk, context) -> {
             LoggedVolume volume = LoggedVolume.open(context, false);
-            volume.openSession(1, new SessionUuid(1, 1), 0);
+            volume.startShippingSession(1, new SessionUuid(1, 1), 0);
             write(volume, 1, new ArrayList<>());
             env.sleep(SECOND);
             volume.stop();
@@ -130,16 +130,16 @@ class LogRegressionIT {
           LogFullPolicy.OVERFLOW,
           (env, disk, context) -> {
             LoggedVolume volume = LoggedVolume.open(context, false);
-            volume.openSession(1, new SessionUuid(1, 1), 0);
+            volume.startShippingSession(1, new SessionUuid(1, 1), 0);
             env.sleep(before);
             write(volume, 1, new ArrayList<>());
             try {
-              volume.openSession(2, new SessionUuid(2, 2), 1);
+              volume.startShippingSession(2, new SessionUuid(2, 2), 1);
             } catch (BackstayException e) {
               assertThat(e.error().code()).isEqualTo(ErrorCode.VERSION_CONFLICT);
               assertThat(volume.sessionStatus().cuts()).hasSize(2);
             }
-            assertThat(volume.snapshot(Optional.empty(), Optional.empty()).gid()).isEqualTo(2);
+            assertThat(volume.takeSnapshot(Optional.empty(), Optional.empty()).gid()).isEqualTo(2);
             volume.stop();
           });
     }
@@ -156,11 +156,11 @@ class LogRegressionIT {
         LogFullPolicy.OVERFLOW,
         (env, disk, context) -> {
           LoggedVolume volume = LoggedVolume.open(context, false);
-          volume.openSession(1, new SessionUuid(1, 1), 0);
+          volume.startShippingSession(1, new SessionUuid(1, 1), 0);
           disk.failWrites("/dev/log", 0, Long.MAX_VALUE);
           write(volume, 1, new ArrayList<>());
           for (int i = 0; i < 2; i++) {
-            assertThatThrownBy(() -> volume.snapshot(Optional.empty(), Optional.empty()))
+            assertThatThrownBy(() -> volume.takeSnapshot(Optional.empty(), Optional.empty()))
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining("/dev/log");
             env.sleep(SECOND);
@@ -180,7 +180,7 @@ class LogRegressionIT {
           LogFullPolicy.OVERFLOW,
           (env, disk, context) -> {
             LoggedVolume volume = LoggedVolume.open(context, false);
-            volume.openSession(1, new SessionUuid(1, 1), 0);
+            volume.startShippingSession(1, new SessionUuid(1, 1), 0);
             for (String file : List.of("cuts", "cuts.tmp"))
               disk.failWrites("/server/vol0/" + file, 0, Long.MAX_VALUE);
             List<Integer> answers = new ArrayList<>();
@@ -188,7 +188,7 @@ class LogRegressionIT {
               write(volume, i % 256, answers);
               if (i % 8 == 0) env.sleep(Duration.ofMillis(30));
             }
-            assertThatThrownBy(() -> volume.snapshot(Optional.empty(), Optional.empty()))
+            assertThatThrownBy(() -> volume.takeSnapshot(Optional.empty(), Optional.empty()))
                 .isInstanceOf(IOException.class);
             assertThat(volume.sessionStatus().isRetainingLog()).isTrue();
             disk.clearFaults();

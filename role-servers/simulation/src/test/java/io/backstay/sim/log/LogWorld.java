@@ -258,7 +258,7 @@ public final class LogWorld implements SimulatedNbdClients.Context {
     disk.addBlockDevice(LOG, config.ringBytes() + SUPER_BYTES);
     mount = disk.mount("world");
     Env env = new SimulatedEnv(scheduler, world, () -> 0);
-    LoggedVolume.format(context(env, config.initialSettings()), data);
+    LoggedVolume.formatLog(context(env, config.initialSettings()), data);
   }
 
   private LogContext context(Env env, LogSettings settings) {
@@ -397,7 +397,7 @@ public final class LogWorld implements SimulatedNbdClients.Context {
             .load();
     if (state.isEmpty() || state.get().get("closed").asBoolean()) return;
     trace("the tail is deleted");
-    somebody.sharedMemoryStore().delete(state.get().get("tail").asText());
+    somebody.sharedMemoryStore().deleteSegment(state.get().get("tail").asText());
     tailTaken = true;
     eventCounts.tailsTaken++;
   }

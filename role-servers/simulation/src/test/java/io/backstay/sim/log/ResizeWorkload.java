@@ -97,7 +97,7 @@ final class ResizeWorkload {
     }
 
     void start() {
-      if (possible) env.fork("resizes", this::run);
+      if (possible) env.startVirtualThread("resizes", this::run);
     }
 
     /** From now on, refusals and failures are expected. */

@@ -344,10 +344,10 @@ public final class SimulatedNbdClients {
 
   /** Reads all retained log while it is still being written. */
   private void readLog() {
-    LogWatermarks at = volume.position();
+    LogWatermarks at = volume.logWatermarks();
     if (at.oldest() == at.durable()) return;
     world.trace("the log is read from %d to %d".formatted(at.oldest(), at.durable()));
-    env.fork("read-log", () -> readLog(at));
+    env.startVirtualThread("read-log", () -> readLog(at));
   }
 
   private void readLog(LogWatermarks at) {

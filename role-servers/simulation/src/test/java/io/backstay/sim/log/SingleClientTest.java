@@ -46,7 +46,7 @@ class SingleClientTest {
       this.answered = env.newSignal();
       disk.beforeEachOperation(this::before);
       LogContext context = FakeLogContexts.of(disk, env, new LogSettings(TAIL_BYTES, LONG));
-      LoggedVolume.format(context, BYTES);
+      LoggedVolume.formatLog(context, BYTES);
       volume = LoggedVolume.open(context, false);
       env.sleep(GATHERED);
     }

@@ -61,7 +61,7 @@ final class CutBackfiller {
     long last = newest.lsid();
     long lsid = last;
     while (lsid < end) {
-      lsid = pack(lsid).nextLsid();
+      lsid = pack(lsid).nextPackLsid();
       if (lsid - last < sizeBlocks) continue;
       wanted.add(cutSpec(lsid, now));
       last = lsid;

@@ -30,7 +30,7 @@ public final class CutFeed {
   }
 
   /** The first cut to send. Earlier log was already sent or belongs to an earlier session. */
-  public Optional<Cut> oldest() {
+  public Optional<Cut> oldestUnsent() {
     return cuts.oldest();
   }
 
@@ -40,7 +40,7 @@ public final class CutFeed {
   }
 
   /** The highest gid ever issued for this volume. */
-  public Optional<Long> lastGid() {
+  public Optional<Long> highestIssuedGid() {
     return cuts.lastGid();
   }
 
@@ -55,7 +55,7 @@ public final class CutFeed {
    *
    * @param found describes how much of this session's log exists on other servers
    */
-  public void markRolledBack(int session, String found) throws IOException {
+  public void markServerRolledBack(int session, String found) throws IOException {
     cutScheduler.endSessionWith(
         () -> cuts.markRolledBack(session, found, tail.markBoundary().time()));
   }
@@ -71,7 +71,7 @@ public final class CutFeed {
    * @return the end of the idle period, measured by the same clock as the cut; empty if there were
    *     writes
    */
-  public Optional<Instant> quietSince(Cut cut) {
+  public Optional<Instant> idlePeriodEndAfter(Cut cut) {
     if (tail.position().latest() != cut.lsid()) return Optional.empty();
     PackBoundary packBoundary = tail.markBoundary();
     return packBoundary.lsid() == cut.lsid()

@@ -143,7 +143,7 @@ final class LogOpener {
     }
     Optional<LogState> before = stateFile.load();
     if (before.isPresent() && !before.get().closed() && isSameBoot(before.get())) {
-      Optional<SharedMemory> memory = context.memories().open(before.get().tail());
+      Optional<SharedMemory> memory = context.memories().openSegment(before.get().tail());
       if (memory.isEmpty() && !lossAccepted)
         throw new TailMissingException(context.volume(), before.get().tail(), "which is gone");
       if (memory.isPresent()) {
@@ -304,13 +304,14 @@ final class LogOpener {
     new CutBackfiller(context.volume(), log, cuts, context.settings()).backfill(end, clock.now());
     int lost = before.map(LogState::tailBlocks).orElse(context.settings().tailBlocks());
     log.zeroBlocks(end, lost);
-    if (before.isPresent() && before.get().closed()) context.memories().delete(before.get().tail());
+    if (before.isPresent() && before.get().closed())
+      context.memories().deleteSegment(before.get().tail());
     boolean clean = before.isEmpty() || before.get().closed();
     OpenedLog opened =
         openWithNewTail(end, clean && fits(end) ? context.settings().tailBlocks() : lost);
     // Delete the tail of the old session. The loss that the operator accepted includes this tail.
     if (lossAccepted && before.isPresent() && !before.get().tail().equals(opened.state().tail()))
-      context.memories().delete(before.get().tail());
+      context.memories().deleteSegment(before.get().tail());
     return opened;
   }
 
@@ -361,7 +362,7 @@ final class LogOpener {
   private OpenedLog openWithNewTail(long end, int blocks) throws IOException {
     SuperSector sector = log.superSector();
     String name = "%s-%s".formatted(context.volume(), sector.uuid());
-    SharedMemory shared = context.memories().create(name, TailMemory.sizeBytes(blocks));
+    SharedMemory shared = context.memories().createSegment(name, TailMemory.sizeBytes(blocks));
     TailMemory memory = TailMemory.create(shared, blocks, sector.uuid(), end, sector.ringBlocks());
     long generation = OfflineLog.generation(context) + 1;
     LogState state =
@@ -372,7 +373,7 @@ final class LogOpener {
             false,
             Optional.of(clock.origin()),
             generation);
-    stateFile.publish(state);
+    stateFile.writeDurably(state);
     log.trackFlushesIn(memory);
     LogRingAllocator ring =
         new LogRingAllocator(

@@ -49,7 +49,7 @@ public final class LogRangeReader {
   @FunctionalInterface
   public interface PackSink {
     /**
-     * @param data {@link PackHeader#dataBlocks()} blocks, valid only during the call
+     * @param data {@link PackHeader#dataBlockCount()} blocks, valid only during the call
      */
     void accept(PackHeader header, ByteBuffer data) throws IOException;
   }
@@ -64,7 +64,7 @@ public final class LogRangeReader {
   }
 
   /** The log's session id. A change means that the log was discarded. */
-  public SessionUuid uuid() {
+  public SessionUuid sessionUuid() {
     return session.uuid();
   }
 
@@ -89,8 +89,8 @@ public final class LogRangeReader {
     for (long lsid = beginLsid; lsid < endLsid; ) {
       List<PackHeader> packs = read(lsid, endLsid, buffer);
       for (PackHeader pack : packs)
-        sink.accept(pack, blocks(buffer, lsid, pack.lsid() + 1, pack.dataBlocks()));
-      lsid = packs.getLast().nextLsid();
+        sink.accept(pack, blocks(buffer, lsid, pack.lsid() + 1, pack.dataBlockCount()));
+      lsid = packs.getLast().nextPackLsid();
     }
   }
 
@@ -99,7 +99,7 @@ public final class LogRangeReader {
    *
    * @param into must be aligned and hold at least {@link #BATCH_BYTES}; on return, contains the
    *     packs from 0 to its limit
-   * @return the packs' headers; continue from the last header's {@link PackHeader#nextLsid()}
+   * @return the packs' headers; continue from the last header's {@link PackHeader#nextPackLsid()}
    */
   public List<PackHeader> read(long beginLsid, long endLsid, ByteBuffer into) throws IOException {
     requireRange(beginLsid, endLsid);
@@ -113,7 +113,7 @@ public final class LogRangeReader {
       throw e;
     }
     requireRetained(beginLsid, position.get());
-    long read = packs.getLast().nextLsid() - beginLsid;
+    long read = packs.getLast().nextPackLsid() - beginLsid;
     into.position(0).limit((int) read * LogLayout.LOG_BLOCK);
     return packs;
   }
@@ -159,14 +159,14 @@ public final class LogRangeReader {
             case PackReadResult.End() -> throw damagedError(lsid, "a header without records");
             case PackReadResult.Invalid(String found) -> throw damagedError(lsid, found);
           };
-      if (pack.nextLsid() > endLsid) {
+      if (pack.nextPackLsid() > endLsid) {
         throw damagedError(
-            lsid, "a pack that ends at %d, beyond lsid %d".formatted(pack.nextLsid(), endLsid));
+            lsid, "a pack that ends at %d, beyond lsid %d".formatted(pack.nextPackLsid(), endLsid));
       }
-      if (pack.nextLsid() > read) break;
+      if (pack.nextPackLsid() > read) break;
       verifyChecksums(buffer, from, pack);
       packs.add(pack);
-      lsid = pack.nextLsid();
+      lsid = pack.nextPackLsid();
     }
     if (packs.isEmpty()) {
       throw damagedError(
@@ -181,7 +181,7 @@ public final class LogRangeReader {
       throws MalformedLogException {
     for (LogRecord record : pack.records()) {
       long lsid = pack.lsidOf(record);
-      ByteBuffer data = blocks(buffer, from, lsid, record.dataBlocks(LogLayout.LOG_BLOCK));
+      ByteBuffer data = blocks(buffer, from, lsid, record.dataBlockCount(LogLayout.LOG_BLOCK));
       if (!record.matchesChecksum(data.limit(record.dataBytes()), session.salt())) {
         throw damagedError(
             lsid,

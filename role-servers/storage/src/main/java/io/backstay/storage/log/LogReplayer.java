@@ -44,7 +44,7 @@ final class LogReplayer {
       Optional<PackHeader> pack = wholePackAt(lsid, until);
       if (pack.isEmpty()) return lsid;
       for (LogRecord record : pack.get().records()) apply(pack.get(), record);
-      lsid = pack.get().nextLsid();
+      lsid = pack.get().nextPackLsid();
     }
     return lsid;
   }
@@ -56,7 +56,7 @@ final class LogReplayer {
   void rewritePacks(long from) throws IOException {
     Optional<PackHeader> pack = wholePackAt(from, Long.MAX_VALUE);
     for (long lsid = from; pack.isPresent(); pack = wholePackAt(lsid, Long.MAX_VALUE)) {
-      for (; lsid < pack.get().nextLsid(); lsid++) {
+      for (; lsid < pack.get().nextPackLsid(); lsid++) {
         log.read(lsid, headerBlock.clear());
         log.write(lsid, headerBlock.flip());
       }
@@ -67,7 +67,7 @@ final class LogReplayer {
     log.read(lsid, headerBlock.clear());
     if (!(reader.read(headerBlock.flip(), lsid) instanceof PackReadResult.Pack(PackHeader header)))
       return Optional.empty();
-    if (header.nextLsid() > until) return Optional.empty();
+    if (header.nextPackLsid() > until) return Optional.empty();
     for (LogRecord record : header.records()) {
       if (record.kind() != LogRecord.Kind.NORMAL) continue;
       if (record.dataBytes() > LogRingAllocator.RECORD_BYTES_MAX) {
@@ -85,7 +85,7 @@ final class LogReplayer {
   }
 
   private ByteBuffer read(PackHeader header, LogRecord record) throws IOException {
-    int blocks = record.dataBlocks(LogLayout.LOG_BLOCK);
+    int blocks = record.dataBlockCount(LogLayout.LOG_BLOCK);
     log.read(header.lsidOf(record), recordBlocks.clear().limit(blocks * LogLayout.LOG_BLOCK));
     return recordBlocks.flip().limit(record.dataBytes());
   }

@@ -25,7 +25,7 @@ public final class LogRestarter {
    *     log
    * @param sizeBytes size of the volume
    */
-  public static void restart(LogContext context, long sizeBytes) throws IOException {
+  public static void discardLogAndRestart(LogContext context, long sizeBytes) throws IOException {
     try (BlockDevice device =
         context.devices().openExclusive(context.logPath(), CacheMode.DIRECT)) {
       Optional<SuperSector> old = readSuperSector(device);

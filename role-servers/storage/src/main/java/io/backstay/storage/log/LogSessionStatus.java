@@ -33,7 +33,7 @@ public record LogSessionStatus(
   }
 
   /** Whether the log of this cut was discarded before it reached an archive. */
-  public boolean isNeverRestorable(Cut cut) {
+  public boolean isCutDiscardedUnsent(Cut cut) {
     return discarded.isPresent() && cut.lsid() > discarded.get().sentUpTo();
   }
 }

@@ -97,20 +97,20 @@ public final class LoggedVolume implements Export {
    *
    * @param sizeBytes the volume size, a multiple of 4096
    */
-  public static void format(LogContext context, long sizeBytes) throws IOException {
+  public static void formatLog(LogContext context, long sizeBytes) throws IOException {
     SuperSector sector = LogDevice.format(context, sizeBytes);
     CutStore.create(context.directory(), sector.uuid(), sector.oldestLsid());
   }
 
   /**
-   * Like {@link #format}, for data that is older than the backups. Backups are suspended until an
-   * operator decides.
+   * Like {@link #formatLog}, for data that is older than the backups. Backups are suspended until
+   * an operator decides.
    *
    * @param found describes the data that exists on other servers but not on this device
    */
-  public static void formatRolledBack(LogContext context, long sizeBytes, String found)
+  public static void formatLogAsRolledBack(LogContext context, long sizeBytes, String found)
       throws IOException {
-    format(context, sizeBytes);
+    formatLog(context, sizeBytes);
     CutStore cuts = CutStore.open(context.directory(), context.env().random());
     try {
       cuts.markRolledBack(cuts.session().number(), found, context.env().now());
@@ -132,7 +132,7 @@ public final class LoggedVolume implements Export {
   }
 
   private void begin(String name, Runnable body) {
-    threads.add(env.forkPlatform(context.volume() + "/" + name, body));
+    threads.add(env.startPlatformThread(context.volume() + "/" + name, body));
   }
 
   /**
@@ -184,8 +184,8 @@ public final class LoggedVolume implements Export {
             context.volume() + " was not stopped cleanly: " + failure.get().getMessage(),
             failure.get());
       closeAction.run(data);
-      LogOpener.stateFile(context).publish(state.asClosed());
-      context.memories().delete(state.tail());
+      LogOpener.stateFile(context).writeDurably(state.asClosed());
+      context.memories().deleteSegment(state.tail());
     }
   }
 
@@ -195,12 +195,12 @@ public final class LoggedVolume implements Export {
   }
 
   /** The positions of the log, in blocks of 4 KiB. */
-  public LogWatermarks position() {
+  public LogWatermarks logWatermarks() {
     return tail.position();
   }
 
   /** Whether clients are writing, or just wrote, faster than the log device can handle. */
-  public boolean isUnderPressure() {
+  public boolean isLogDeviceSaturated() {
     return tail.pressure().isActive();
   }
 
@@ -220,7 +220,7 @@ public final class LoggedVolume implements Export {
    * @param operation the requesting operation: a retry gets the same snapshot
    * @throws BackstayException {@code not-protected} if no archive receives the log
    */
-  public Cut snapshot(Optional<String> label, Optional<String> operation)
+  public Cut takeSnapshot(Optional<String> label, Optional<String> operation)
       throws BackstayException, IOException, InterruptedException {
     sessionLock.lockInterruptibly();
     try {
@@ -238,7 +238,7 @@ public final class LoggedVolume implements Export {
    * @param ready receives the cut, whose steps other threads then call
    * @throws BackstayException {@code not-protected} if no archive receives the log
    */
-  public void joinCommonSnapshot(Consumer<SnapshotParticipant> ready)
+  public void joinMultiVolumeSnapshot(Consumer<SnapshotParticipant> ready)
       throws BackstayException, IOException, InterruptedException {
     sessionLock.lockInterruptibly();
     try {
@@ -252,8 +252,10 @@ public final class LoggedVolume implements Export {
     }
   }
 
-  /** Like {@link #snapshot}, but the point is for a transfer or backup and may be merged away. */
-  public Cut cut() throws BackstayException, IOException, InterruptedException {
+  /**
+   * Like {@link #takeSnapshot}, but the point is for a transfer or backup and may be merged away.
+   */
+  public Cut makeCut() throws BackstayException, IOException, InterruptedException {
     sessionLock.lockInterruptibly();
     try {
       return cutScheduler.cut(false, Optional.empty(), Optional.empty());
@@ -296,7 +298,7 @@ public final class LoggedVolume implements Export {
    * @param number greater than the numbers of all earlier sessions
    * @param firstGid gid of the session's first cut; greater than all earlier gids
    */
-  public LogSession openSession(int number, SessionUuid uuid, long firstGid)
+  public LogSession startShippingSession(int number, SessionUuid uuid, long firstGid)
       throws BackstayException, IOException, InterruptedException {
     sessionLock.lockInterruptibly();
     try {
@@ -335,7 +337,7 @@ public final class LoggedVolume implements Export {
   }
 
   /** Log below this lsid was sent and is not needed any more. */
-  public void releaseLog(long lsid) {
+  public void releaseLogBelow(long lsid) {
     retention.release(lsid);
     tail.signals().space().signal();
   }
@@ -387,7 +389,7 @@ public final class LoggedVolume implements Export {
         cuts.newest().flatMap(Cut::volumeBytes).map(bytes -> bytes == sizeBytes()).orElse(!grew);
     if (isNotified || !cuts.isRetainingLog()) return;
     try {
-      cut();
+      makeCut();
     } catch (BackstayException e) {
       // The log was discarded in the meantime, or the volume is stopping, so no point is expected.
     }

@@ -38,7 +38,7 @@ final class LoggedVolumeReader {
       try {
         if (!data.readCached(gap.start(), slice(into, offset, gap))) {
           List<GapFinder.Gap> rest = List.copyOf(gaps.subList(i, gaps.size()));
-          env.offload(volume + "/read", () -> readSlowly(offset, into, rest, callback));
+          env.offloadDiskIo(volume + "/read", () -> readSlowly(offset, into, rest, callback));
           return Export.DEFERRED;
         }
       } catch (IOException e) {

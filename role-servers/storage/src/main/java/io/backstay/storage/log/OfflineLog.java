@@ -79,7 +79,7 @@ public final class OfflineLog {
     if (state.isEmpty()) return false;
     if (state.get().closed()) return true;
     if (!state.get().bootId().equals(context.memories().bootId())) return false;
-    Optional<SharedMemory> shared = context.memories().open(state.get().tail());
+    Optional<SharedMemory> shared = context.memories().openSegment(state.get().tail());
     if (shared.isEmpty()) return false;
     try (BlockDevice data = context.devices().openExclusive(context.dataPath(), CacheMode.CACHED)) {
       TailMemory memory = TailMemory.open(shared.get());
@@ -104,7 +104,10 @@ public final class OfflineLog {
     }
   }
 
-  /** Whether {@link #delete} has started, which implies that the log was fully applied. */
+  /**
+   * Whether {@link #deleteTailAndStateFiles} has started, which implies that the log was fully
+   * applied.
+   */
   private static boolean isMissing(Directory directory) throws IOException {
     return !directory.exists(LoggedVolume.CUTS_FILE);
   }
@@ -113,7 +116,7 @@ public final class OfflineLog {
    * Deletes the log's auxiliary files and its tail. Safe to repeat after a crash, because the file
    * that marks the log as applied is deleted last.
    */
-  public static void delete(LogContext context) throws IOException {
+  public static void deleteTailAndStateFiles(LogContext context) throws IOException {
     Directory directory = context.directory();
     directory.delete(LoggedVolume.CUTS_FILE);
     directory.sync();
@@ -123,7 +126,7 @@ public final class OfflineLog {
   /** Deletes the tail first, because the state file holds the tail's name. */
   static void deleteState(LogContext context) throws IOException {
     Optional<LogState> state = LogOpener.stateFile(context).load();
-    if (state.isPresent()) context.memories().delete(state.get().tail());
+    if (state.isPresent()) context.memories().deleteSegment(state.get().tail());
     for (String name :
         List.of(LoggedVolume.STATE_FILE, LoggedVolume.STATE_FILE + MirroredFile.COPY))
       context.directory().delete(name);

@@ -38,7 +38,7 @@ final class PackHeaderScanner {
     while (lsid < until) {
       Optional<PackHeader> pack = readAt(lsid);
       if (pack.isEmpty()) return lsid;
-      lsid = pack.get().nextLsid();
+      lsid = pack.get().nextPackLsid();
     }
     return lsid;
   }

@@ -48,7 +48,7 @@ final class PackHeaderWriter {
         entry.lsid(),
         0,
         (int) entry.lengthBytes(),
-        (from, part) -> sum[0] = WalbChecksum.sum(sum[0], part));
-    return WalbChecksum.ofSum(sum[0]);
+        (from, part) -> sum[0] = WalbChecksum.addToSum(sum[0], part));
+    return WalbChecksum.finishSum(sum[0]);
   }
 }

@@ -117,12 +117,12 @@ final class SessionSwitcher {
     if (!cutScheduler.endSessionIfBelow(firstGid.orElse(Long.MAX_VALUE)))
       throw conflictError(number, firstGid);
     try {
-      stateFile.publish(state.asClosed());
+      stateFile.writeDurably(state.asClosed());
       LogSession session = new LogSession(number, uuid, firstGid, lsid);
       cuts.beginSession(session, clock.now());
       checkpointer.beginSession(superSectorFor(log.superSector(), session, clock));
       tail.memory().reset(uuid);
-      stateFile.publish(state);
+      stateFile.writeDurably(state);
       cutScheduler.beginSession();
       return session;
     } catch (IOException e) {
@@ -135,6 +135,6 @@ final class SessionSwitcher {
   static SuperSector superSectorFor(SuperSector before, LogSession session, Env env) {
     int salt = env.random().nextInt();
     if (salt == before.salt()) salt = ~salt;
-    return before.withSession(session.uuid(), salt, session.firstLsid());
+    return before.withNewEmptySession(session.uuid(), salt, session.firstLsid());
   }
 }

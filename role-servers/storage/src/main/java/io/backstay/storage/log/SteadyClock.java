@@ -102,7 +102,7 @@ final class SteadyClock extends ForwardingEnv {
   }
 
   @Override
-  public Thread forkPlatform(String name, Runnable body) {
-    return delegate.forkPlatform(name, body);
+  public Thread startPlatformThread(String name, Runnable body) {
+    return delegate.startPlatformThread(name, body);
   }
 }

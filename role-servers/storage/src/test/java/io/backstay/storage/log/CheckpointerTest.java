@@ -18,12 +18,12 @@ class CheckpointerTest extends CutsFixture {
   void releasingTheLogNeedsNoFlushOfTheDataDevice() throws Exception {
     checkpointInterval = Duration.ofHours(1);
     create(64 << 20);
-    volume.openSession(1, UUID, 0);
+    volume.startShippingSession(1, UUID, 0);
     write(PART);
-    Cut sent = volume.cut();
+    Cut sent = volume.makeCut();
     disk.powerLoss(random);
     open();
-    assertThat(volume.position().written()).isEqualTo(sent.lsid());
+    assertThat(volume.logWatermarks().written()).isEqualTo(sent.lsid());
     AtomicInteger flushes = new AtomicInteger();
     disk.beforeEachOperation(operation -> {
       if (operation.startsWith("flush") && operation.contains("/dev/data"))
@@ -32,10 +32,10 @@ class CheckpointerTest extends CutsFixture {
     write(PART);
     assertThat(client.flush()).isZero();
 
-    volume.releaseLog(sent.lsid());
+    volume.releaseLogBelow(sent.lsid());
 
-    while (volume.position().oldest() < sent.lsid()) Thread.onSpinWait();
-    assertThat(volume.position().written()).isEqualTo(sent.lsid());
+    while (volume.logWatermarks().oldest() < sent.lsid()) Thread.onSpinWait();
+    assertThat(volume.logWatermarks().written()).isEqualTo(sent.lsid());
     assertThat(flushes).hasValue(0);
     volume.stop();
     assertThat(flushes).hasPositiveValue();

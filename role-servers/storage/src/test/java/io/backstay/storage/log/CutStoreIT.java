@@ -31,10 +31,10 @@ class CutStoreIT extends CutsFixture {
   void theLocalSessionHasNoCutsAndKeepsNothing() throws Exception {
     create(64 << 20);
     writeMiB(5);
-    assertThat(errorCode(() -> volume.snapshot(Optional.empty(), Optional.empty())))
+    assertThat(errorCode(() -> volume.takeSnapshot(Optional.empty(), Optional.empty())))
         .isEqualTo(ErrorCode.NOT_PROTECTED);
     assertThat(client.flush()).isZero();
-    while (volume.position().oldest() < volume.position().latest()) Thread.onSpinWait();
+    while (volume.logWatermarks().oldest() < volume.logWatermarks().latest()) Thread.onSpinWait();
     assertThat(volume.sessionStatus().session().number()).isZero();
     assertThat(cuts()).isEmpty();
   }
@@ -44,7 +44,7 @@ class CutStoreIT extends CutsFixture {
   void aSnapshotHasAllEarlierAcknowledgedWritesAndNoLaterOnes() throws Exception {
     create(64 << 20);
     write(4096);
-    LogSession session = volume.openSession(1, UUID, 5);
+    LogSession session = volume.startShippingSession(1, UUID, 5);
     byte[] image = model.clone();
     Cut before = cuts().getFirst();
     assertThat(before.gid()).isEqualTo(5);
@@ -52,9 +52,9 @@ class CutStoreIT extends CutsFixture {
     for (int i = 0; i < 5; i++) {
       for (int many = random.nextInt(20); many >= 0; many--) write(512 * (1 + random.nextInt(99)));
       byte[] then = model.clone();
-      Cut cut = volume.snapshot(Optional.of("s" + i), Optional.empty());
+      Cut cut = volume.takeSnapshot(Optional.of("s" + i), Optional.empty());
       write(4096);
-      assertThat(volume.position().durable()).isGreaterThanOrEqualTo(cut.lsid());
+      assertThat(volume.logWatermarks().durable()).isGreaterThanOrEqualTo(cut.lsid());
       assertThat(cut.gid()).isEqualTo(before.gid() + 1);
       assertThat(cut.firstWrite().orElseThrow()).isBetween(before.time(), cut.time());
       WlogReplayer.apply(volume.newLogReader(), before.lsid(), cut.lsid(), image);
@@ -71,7 +71,7 @@ class CutStoreIT extends CutsFixture {
   @Test
   void aCutLiesBetweenTwoPacksEvenWhileClientsWrite() throws Exception {
     create(64 << 20);
-    volume.openSession(1, UUID, 0);
+    volume.startShippingSession(1, UUID, 0);
     Semaphore space =
         new Semaphore(0); // with more writes than this, the log would be full (rule L6)
     CompletableFuture<Void> writer =
@@ -84,7 +84,7 @@ class CutStoreIT extends CutsFixture {
     long before = cuts().getFirst().lsid();
     for (int i = 0; i < 20; i++) {
       space.release(WRITES_PER_CUT);
-      long lsid = volume.cut().lsid();
+      long lsid = volume.makeCut().lsid();
       if (lsid > before) volume.newLogReader().forEachPack(before, lsid, (_, _) -> {});
       before = lsid;
     }
@@ -96,9 +96,9 @@ class CutStoreIT extends CutsFixture {
   @Test
   void twoRequestsGetTwoGids() throws Exception {
     create(64 << 20);
-    volume.openSession(1, UUID, 0);
-    Cut one = volume.snapshot(Optional.empty(), Optional.empty());
-    Cut two = volume.snapshot(Optional.of("again"), Optional.empty());
+    volume.startShippingSession(1, UUID, 0);
+    Cut one = volume.takeSnapshot(Optional.empty(), Optional.empty());
+    Cut two = volume.takeSnapshot(Optional.of("again"), Optional.empty());
     assertThat(two.gid()).isEqualTo(one.gid() + 1);
     assertThat(two.lsid()).isEqualTo(one.lsid());
   }
@@ -108,7 +108,7 @@ class CutStoreIT extends CutsFixture {
   @Tag("campaign")
   void aCutIsMadeAtAPackBoundaryAfterEach32MiBOfLog() throws Exception {
     create(200 << 20);
-    volume.openSession(1, UUID, 0);
+    volume.startShippingSession(1, UUID, 0);
     writeMiB(150);
     assertThat(client.flush()).isZero();
     while (cuts().size() < 5) Thread.onSpinWait();
@@ -121,8 +121,8 @@ class CutStoreIT extends CutsFixture {
         .newLogReader()
         .forEachPack(
             cuts.getFirst().lsid(),
-            volume.position().durable(),
-            (pack, _) -> ends.add(pack.nextLsid()));
+            volume.logWatermarks().durable(),
+            (pack, _) -> ends.add(pack.nextPackLsid()));
     for (int i = 1; i < cuts.size(); i++) {
       Cut cut = cuts.get(i);
       assertThat(cut.gid()).isEqualTo(cuts.get(i - 1).gid() + 1);
@@ -140,7 +140,7 @@ class CutStoreIT extends CutsFixture {
   void cutsMissedByADeadProcessAreMadeBeforeTheFirstWrite() throws Exception {
     create(200 << 20);
     for (int number = 1; number < 3; number++) {
-      volume.openSession(number, new SessionUuid(number, 0), 100L * number);
+      volume.startShippingSession(number, new SessionUuid(number, 0), 100L * number);
       for (String file : List.of("cuts", "cuts.tmp"))
         disk.failWrites("/server/vol0/" + file, 0, Long.MAX_VALUE);
       writeMiB(100);
@@ -152,7 +152,7 @@ class CutStoreIT extends CutsFixture {
       open();
       assertThat(cuts()).hasSize(5);
       assertThat(cuts().getLast().firstWrite()).isEmpty();
-      assertThat(cuts().getLast().lsid()).isEqualTo(volume.position().latest());
+      assertThat(cuts().getLast().lsid()).isEqualTo(volume.logWatermarks().latest());
       assertThat(cuts().stream().skip(1).map(Cut::time).distinct()).hasSize(1);
       assertIntervals(cuts().subList(0, 4));
       assertContent();
@@ -164,13 +164,13 @@ class CutStoreIT extends CutsFixture {
   void aTimerMakesCutsWhileThereAreWrites() throws Exception {
     cutInterval = Duration.ofSeconds(1);
     create(64 << 20);
-    volume.openSession(1, UUID, 0);
+    volume.startShippingSession(1, UUID, 0);
     write(512);
     while (cuts().size() < 2) Thread.onSpinWait();
     write(512);
     while (cuts().size() < 3) Thread.onSpinWait();
     assertThat(cuts().getLast().explicit()).isFalse();
-    assertThat(cuts().getLast().lsid()).isEqualTo(volume.position().latest());
+    assertThat(cuts().getLast().lsid()).isEqualTo(volume.logWatermarks().latest());
     assertThatThrownBy(() ->
             new LogSettings(
                 TAIL_BYTES, checkpointInterval, Duration.ofMillis(999), LogFullPolicy.BLOCK))
@@ -181,22 +181,23 @@ class CutStoreIT extends CutsFixture {
   @Test
   void logIsKeptUntilItIsReleasedAndOnTheDataDevice() throws Exception {
     create(64 << 20);
-    volume.openSession(1, UUID, 0);
-    long begin = volume.position().latest();
+    volume.startShippingSession(1, UUID, 0);
+    long begin = volume.logWatermarks().latest();
     writeMiB(6);
-    Cut cut = volume.cut();
-    while (volume.position().written() < cut.lsid()) Thread.onSpinWait();
-    assertThat(volume.position().oldest()).isEqualTo(begin);
+    Cut cut = volume.makeCut();
+    while (volume.logWatermarks().written() < cut.lsid()) Thread.onSpinWait();
+    assertThat(volume.logWatermarks().oldest()).isEqualTo(begin);
     disk.powerLoss(random);
     open();
-    assertThat(volume.position().oldest()).isEqualTo(begin);
-    volume.releaseLog(cut.lsid());
-    while (volume.position().oldest() < cut.lsid()) Thread.onSpinWait();
-    volume.releaseLog(cut.lsid() + 1_000_000);
+    assertThat(volume.logWatermarks().oldest()).isEqualTo(begin);
+    volume.releaseLogBelow(cut.lsid());
+    while (volume.logWatermarks().oldest() < cut.lsid()) Thread.onSpinWait();
+    volume.releaseLogBelow(cut.lsid() + 1_000_000);
     write(4096);
     assertThat(client.flush()).isZero();
-    while (volume.position().written() < volume.position().latest()) Thread.onSpinWait();
-    assertThat(volume.position().oldest()).isLessThanOrEqualTo(volume.position().written());
+    while (volume.logWatermarks().written() < volume.logWatermarks().latest()) Thread.onSpinWait();
+    assertThat(volume.logWatermarks().oldest())
+        .isLessThanOrEqualTo(volume.logWatermarks().written());
     volume.stop();
     open();
     assertContent();
@@ -209,20 +210,20 @@ class CutStoreIT extends CutsFixture {
   @Test
   void cutsStartAtTheBeginningOfTheLogAfterARestart() throws Exception {
     create(64 << 20);
-    volume.openSession(1, UUID, 0);
+    volume.startShippingSession(1, UUID, 0);
     for (int i = 0; i < 3; i++) {
       write(4096);
-      volume.cut();
+      volume.makeCut();
     }
     Cut sent = cuts().get(2);
     write(4096);
-    volume.cut();
-    volume.releaseLog(sent.lsid());
-    while (volume.position().oldest() < sent.lsid()) Thread.onSpinWait();
+    volume.makeCut();
+    volume.releaseLogBelow(sent.lsid());
+    while (volume.logWatermarks().oldest() < sent.lsid()) Thread.onSpinWait();
     checkpointInterval = Duration.ofHours(1);
     disk.killProcess();
     open();
-    assertThat(volume.cutFeed().oldest()).contains(sent);
+    assertThat(volume.cutFeed().oldestUnsent()).contains(sent);
   }
 
   /** Rule G10. */
@@ -232,10 +233,10 @@ class CutStoreIT extends CutsFixture {
     onFull = LogFullPolicy.BLOCK;
     tailBytes = 128 << 10;
     create(512 << 10);
-    volume.openSession(1, UUID, 0);
-    while (volume.position().latest() < 1000 * volume.position().capacityBlocks()) {
+    volume.startShippingSession(1, UUID, 0);
+    while (volume.logWatermarks().latest() < 1000 * volume.logWatermarks().capacityBlocks()) {
       write(60 << 10);
-      volume.releaseLog(volume.cut().lsid());
+      volume.releaseLogBelow(volume.makeCut().lsid());
     }
     disk.killProcess();
     open();
@@ -249,25 +250,25 @@ class CutStoreIT extends CutsFixture {
   @Test
   void aFullLogIsDiscardedAndNoWriterWaits() throws Exception {
     create(16 << 20);
-    volume.openSession(1, UUID, 3);
+    volume.startShippingSession(1, UUID, 3);
     Cut begin = cuts().getFirst();
     writeMiB(2);
-    Cut lost = volume.snapshot(Optional.of("lost"), Optional.empty());
+    Cut lost = volume.takeSnapshot(Optional.of("lost"), Optional.empty());
     writeMiB(60);
     assertContent();
     LogSessionStatus history = volume.sessionStatus();
     assertThat(history.isRetainingLog()).isFalse();
-    assertThat(history.isNeverRestorable(lost)).isTrue();
-    assertThat(history.isNeverRestorable(begin)).isFalse();
+    assertThat(history.isCutDiscardedUnsent(lost)).isTrue();
+    assertThat(history.isCutDiscardedUnsent(begin)).isFalse();
     assertThatThrownBy(
             () -> volume.newLogReader().forEachPack(begin.lsid(), lost.lsid(), (_, _) -> {}))
         .isInstanceOf(LogDiscardedException.class);
-    assertThat(errorCode(() -> volume.snapshot(Optional.empty(), Optional.empty())))
+    assertThat(errorCode(() -> volume.takeSnapshot(Optional.empty(), Optional.empty())))
         .isEqualTo(ErrorCode.NOT_PROTECTED);
     disk.killProcess();
     open();
     assertThat(volume.sessionStatus().discarded()).isEqualTo(history.discarded());
-    assertThat(volume.sessionStatus().isNeverRestorable(lost)).isTrue();
+    assertThat(volume.sessionStatus().isCutDiscardedUnsent(lost)).isTrue();
     volume.stop();
     open();
     assertContent();
@@ -280,7 +281,7 @@ class CutStoreIT extends CutsFixture {
   void aLossOfPowerAroundAnOverflowNeverLeavesOverwrittenLogWithoutAMark() throws Exception {
     create(16 << 20);
     for (int life = 1; life < 12; life++) {
-      volume.openSession(life, new SessionUuid(life, life), 10L * life);
+      volume.startShippingSession(life, new SessionUuid(life, life), 10L * life);
       Cut begin = cuts().getFirst();
       byte[] image = read();
       writeMiB(8 + random.nextInt(16));
@@ -290,7 +291,8 @@ class CutStoreIT extends CutsFixture {
       open();
       assertContent();
       if (volume.sessionStatus().isRetainingLog()) {
-        WlogReplayer.apply(volume.newLogReader(), begin.lsid(), volume.position().durable(), image);
+        WlogReplayer.apply(
+            volume.newLogReader(), begin.lsid(), volume.logWatermarks().durable(), image);
         assertThat(Arrays.mismatch(image, then)).as("life %d", life).isEqualTo(-1);
       }
     }
@@ -308,18 +310,18 @@ class CutStoreIT extends CutsFixture {
   void writersInBlockingModeWaitUntilTheLogIsReleased() throws Exception {
     onFull = LogFullPolicy.BLOCK;
     create(16 << 20);
-    volume.openSession(1, UUID, 0);
+    volume.startShippingSession(1, UUID, 0);
     CompletableFuture<Boolean> ended =
         CompletableFuture.supplyAsync(() -> {
           writeMiB(20);
           return true;
         });
-    while (!volume.position().full()) Thread.onSpinWait();
-    long durable = volume.position().durable();
-    while (volume.position().written() < durable) Thread.onSpinWait();
+    while (!volume.logWatermarks().full()) Thread.onSpinWait();
+    long durable = volume.logWatermarks().durable();
+    while (volume.logWatermarks().written() < durable) Thread.onSpinWait();
     assertThat(ended).isNotDone();
     assertThat(volume.sessionStatus().isRetainingLog()).isTrue();
-    while (!ended.isDone()) volume.releaseLog(volume.position().durable());
+    while (!ended.isDone()) volume.releaseLogBelow(volume.logWatermarks().durable());
     assertThat(ended.join()).isTrue();
     assertContent();
   }
@@ -329,13 +331,13 @@ class CutStoreIT extends CutsFixture {
   void logSettingsCanChangeWhileWritersWait() throws Exception {
     onFull = LogFullPolicy.BLOCK;
     create(16 << 20);
-    volume.openSession(1, UUID, 0);
+    volume.startShippingSession(1, UUID, 0);
     write(4096);
     assertThat(cuts()).hasSize(1);
     volume.updateLogSettings(LogSettings.CUT_INTERVAL_MIN, LogFullPolicy.BLOCK);
     while (cuts().size() < 2) Thread.onSpinWait();
     CompletableFuture<Void> ended = CompletableFuture.runAsync(() -> writeMiB(20));
-    while (!volume.position().full()) Thread.onSpinWait();
+    while (!volume.logWatermarks().full()) Thread.onSpinWait();
     assertThat(ended).isNotDone();
     volume.updateLogSettings(cutInterval, LogFullPolicy.OVERFLOW);
     ended.join();
@@ -353,11 +355,11 @@ class CutStoreIT extends CutsFixture {
   @Test
   void aResetStartsASessionWithANewUuidAndSaltAndLsidsContinue() throws Exception {
     create(16 << 20);
-    volume.openSession(1, UUID, 0);
+    volume.startShippingSession(1, UUID, 0);
     LogRangeReader old = volume.newLogReader();
     writeMiB(20);
     int salt = salt();
-    long latest = volume.position().latest();
+    long latest = volume.logWatermarks().latest();
     LogSession session = volume.resetToLocalSession();
     assertThat(session.number()).isEqualTo(2);
     assertThat(session.uuid()).isNotEqualTo(UUID);
@@ -366,19 +368,19 @@ class CutStoreIT extends CutsFixture {
     assertThat(salt()).isNotEqualTo(salt);
     write(4096);
     assertThat(client.flush()).isZero();
-    assertThatThrownBy(
-            () -> old.forEachPack(session.firstLsid(), volume.position().durable(), (_, _) -> {}))
+    assertThatThrownBy(() ->
+            old.forEachPack(session.firstLsid(), volume.logWatermarks().durable(), (_, _) -> {}))
         .isInstanceOf(LogDiscardedException.class);
     disk.powerLoss(random);
     open();
     assertThat(volume.sessionStatus().session()).isEqualTo(session);
     assertContent();
-    assertThat(errorCode(() -> volume.openSession(2, UUID, 9)))
+    assertThat(errorCode(() -> volume.startShippingSession(2, UUID, 9)))
         .isEqualTo(ErrorCode.VERSION_CONFLICT);
-    assertThat(errorCode(() -> volume.openSession(3, UUID, 0)))
+    assertThat(errorCode(() -> volume.startShippingSession(3, UUID, 0)))
         .isEqualTo(ErrorCode.VERSION_CONFLICT);
-    assertThat(volume.openSession(3, UUID, 1).firstLsid())
-        .isEqualTo(volume.openSession(3, UUID, 1).firstLsid());
+    assertThat(volume.startShippingSession(3, UUID, 1).firstLsid())
+        .isEqualTo(volume.startShippingSession(3, UUID, 1).firstLsid());
   }
 
   /**
@@ -404,7 +406,7 @@ class CutStoreIT extends CutsFixture {
       });
       boolean died = false;
       try {
-        volume.openSession(next, uuid, next);
+        volume.startShippingSession(next, uuid, next);
       } catch (ProcessDiedError e) {
         died = true;
       }

@@ -45,7 +45,7 @@ abstract class CutsFixture {
   void create(long ringBytes) throws IOException {
     disk.addBlockDevice("/dev/log", ringBytes + 3 * 4096);
     disk.addBlockDevice("/dev/data", BYTES);
-    LoggedVolume.format(context(), BYTES);
+    LoggedVolume.formatLog(context(), BYTES);
     open();
   }
 

@@ -37,7 +37,7 @@ class LiveImageTest {
     disk.addBlockDevice("/dev/data", BYTES);
     LogContext context =
         FakeLogContexts.of(disk, Env.system(), new LogSettings(TAIL_BYTES, Duration.ofMillis(50)));
-    LoggedVolume.format(context, BYTES);
+    LoggedVolume.formatLog(context, BYTES);
     volume = LoggedVolume.open(context, false);
     client = new BlockingExportClient(volume);
     assertThat(client.write(0, new byte[4096], true)).isZero();

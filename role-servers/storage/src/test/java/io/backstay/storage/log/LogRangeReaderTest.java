@@ -57,7 +57,7 @@ class LogRangeReaderTest {
     LogContext context =
         FakeLogContexts.of(disk, time, new LogSettings(1 << 20, Duration.ofHours(1)));
     // More than half of the log stays free, so no checkpoint discards any of it.
-    LoggedVolume.format(context, BYTES);
+    LoggedVolume.formatLog(context, BYTES);
     LoggedVolume volume = LoggedVolume.open(context, false);
     BlockingExportClient client = new BlockingExportClient(volume);
     LogRangeReader extract = volume.newLogReader();
@@ -69,7 +69,7 @@ class LogRangeReaderTest {
     for (int cut = 0; cut < 12; cut++) {
       for (int i = random.nextInt(40); i >= 0; i--) change(client, model, random);
       assertThat(client.flush()).isZero();
-      long end = volume.position().durable();
+      long end = volume.logWatermarks().durable();
       ByteArrayOutputStream one = new ByteArrayOutputStream();
       extract.writeWlog(begin, end, Channels.newChannel(one));
       replay(one.toByteArray(), image);
@@ -130,11 +130,11 @@ class LogRangeReaderTest {
     int[] asked = {0};
     LogRangeReader extract =
         new LogRangeReader(
-            log, () -> position(asked[0]++ == 0 ? 0 : written.getFirst().nextLsid()));
+            log, () -> position(asked[0]++ == 0 ? 0 : written.getFirst().nextPackLsid()));
     assertThatThrownBy(() -> extract.forEachPack(0, end(), (pack, _) -> extracted.add(pack)))
         .isInstanceOfSatisfying(
             LogDiscardedException.class,
-            e -> assertThat(e.oldestLsid()).isEqualTo(written.getFirst().nextLsid()))
+            e -> assertThat(e.oldestLsid()).isEqualTo(written.getFirst().nextPackLsid()))
         .hasMessageContaining("requested the log from lsid 0,");
     assertThat(extracted).isEmpty();
   }
@@ -189,7 +189,7 @@ class LogRangeReaderTest {
   }
 
   private long end() {
-    return written.getLast().nextLsid();
+    return written.getLast().nextPackLsid();
   }
 
   /** The first pack that has not been overwritten. */
@@ -225,10 +225,10 @@ class LogRangeReaderTest {
     PackBuilder pack = new PackBuilder(4096, lsid);
     ByteBuffer bytes = BufferPool.allocateAligned(LogRingAllocator.PACK_BLOCKS_MAX * 4096);
     int target = 1 + random.nextInt(LogRingAllocator.PACK_BLOCKS_MAX - 1);
-    while (pack.dataBlocks() < target && pack.recordsLeft() > 1) {
-      int count = Math.min(256, target - pack.dataBlocks());
+    while (pack.dataBlockCount() < target && pack.freeRecordSlots() > 1) {
+      int count = Math.min(256, target - pack.dataBlockCount());
       long padding = log.layout().paddingBlocks(pack.nextLsid(), count);
-      if (padding > 0 && (pack.isPadded() || padding + count > target - pack.dataBlocks())) {
+      if (padding > 0 && (pack.isPadded() || padding + count > target - pack.dataBlockCount())) {
         count = (int) Math.min(count, padding);
         padding = 0;
       }

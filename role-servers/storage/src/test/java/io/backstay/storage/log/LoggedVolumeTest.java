@@ -36,7 +36,7 @@ class LoggedVolumeTest {
   void begin() throws IOException {
     disk.addBlockDevice("/dev/log", 4 * TAIL_BYTES + 3 * 4096 + 7 * 4096);
     disk.addBlockDevice("/dev/data", BYTES);
-    LoggedVolume.format(context(), BYTES);
+    LoggedVolume.formatLog(context(), BYTES);
     open();
   }
 
@@ -114,7 +114,7 @@ class LoggedVolumeTest {
   void everythingIsOnTheDataDeviceAfterACleanStop() throws Exception {
     for (int i = 0; i < 300; i++) change();
     volume.stop();
-    assertThat(disk.sharedMemoryStore().open("vol0")).isEmpty();
+    assertThat(disk.sharedMemoryStore().openSegment("vol0")).isEmpty();
     disk.powerLoss(random);
     open();
     assertContent();
@@ -151,7 +151,7 @@ class LoggedVolumeTest {
     assertThat(client.flush()).isZero();
     disk.killProcess();
     String tail = LogOpener.stateFile(context()).load().orElseThrow().tail();
-    disk.sharedMemoryStore().delete(tail);
+    disk.sharedMemoryStore().deleteSegment(tail);
     assertThatThrownBy(this::open).isInstanceOf(TailMissingException.class);
     volume = LoggedVolume.open(context(), true);
     client = new BlockingExportClient(volume);

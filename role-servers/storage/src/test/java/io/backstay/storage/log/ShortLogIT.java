@@ -28,9 +28,9 @@ class ShortLogIT extends CutsFixture {
   void loseALogThatWasFollowed() throws Exception {
     checkpointInterval = Duration.ofHours(1);
     create(RING_BYTES);
-    LogSession session = volume.openSession(1, UUID, 5);
+    LogSession session = volume.startShippingSession(1, UUID, 5);
     for (int i = 0; i < 20; i++) write(4096);
-    snapshot = volume.snapshot(Optional.of("kept"), Optional.empty());
+    snapshot = volume.takeSnapshot(Optional.of("kept"), Optional.empty());
     disk.powerLoss(random);
     LogLayout layout = LogLayout.forDevice(4096, RING_BYTES + 3 * 4096);
     disk.flipBit("/dev/log", layout.physicalOffsetBytes(session.firstLsid()), 5);
@@ -56,12 +56,12 @@ class ShortLogIT extends CutsFixture {
     assertThat(local.isLocal()).isTrue();
     assertThat(local.number()).isEqualTo(2);
     assertThat(local.firstLsid()).isEqualTo(snapshot.lsid());
-    assertThat(errorCode(() -> volume.snapshot(Optional.empty(), Optional.empty())))
+    assertThat(errorCode(() -> volume.takeSnapshot(Optional.empty(), Optional.empty())))
         .isEqualTo(ErrorCode.NOT_PROTECTED);
     SessionUuid next = new SessionUuid(3, 3);
-    assertThat(errorCode(() -> volume.openSession(3, next, snapshot.gid())))
+    assertThat(errorCode(() -> volume.startShippingSession(3, next, snapshot.gid())))
         .isEqualTo(ErrorCode.VERSION_CONFLICT);
-    volume.openSession(3, next, snapshot.gid() + 1);
+    volume.startShippingSession(3, next, snapshot.gid() + 1);
     assertIsServedOn();
   }
 
@@ -116,10 +116,10 @@ class ShortLogIT extends CutsFixture {
     open();
     LogSession before = volume.sessionStatus().session();
     LogSession session =
-        volume.openSession(
+        volume.startShippingSession(
             before.number() + 1, new SessionUuid(before.number(), 1), snapshot.gid() + 1);
     write(4096);
-    snapshot = volume.snapshot(Optional.empty(), Optional.empty());
+    snapshot = volume.takeSnapshot(Optional.empty(), Optional.empty());
     disk.powerLoss(random);
     LogLayout layout = LogLayout.forDevice(4096, RING_BYTES + 3 * 4096);
     disk.flipBit("/dev/log", layout.physicalOffsetBytes(session.firstLsid()), 5);

@@ -53,14 +53,14 @@ class SnapshotParticipantTest extends CutsFixture {
   @BeforeEach
   void join() throws Exception {
     create(64 << 20);
-    volume.openSession(1, UUID, 0);
+    volume.startShippingSession(1, UUID, 0);
     CompletableFuture<SnapshotParticipant> ready = new CompletableFuture<>();
     keeper =
-        mortal.fork(
+        mortal.startVirtualThread(
             "keeper",
             () -> {
               try {
-                volume.joinCommonSnapshot(ready::complete);
+                volume.joinMultiVolumeSnapshot(ready::complete);
               } catch (BackstayException | IOException | InterruptedException e) {
                 ready.completeExceptionally(e);
               }
@@ -149,7 +149,7 @@ class SnapshotParticipantTest extends CutsFixture {
     assertThat(errorCode(() -> cut.releaseWrites(common))).isEqualTo(ErrorCode.UNKNOWN_OPERATION);
     assertThat(errorCode(() -> cut.requestSnapshot(LABEL))).isEqualTo(ErrorCode.UNKNOWN_OPERATION);
     assertThat(client.flush()).isZero();
-    volume.cut();
+    volume.makeCut();
     assertThat(cuts()).noneMatch(Cut::explicit);
   }
 
@@ -160,7 +160,7 @@ class SnapshotParticipantTest extends CutsFixture {
     advanceUntilEnd(CommonSnapshotCommand.IDLE_TIMEOUT);
 
     assertThat(errorCode(() -> cut.requestSnapshot(LABEL))).isEqualTo(ErrorCode.UNKNOWN_OPERATION);
-    volume.cut();
+    volume.makeCut();
     assertThat(cuts()).noneMatch(Cut::explicit);
   }
 
@@ -182,7 +182,7 @@ class SnapshotParticipantTest extends CutsFixture {
     cut.requestSnapshot(LABEL);
 
     assertThat(cut.awaitSnapshot().lsid()).isEqualTo(point.lsid());
-    assertThat(volume.cut().gid())
+    assertThat(volume.makeCut().gid())
         .as("after the snapshot and the cut at 32 MiB")
         .isEqualTo(point.gid() + 3);
   }

@@ -142,20 +142,20 @@ class SteadyClockTest {
     disk.addBlockDevice("/dev/data", 1 << 20);
     KillableEnv time = new KillableEnv(clocks);
     LogContext context = FakeLogContexts.of(disk, time, SETTINGS);
-    LoggedVolume.format(context, 1 << 20);
+    LoggedVolume.formatLog(context, 1 << 20);
     LoggedVolume volume = LoggedVolume.open(context, false);
-    volume.openSession(1, new SessionUuid(1, 2), 0);
+    volume.startShippingSession(1, new SessionUuid(1, 2), 0);
     clocks.advance(Duration.ofSeconds(10));
-    Cut right = volume.cut();
+    Cut right = volume.makeCut();
     clocks.set(HOUR.negated());
     clocks.advance(Duration.ofSeconds(10));
-    Cut behind = volume.cut();
+    Cut behind = volume.makeCut();
     disk.killProcess();
     time.killProcess();
     clocks.advance(Duration.ofSeconds(10));
     LoggedVolume next =
         LoggedVolume.open(FakeLogContexts.of(disk, new KillableEnv(clocks), SETTINGS), false);
-    Cut later = next.cut();
+    Cut later = next.makeCut();
     next.stop();
     assertThat(List.of(right, behind, later))
         .extracting(Cut::clockSet)

@@ -50,7 +50,7 @@ class VolumeResizerTest {
     disk.addBlockDevice("/dev/log", 4 * TAIL_BYTES + 10 * 4096);
     disk.directory("/data").sync();
     disk.devices().create(data, BYTES).close();
-    LoggedVolume.format(context(), BYTES);
+    LoggedVolume.formatLog(context(), BYTES);
     open();
   }
 
@@ -278,7 +278,7 @@ class VolumeResizerTest {
   /** Rule L9: the restorable points have the new size, too, even without writes. */
   @Test
   void aVolumeThatAnArchiveFollowsGetsACutWhenItHasGrown() throws Exception {
-    volume.openSession(1, new SessionUuid(1, 2), 7);
+    volume.startShippingSession(1, new SessionUuid(1, 2), 7);
     grow(2 * BYTES);
     assertThat(volume.sessionStatus().cuts()).hasSize(2);
     Cut cut = volume.sessionStatus().cuts().getLast();

@@ -32,17 +32,17 @@ class WritePressureTest {
     disk.addBlockDevice("/dev/data", 1 << 20);
     LogContext context =
         FakeLogContexts.of(disk, time, new LogSettings(TAIL_BYTES, Duration.ofMillis(50)));
-    LoggedVolume.format(context, 1 << 20);
+    LoggedVolume.formatLog(context, 1 << 20);
     LoggedVolume volume = LoggedVolume.open(context, false);
     BlockingExportClient client = new BlockingExportClient(volume);
 
     assertThat(client.write(0, new byte[4096], false)).isZero();
-    assertThat(volume.isUnderPressure()).as("by 4 KiB").isFalse();
+    assertThat(volume.isLogDeviceSaturated()).as("by 4 KiB").isFalse();
     assertThat(client.write(0, new byte[TAIL_BYTES / 2], false)).isZero();
-    assertThat(volume.isUnderPressure()).as("by half of the tail").isTrue();
+    assertThat(volume.isLogDeviceSaturated()).as("by half of the tail").isTrue();
     clock.advance(Duration.ofMillis(49));
-    assertThat(volume.isUnderPressure()).as("49 ms later").isTrue();
+    assertThat(volume.isLogDeviceSaturated()).as("49 ms later").isTrue();
     clock.advance(Duration.ofMillis(1));
-    assertThat(volume.isUnderPressure()).as("50 ms later").isFalse();
+    assertThat(volume.isLogDeviceSaturated()).as("50 ms later").isFalse();
   }
 }

@@ -34,24 +34,24 @@ import java.util.Optional;
 import java.util.Set;
 
 /** Finds the problems of one volume. */
-public final class VolumeDiagnosis {
+public final class VolumeDiagnoser {
   private final VolumeEvidence evidence;
-  private final VolumeRecord record;
+  private final VolumeRecord volumeRecord;
   private final CopyExaminer.Result result;
   private final RemedyBuilder remedies;
 
-  public VolumeDiagnosis(VolumeEvidence evidence, RemedyContext remedyContext) {
+  public VolumeDiagnoser(VolumeEvidence evidence, RemedyContext remedyContext) {
     this.evidence = evidence;
-    this.record = evidence.record();
+    this.volumeRecord = evidence.record();
     this.result = CopyExaminer.examine(evidence);
     this.remedies = new RemedyBuilder(evidence, remedyContext);
   }
 
-  public VolumeRecord record() {
-    return record;
+  public VolumeRecord volumeRecord() {
+    return volumeRecord;
   }
 
-  public CopyConditions conditions() {
+  public CopyConditions copyConditions() {
     return result.conditions();
   }
 
@@ -68,7 +68,8 @@ public final class VolumeDiagnosis {
   /** Whether a proxy is successfully sending changes to the given archive. */
   public boolean isArchiveReceiving(String archive) {
     return evidence.replies().keySet().stream()
-        .flatMap(server -> evidence.infoAt(server).flatMap(Reply.VolumeInfo::spool).stream())
+        .flatMap(
+            server -> evidence.infoFromServer(server).flatMap(Reply.VolumeInfo::spool).stream())
         .flatMap(spool -> spool.deliveries().stream())
         .anyMatch(delivery ->
             delivery.archive().equals(archive)
@@ -87,57 +88,68 @@ public final class VolumeDiagnosis {
    */
   public List<Problem> problems(OverdueChecker overdueChecker, PlacementPolicy placement) {
     List<Problem> problems = new ArrayList<>(copyProblems());
-    for (Problem problem : reportedProblems())
+    for (Problem problem : serverReportedProblems())
       if (!isTreatedBy(problems, problem)) problems.add(problem);
     LogPipelineDiagnoser path = new LogPipelineDiagnoser(evidence);
     if (problems.isEmpty()) problems.addAll(path.checkDelays());
     if (problems.isEmpty())
-      for (String archive : record.archives()) checkUnverified(archive).ifPresent(problems::add);
+      for (String archive : volumeRecord.archives())
+        checkUnverified(archive).ifPresent(problems::add);
     problems.addAll(path.checkLogFilling());
-    evidence.infoAt(record.storage()).flatMap(this::checkDevice).ifPresent(problems::add);
-    evidence.infoAt(record.storage()).flatMap(this::checkExposed).ifPresent(problems::add);
-    for (String archive : record.allArchives())
+    evidence
+        .infoFromServer(volumeRecord.storage())
+        .flatMap(this::checkDevice)
+        .ifPresent(problems::add);
+    evidence
+        .infoFromServer(volumeRecord.storage())
+        .flatMap(this::checkExposed)
+        .ifPresent(problems::add);
+    for (String archive : volumeRecord.allArchives())
       checkDamagedPoints(archive).ifPresent(problems::add);
     for (OverdueChecker.OverdueItem overdueItem :
         overdueChecker.findOverdue(
-            record,
-            OverdueChecker.VolumeInfoLookup.from(evidence.replies(), record.volume()),
+            volumeRecord,
+            OverdueChecker.VolumeInfoLookup.from(evidence.replies(), volumeRecord.volume()),
             evidence.now()))
       if (isKnownAndUnexplained(overdueItem))
         problems.add(
             new Problem(
                 Kind.SCHEDULE_LATE,
-                Subject.schedule(record.volume(), overdueItem.schedule()),
+                Subject.schedule(volumeRecord.volume(), overdueItem.schedule()),
                 overdueItem.description(),
                 Remedy.lossless(
                     RemedyKind.RESEND, new RemedyStep.StartWorkflow(renewal(overdueItem)))));
     if (overdueChecker.isKnown())
-      for (String archive : record.allArchives())
+      for (String archive : volumeRecord.allArchives())
         checkUnscheduled(archive, overdueChecker.schedules())
             .or(() -> checkUncovered(archive, overdueChecker.schedules()))
             .ifPresent(problems::add);
-    placement.findColocation(record).ifPresent(found -> problems.add(colocationProblem(found)));
+    placement
+        .findColocation(volumeRecord)
+        .ifPresent(found -> problems.add(colocationProblem(found)));
     return List.copyOf(problems);
   }
 
   private Optional<Problem> checkUnverified(String archive) {
     return evidence
-        .infoAt(record.storage())
+        .infoFromServer(volumeRecord.storage())
         .flatMap(source ->
             evidence
-                .infoAt(archive)
+                .infoFromServer(archive)
                 .flatMap(copy -> SourceVerifyPolicy.unverifiedSince(source, copy)))
         .map(since ->
             new Problem(
                 Kind.SOURCE_UNVERIFIED,
-                Subject.volumeAt(record.volume(), archive),
+                Subject.volumeOnServer(volumeRecord.volume(), archive),
                 "other programs may have written to %s before %s, and it has not been compared with %s since. The comparison starts automatically"
-                    .formatted(record.device(), since, archive),
+                    .formatted(volumeRecord.device(), since, archive),
                 Remedy.lossless(
                     RemedyKind.RESEND,
                     new RemedyStep.StartWorkflow(
                         new VerifySourceWorkflow.Input(
-                            record.volume(), record.nullIfPrimary(archive), null)))));
+                            volumeRecord.volume(),
+                            volumeRecord.archiveOrNullIfPrimary(archive),
+                            null)))));
   }
 
   private Optional<Problem> checkExposed(Reply.VolumeInfo info) {
@@ -146,11 +158,11 @@ public final class VolumeDiagnosis {
         .map(failure ->
             new Problem(
                 Kind.SOURCE_EXPOSED,
-                Subject.volumeAt(record.volume(), record.storage()),
+                Subject.volumeOnServer(volumeRecord.volume(), volumeRecord.storage()),
                 "%s could not be hidden from udev, so the host may mount it directly at boot: %s"
-                    .formatted(record.device(), failure),
+                    .formatted(volumeRecord.device(), failure),
                 Remedy.manual(
-                    "fix the cause, then run: backstay server restart " + record.storage())));
+                    "fix the cause, then run: backstay server restart " + volumeRecord.storage())));
   }
 
   /** A volume that cannot be served has no device either, but that is reported already. */
@@ -158,8 +170,8 @@ public final class VolumeDiagnosis {
     Optional<AttachmentStatus> device =
         info.attachment().filter(status -> status.problem().isPresent());
     if (device.isEmpty()) return Optional.empty();
-    String volume = record.volume();
-    String storage = record.storage();
+    String volume = volumeRecord.volume();
+    String storage = volumeRecord.storage();
     boolean isStalled = device.get().state() == AttachmentStatus.State.STALLED;
     boolean isServed = info.log().isPresent();
     boolean isStopped = !isServed && info.problems().isEmpty();
@@ -174,7 +186,7 @@ public final class VolumeDiagnosis {
     return Optional.of(
         new Problem(
             isStalled ? Kind.DEVICE_STALLED : Kind.DEVICE_MISSING,
-            Subject.volumeAt(volume, storage),
+            Subject.volumeOnServer(volume, storage),
             device.get().problem().get(),
             Remedy.manual(task)));
   }
@@ -184,14 +196,14 @@ public final class VolumeDiagnosis {
    */
   private Optional<Problem> checkDamagedPoints(String archive) {
     return evidence
-        .infoAt(archive)
+        .infoFromServer(archive)
         .filter(info -> info.findProblem(ReportedProblem.Kind.DAMAGED).isEmpty())
         .flatMap(Reply.VolumeInfo::scrub)
         .flatMap(ScrubInfo::damage)
         .map(damage ->
             new Problem(
                 Kind.POINTS_DAMAGED,
-                Subject.volumeAt(record.volume(), archive),
+                Subject.volumeOnServer(volumeRecord.volume(), archive),
                 "on %s, %s".formatted(archive, String.join("; ", damage.files())),
                 Remedy.manual(
                     "check the disks of %s. Another archive may have intact copies of these points. The finding ends when they are deleted or retention removes them"
@@ -202,9 +214,9 @@ public final class VolumeDiagnosis {
   private boolean isKnownAndUnexplained(OverdueChecker.OverdueItem overdueItem) {
     boolean isBucket =
         evidence.replies().values().stream()
-            .anyMatch(all -> all.bucket(overdueItem.archive()).isPresent());
-    return (isBucket || evidence.isReachable(overdueItem.archive()))
-        && evidence.isReachable(record.storage());
+            .anyMatch(all -> all.findBucket(overdueItem.archive()).isPresent());
+    return (isBucket || evidence.isServerReachable(overdueItem.archive()))
+        && evidence.isServerReachable(volumeRecord.storage());
   }
 
   private static boolean isTreatedBy(List<Problem> others, Problem problem) {
@@ -217,10 +229,10 @@ public final class VolumeDiagnosis {
   public List<Problem> copyProblems() {
     CopyConditions conditions = result.conditions();
     List<Problem> problems = new ArrayList<>();
-    for (VolumeCopy copy : conditions.unhealthyCopies(record.primary())) {
+    for (VolumeCopy copy : conditions.unhealthyCopies(volumeRecord.primary())) {
       boolean isUnreachable = conditions.conditionOf(copy) == CopyCondition.UNREACHABLE;
       // If the server is reachable, its own report explains why the copy is not usable yet.
-      if (isUnreachable && evidence.isReachable(copy.server())) continue;
+      if (isUnreachable && evidence.isServerReachable(copy.server())) continue;
       Problem problem = problem(conditions, copy);
       List<RemedyStep> steps = problem.remedy().steps();
       // If no archive has a backup, back up to the first archive; the others replicate from it.
@@ -239,20 +251,21 @@ public final class VolumeDiagnosis {
   private Problem problem(CopyConditions conditions, VolumeCopy copy) {
     RemedyChoice choice = RemedySelector.choose(conditions, copy);
     return new Problem(
-        Kind.of(copy.kind(), conditions.conditionOf(copy)),
-        Subject.copy(record.volume(), copy),
+        Kind.forCopyCondition(copy.kind(), conditions.conditionOf(copy)),
+        Subject.copy(volumeRecord.volume(), copy),
         Optional.empty(),
         List.of(result.reasons().get(copy)),
         remedies.build(copy, choice),
         choice.ruledOut(),
         choice.kind() == RemedyKind.WAIT
-            ? fallbackIfLost(copy, choice.from().server())
+            ? remedyIfServersLost(copy, choice.from().server())
             : List.of());
   }
 
-  private List<Problem.ServerLossRemedy> fallbackIfLost(VolumeCopy copy, String server) {
+  private List<Problem.ServerLossRemedy> remedyIfServersLost(VolumeCopy copy, String server) {
     RemedyChoice choice = RemedySelector.choose(result.conditions().withServerLost(server), copy);
-    return List.of(new Problem.ServerLossRemedy(record.volume(), remedies.build(copy, choice)));
+    return List.of(
+        new Problem.ServerLossRemedy(volumeRecord.volume(), remedies.build(copy, choice)));
   }
 
   /**
@@ -261,8 +274,8 @@ public final class VolumeDiagnosis {
    *
    * @param gone all unreachable servers
    */
-  public Optional<Problem.ServerLossRemedy> fallbackIfLost(Set<String> gone, String server) {
-    CopyConditions left = result.conditions().withHealthyRecord();
+  public Optional<Problem.ServerLossRemedy> remedyIfServersLost(Set<String> gone, String server) {
+    CopyConditions left = result.conditions().withHealthyCatalogRecord();
     for (String serverName : gone) left = left.withServerLost(serverName);
     for (Map.Entry<VolumeCopy, CopyCondition> entry : left.copies().entrySet()) {
       VolumeCopy copy = entry.getKey();
@@ -270,26 +283,26 @@ public final class VolumeDiagnosis {
       if (entry.getValue() == CopyCondition.LOST)
         return Optional.of(
             new Problem.ServerLossRemedy(
-                record.volume(), remedies.build(copy, RemedySelector.choose(left, copy))));
+                volumeRecord.volume(), remedies.build(copy, RemedySelector.choose(left, copy))));
     }
     return Optional.empty();
   }
 
   /** Problems that servers report for the volume, other than the conditions of its copies. */
-  public List<Problem> reportedProblems() {
+  public List<Problem> serverReportedProblems() {
     List<Problem> problems = new ArrayList<>();
     for (String server : evidence.replies().keySet())
       for (ReportedProblem reported :
-          evidence.infoAt(server).map(Reply.VolumeInfo::problems).orElse(List.of()))
+          evidence.infoFromServer(server).map(Reply.VolumeInfo::problems).orElse(List.of()))
         problem(server, reported).ifPresent(problems::add);
     return problems;
   }
 
   private Optional<Problem> problem(String server, ReportedProblem reported) {
-    String volume = record.volume();
-    String archive = record().nullIfPrimary(server);
+    String volume = volumeRecord.volume();
+    String archive = volumeRecord().archiveOrNullIfPrimary(server);
     boolean hasCopies =
-        record.allArchivesExcept(server).stream().anyMatch(other -> newest(other) >= 0);
+        volumeRecord.allArchivesExcept(server).stream().anyMatch(other -> newest(other) >= 0);
     return switch (reported.kind()) {
       case DEVICE_LONGER, DEVICE_SHORTER ->
           fromReported(Kind.SIZE_CHANGED, server, reported, resizeRemedy(reported));
@@ -348,7 +361,7 @@ public final class VolumeDiagnosis {
                   new RemedyStep.StartWorkflow(
                       new HashBackupWorkflow.Input(volume, null, archive))));
       case DIFFS_MISSING ->
-          record.streamsTo(server)
+          volumeRecord.streamsLogToArchive(server)
               ? Optional.empty() // Already reported as the condition of a copy.
               : fromReported(Kind.ARCHIVE_DAMAGED, server, reported, refillRemedy(server));
       case INDEXING ->
@@ -370,7 +383,7 @@ public final class VolumeDiagnosis {
               reported,
               Remedy.manual(
                   "check the data on %1$s. If someone has encrypted it, restore an earlier point. No restore points will be removed until you set the retention policy again: backstay retention set %1$s --help"
-                      .formatted(record.volume())));
+                      .formatted(volumeRecord.volume())));
       case EXPORT_FAILING ->
           fromReported(Kind.EXPORT_FAILING, server, reported, Remedy.manual("close the export"));
       case DETACHED -> Optional.empty();
@@ -391,13 +404,14 @@ public final class VolumeDiagnosis {
   private Optional<Problem> fromReported(
       Kind kind, String server, ReportedProblem reported, Remedy remedy) {
     return Optional.of(
-        new Problem(kind, Subject.volumeAt(record.volume(), server), reported.found(), remedy));
+        new Problem(
+            kind, Subject.volumeOnServer(volumeRecord.volume(), server), reported.found(), remedy));
   }
 
   /** Repairs an archive from another archive that has newer points, or else from the source. */
   private Remedy refillRemedy(String archive) {
-    String volume = record.volume();
-    return record.allArchivesExcept(archive).stream()
+    String volume = volumeRecord.volume();
+    return volumeRecord.allArchivesExcept(archive).stream()
         .filter(candidate -> newest(candidate) > newest(archive))
         .findFirst()
         .map(from ->
@@ -405,18 +419,19 @@ public final class VolumeDiagnosis {
                 RemedyKind.REPLICATE,
                 new RemedyStep.StartWorkflow(
                     new ReplicateWorkflow.Input(
-                        volume, archive, record().nullIfPrimary(from), null, null))))
+                        volume, archive, volumeRecord().archiveOrNullIfPrimary(from), null, null))))
         .orElseGet(() ->
             Remedy.lossless(
                 RemedyKind.HASH_BACKUP,
                 new RemedyStep.StartWorkflow(
-                    new HashBackupWorkflow.Input(volume, null, record().nullIfPrimary(archive)))));
+                    new HashBackupWorkflow.Input(
+                        volume, null, volumeRecord().archiveOrNullIfPrimary(archive)))));
   }
 
   /** Describes any damage at the given archive that affects new points. */
   public Optional<String> describeDamage(String archive) {
     return evidence
-        .infoAt(archive)
+        .infoFromServer(archive)
         .flatMap(Reply.VolumeInfo::archive)
         .flatMap(Reply.ArchiveVolumeInfo::damage);
   }
@@ -424,14 +439,14 @@ public final class VolumeDiagnosis {
   /** Whether the archive has lost diffs that it had stored. */
   public boolean hasLostDiffs(String archive) {
     return evidence
-        .infoAt(archive)
+        .infoFromServer(archive)
         .flatMap(info -> info.findProblem(ReportedProblem.Kind.DIFFS_MISSING))
         .isPresent();
   }
 
   private long newest(String archive) {
     return evidence
-        .infoAt(archive)
+        .infoFromServer(archive)
         .flatMap(Reply.VolumeInfo::newestPoint)
         .map(Point::gid)
         .orElse(-1L);
@@ -442,15 +457,16 @@ public final class VolumeDiagnosis {
     return reported.kind() == ReportedProblem.Kind.DEVICE_LONGER && size.isPresent()
         ? Remedy.lossless(
             RemedyKind.HASH_BACKUP,
-            new RemedyStep.StartWorkflow(new ResizeWorkflow.Input(record.volume(), size.get())))
+            new RemedyStep.StartWorkflow(
+                new ResizeWorkflow.Input(volumeRecord.volume(), size.get())))
         : Remedy.manual(
             "restore the source to its full size; if you shrank it on purpose, add it under a new name (the restore points of %s are kept)"
-                .formatted(record.volume()));
+                .formatted(volumeRecord.volume()));
   }
 
   private RunInput<?> renewal(OverdueChecker.OverdueItem overdueItem) {
-    String volume = record.volume();
-    String archive = record().nullIfPrimary(overdueItem.archive());
+    String volume = volumeRecord.volume();
+    String archive = volumeRecord().archiveOrNullIfPrimary(overdueItem.archive());
     return switch (overdueItem.run()) {
       case "Replicate" ->
           new ReplicateWorkflow.Input(volume, overdueItem.archive(), null, null, null);
@@ -469,16 +485,18 @@ public final class VolumeDiagnosis {
    */
   private Optional<Problem> checkUnscheduled(String archive, List<ScheduleRecord> schedules) {
     return evidence
-        .infoAt(archive)
+        .infoFromServer(archive)
         .filter(info -> info.findProblem(ReportedProblem.Kind.REWRITTEN).isEmpty())
         .map(Reply.VolumeInfo::retention)
         .filter(retention -> retention.policy().isPresent())
         .filter(retention ->
-            new RetentionScheduleResolver(schedules).forCopy(record, archive, retention).isEmpty())
+            new RetentionScheduleResolver(schedules)
+                .findScheduleForCopy(volumeRecord, archive, retention)
+                .isEmpty())
         .map(retention ->
             new Problem(
                 Kind.RETENTION_UNSCHEDULED,
-                Subject.volumeAt(record.volume(), archive),
+                Subject.volumeOnServer(volumeRecord.volume(), archive),
                 "%s has a retention policy, but no schedule applies it, so old points are never removed"
                     .formatted(archive),
                 Remedy.manual(
@@ -486,35 +504,37 @@ public final class VolumeDiagnosis {
                         + " see what it would remove",
                     new RemedyStep.StartWorkflow(
                         new SetRetentionWorkflow.Input(
-                            record.volume(), archive, retention.policy().get())))));
+                            volumeRecord.volume(), archive, retention.policy().get())))));
   }
 
   /** Reports a copy that no shared policy covers because its archive joined the group later. */
   private Optional<Problem> checkUncovered(String archive, List<ScheduleRecord> schedules) {
     Optional<RetentionPolicy> shared =
-        SharedRetentionLookup.findPolicy(schedules, record, record.primary());
-    if (shared.isEmpty() || SharedRetentionLookup.findGrant(schedules, record, archive).isPresent())
+        SharedRetentionLookup.findPolicy(schedules, volumeRecord, volumeRecord.primary());
+    if (shared.isEmpty()
+        || SharedRetentionLookup.findSignedPolicy(schedules, volumeRecord, archive).isPresent())
       return Optional.empty();
     return evidence
-        .infoAt(archive)
+        .infoFromServer(archive)
         .filter(info -> info.retention().policy().isEmpty())
         .map(_ ->
             new Problem(
                 Kind.RETENTION_UNSCHEDULED,
-                Subject.volumeAt(record.volume(), archive),
+                Subject.volumeOnServer(volumeRecord.volume(), archive),
                 "the retention policy for %s does not cover the copy on %s, so old points are never removed from that copy"
-                    .formatted(record.volume(), archive),
+                    .formatted(volumeRecord.volume(), archive),
                 Remedy.manual(
                         "remove the policy and add it again, or set a separate policy for"
                             + " this copy",
                         new RemedyStep.StartWorkflow(
-                            new SetRetentionWorkflow.Input(record.volume(), archive, shared.get())))
-                    .withLoss(
+                            new SetRetentionWorkflow.Input(
+                                volumeRecord.volume(), archive, shared.get())))
+                    .withDataLossWarning(
                         "the points on %s that the policy does not keep".formatted(archive))));
   }
 
   private Problem colocationProblem(PlacementPolicy.ColocationWarning found) {
-    String volume = record.volume();
+    String volume = volumeRecord.volume();
     return new Problem(
         Kind.COPIES_NOT_SPREAD,
         Subject.volume(volume),

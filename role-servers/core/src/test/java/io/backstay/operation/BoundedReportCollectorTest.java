@@ -15,7 +15,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** Answers about the ledgers of a full group (rule G9). */
-class ReportSelectorTest {
+class BoundedReportCollectorTest {
   private static OperationReport report(int volume, State state, long second) {
     Instant at = Instant.ofEpochSecond(second);
     return RecordFixtures.operationReport(
@@ -38,7 +38,7 @@ class ReportSelectorTest {
   }
 
   private static List<OperationReport> selected(Filter filter) {
-    ReportSelector selection = new ReportSelector(filter);
+    BoundedReportCollector selection = new BoundedReportCollector(filter);
     for (int i = 0; i < CatalogView.VOLUMES_MAX; i++)
       selection.add(List.of(report(i, State.CANCELLED, 10_000 - i), report(i, State.RUNNING, i)));
     return selection.newestFirst();

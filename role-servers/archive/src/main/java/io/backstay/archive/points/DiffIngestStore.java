@@ -10,7 +10,7 @@ import java.nio.ByteBuffer;
 import java.time.Instant;
 
 /** Access to a volume's diffs for the transfers that add new diffs. */
-public interface DiffDestination {
+public interface DiffIngestStore {
   /**
    * {@code HAVE_IT} if the diff is already stored, on its own or as part of a merged or applied
    * diff. {@code GID_CONFLICT} if its gids belong to another part of the log. Otherwise {@code
@@ -53,7 +53,7 @@ public interface DiffDestination {
    * Called when the storage server reports that, as of {@code at}, this cut was still the newest
    * and nothing had been written after it.
    */
-  void recordQuiet(String volume, int session, long gid, Instant at);
+  void recordNoWritesSinceCut(String volume, int session, long gid, Instant at);
 
   /** A wdiff that is being received. Closing it without a commit deletes it. */
   interface IncomingDiff extends Closeable {

@@ -10,9 +10,9 @@ import java.util.Optional;
  * @param mountPoint absolute and without links; empty if Backstay does not mount the device
  * @param mountOptions as for mount(8); may be empty
  */
-public record Attachment(String volume, Optional<String> mountPoint, String mountOptions) {
-  public Attachment {
-    Names.requireValidNew("volume", volume);
+public record AttachmentSpec(String volume, Optional<String> mountPoint, String mountOptions) {
+  public AttachmentSpec {
+    Names.requireValidUnquarantined("volume", volume);
     // Both values end up in a systemd unit, where these characters have a meaning.
     if (mountPoint
         .filter(path -> !path.matches("/[^\\p{Cntrl}%\\\\]*[^\\p{Cntrl}%\\\\ ]"))
@@ -26,8 +26,8 @@ public record Attachment(String volume, Optional<String> mountPoint, String moun
               .formatted(mountOptions));
   }
 
-  public static Attachment withoutMount(String volume) {
-    return new Attachment(volume, Optional.empty(), "");
+  public static AttachmentSpec withoutMount(String volume) {
+    return new AttachmentSpec(volume, Optional.empty(), "");
   }
 
   /** The stable name of a volume's device. */

@@ -1,4 +1,4 @@
-package io.backstay.cli.training;
+package io.backstay.cli.aot;
 
 import io.backstay.cli.command.CommandRunner;
 import io.backstay.cli.harness.ScratchGroup;
@@ -82,10 +82,10 @@ public final class AotTraining {
 
   private void trainServers(GroupLayout layout, Path source)
       throws IOException, InterruptedException, BackstayException {
-    GroupFile group = new GroupSetup(layout, env).create(GroupOptions.DEFAULT);
+    GroupFile group = new GroupSetup(layout, env).createOrUpdateFiles(GroupOptions.DEFAULT);
     try (GroupConnection connection = new GroupConnection(layout, env)) {
       AotTrainingGroup servers = start(layout, group, connection);
-      String place = PathPermission.hostPath(group.host(), source.toString());
+      String place = PathPermission.formatHostPath(group.host(), source.toString());
       new GrantIssuer(connection.client(group).connection())
           .permitPaths(PlainVolumeWorkload.NAME, List.of(place));
       new PlainVolumeWorkload(servers, source, layout.unsignedRestoresDirectory()).run();
@@ -118,9 +118,9 @@ public final class AotTraining {
   }
 
   private void serve(GroupLayout layout, String name) throws IOException {
-    byte[] json = Files.readAllBytes(layout.configFile(name));
+    byte[] json = Files.readAllBytes(layout.serverConfigFile(name));
     ServerConfig config = Cbor.jsonMapper().readValue(json, ServerConfig.class);
-    servers.add(env.fork("train " + name, () -> serve(name, config)));
+    servers.add(env.startVirtualThread("train " + name, () -> serve(name, config)));
   }
 
   private void serve(String name, ServerConfig config) {

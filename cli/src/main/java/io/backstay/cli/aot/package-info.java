@@ -1,2 +1,2 @@
 /** A short training run of all servers after a build. The JVM records it to speed up startup. */
-package io.backstay.cli.training;
+package io.backstay.cli.aot;

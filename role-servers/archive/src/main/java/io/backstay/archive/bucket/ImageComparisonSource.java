@@ -19,7 +19,7 @@ import java.util.Optional;
  * compared if no diffs lead from one to the other, as after a full backup. Ranges whose stored
  * hashes are equal are not read.
  */
-final class ImageChangeSource implements ChangeSource {
+final class ImageComparisonSource implements ChangeSource {
   private static final int RANGE_BYTES = Message.ImageChunk.RANGE_BYTES;
 
   private static final ByteBuffer ZEROES =
@@ -32,7 +32,7 @@ final class ImageChangeSource implements ChangeSource {
   /**
    * @param base empty for all data
    */
-  ImageChangeSource(Optional<PointImage> base, PointImage image, BufferPool pool) {
+  ImageComparisonSource(Optional<PointImage> base, PointImage image, BufferPool pool) {
     this.base = base;
     this.image = image;
     this.pool = pool;
@@ -69,7 +69,11 @@ final class ImageChangeSource implements ChangeSource {
       return;
     }
     try (Payload payload = chunk.payload()) {
-      compare(offset, old, RangeHash.expandRange(chunk.chunk(), payload.bytes()).slice(), receiver);
+      compare(
+          offset,
+          old,
+          RangeHash.rebuildRangeData(chunk.chunk(), payload.bytes()).slice(),
+          receiver);
     }
   }
 
@@ -92,7 +96,7 @@ final class ImageChangeSource implements ChangeSource {
       if (!(earlier.read(offset, pool.acquire()) instanceof ImageRange.Chunk chunk))
         return Optional.of(ZEROES);
       try (Payload payload = chunk.payload()) {
-        scratch.put(RangeHash.expandRange(chunk.chunk(), payload.bytes()).slice());
+        scratch.put(RangeHash.rebuildRangeData(chunk.chunk(), payload.bytes()).slice());
       }
       return Optional.of(scratch.put(ZEROES.slice(0, scratch.remaining())));
     } catch (DamagedDataException e) {

@@ -1,4 +1,4 @@
-package io.backstay.cli.training;
+package io.backstay.cli.aot;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

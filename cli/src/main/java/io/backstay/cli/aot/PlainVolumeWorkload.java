@@ -1,4 +1,4 @@
-package io.backstay.cli.training;
+package io.backstay.cli.aot;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.Role;

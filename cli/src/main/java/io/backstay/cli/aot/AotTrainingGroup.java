@@ -1,4 +1,4 @@
-package io.backstay.cli.training;
+package io.backstay.cli.aot;
 
 import io.backstay.host.group.GroupFile;
 import io.backstay.model.BackstayException;
@@ -63,7 +63,7 @@ final class AotTrainingGroup {
   }
 
   private String catalog() {
-    return group.firstHostNode().name();
+    return group.firstHostCatalogNode().name();
   }
 
   String serverName(Role role) {

@@ -7,16 +7,16 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-class AttachmentTest {
+class AttachmentSpecTest {
   @Test
   void valuesThatCouldAlterASystemdUnitAreRefused() {
     for (String point : List.of("/", "srv", "/srv\n[Unit]", "/srv/%h", "/srv\\"))
-      assertThatThrownBy(() -> new Attachment("db", Optional.of(point), ""))
+      assertThatThrownBy(() -> new AttachmentSpec("db", Optional.of(point), ""))
           .as(point)
           .isInstanceOf(IllegalArgumentException.class);
-    assertThatThrownBy(() -> new Attachment("db", Optional.of("/srv"), "ro\nWhere=/etc"))
+    assertThatThrownBy(() -> new AttachmentSpec("db", Optional.of("/srv"), "ro\nWhere=/etc"))
         .isInstanceOf(IllegalArgumentException.class);
-    assertThat(new Attachment("db", Optional.of("/srv/my db"), "noatime,commit=5").mountPoint())
+    assertThat(new AttachmentSpec("db", Optional.of("/srv/my db"), "noatime,commit=5").mountPoint())
         .contains("/srv/my db");
   }
 

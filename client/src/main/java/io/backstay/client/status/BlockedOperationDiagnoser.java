@@ -21,7 +21,7 @@ import java.util.TreeMap;
  *
  * @param blocked operation reports that have an obstacle
  */
-record BlockedRunDiagnoser(List<OperationReport> blocked, List<StatusReport.Server> servers) {
+record BlockedOperationDiagnoser(List<OperationReport> blocked, List<StatusReport.Server> servers) {
   /** Adds findings for full archives, replacing less severe findings about the same disks. */
   List<Problem> refine(List<Problem> ofServers) {
     List<Problem> all = new ArrayList<>(ofServers);
@@ -46,7 +46,7 @@ record BlockedRunDiagnoser(List<OperationReport> blocked, List<StatusReport.Serv
         all.add(
             problem(
                 isReceiverFull(report) ? Kind.DISK_FULL : Kind.RUN_BLOCKED,
-                Subject.volumeAt(volume, obstacle(report).server()),
+                Subject.volumeOnServer(volume, obstacle(report).server()),
                 List.of(report)));
     boolean isBlocked = !all.isEmpty();
     for (Problem problem : ofVolume)
@@ -80,7 +80,7 @@ record BlockedRunDiagnoser(List<OperationReport> blocked, List<StatusReport.Serv
         on,
         "%s cannot continue: %s%s reports: %s"
             .formatted(
-                Names.summarize(runs),
+                Names.formatFirstFew(runs),
                 attemptFailure.server(),
                 host,
                 attemptFailure.error().message()),

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /** Selects reports for one reply. The limit is the same for any number of volumes. */
-final class ReportSelector {
+final class BoundedReportCollector {
   private static final int NEWEST_MAX = 1000;
 
   /** Larger than the maximum number of volumes in a catalog. */
@@ -19,7 +19,7 @@ final class ReportSelector {
   private final int limit;
   private final List<OperationReport> selected = new ArrayList<>();
 
-  ReportSelector(Filter filter) {
+  BoundedReportCollector(Filter filter) {
     this.filter = filter;
     this.limit = filter == Filter.NEWEST ? NEWEST_MAX : SELECTED_MAX;
   }
