@@ -30,8 +30,7 @@ class GroupRelocationCheckTest {
     made.createDirectories();
     var temporal = new GroupFile.TemporalEndpoint("t:1", "", "n", true);
     var catalog = new ServerRecord("c0", Role.CATALOG, "n0", "c0:1", "");
-    new GroupFile(
-            1,
+    new GroupFile(GroupFile.FORMAT,
             "g",
             "n0",
             Instant.EPOCH,

@@ -58,7 +58,7 @@ class DestroyAuthoriserTest {
     all.put("delete", new Work.DeletePoint(middle, allowed("delete-point", Long.toString(middle))));
     all.put("apply", new Work.Apply(middle, allowed("apply", Long.toString(middle))));
     all.put("merge", new Work.Merge(middle, newest, allowed("merge", merged)));
-    all.put("delete", new Work.DeleteVolume(allowed("delete-volume", "")));
+    all.put("delete-volume", new Work.DeleteVolume(allowed("delete-volume", "")));
     all.put(
         "restore",
         InMemoryGroup.restoreWork(
