@@ -12,10 +12,10 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.SignedContent;
-import io.backstay.wire.DqliteCommand;
+import io.backstay.wire.DqliteDirectorySwap;
 import io.backstay.wire.DqliteFile;
 import io.backstay.wire.DqliteNodeLocation;
-import io.backstay.wire.DqliteSwapPlan;
+import io.backstay.wire.DqliteRecoveryCommand;
 import io.backstay.wire.Reply;
 import io.temporal.failure.ApplicationFailure;
 import java.io.IOException;
@@ -51,10 +51,11 @@ final class DqliteClusterRebuilder {
   /**
    * @param work an empty directory on this host
    */
-  DqliteActivities.PreparedRecovery prepare(DqliteActivities.ClusterSpec clusterSpec, Path work)
+  DqliteRecoveryActivities.PreparedRecovery prepare(
+      DqliteRecoveryActivities.ClusterSpec clusterSpec, Path work)
       throws IOException, BackstayException {
     rollBack(clusterSpec); // Removes the directories of an earlier attempt.
-    List<Reply.DqliteFound> found = new ArrayList<>();
+    List<Reply.DqliteDirectoryInfo> found = new ArrayList<>();
     List<Path> directories = new ArrayList<>();
     for (DqliteNodeLocation place : clusterSpec.places()) {
       Path copy = Files.createDirectories(work.resolve("copies").resolve("" + found.size()));
@@ -71,35 +72,39 @@ final class DqliteClusterRebuilder {
     ClusterConfiguration members = members(recoverableState.configuration(), addresses);
     List<ClusterRebuilder.RebuiltNode> made =
         ClusterRebuilder.write(recoverableState, members, work.resolve("ready"));
-    List<DqliteSwapPlan.Node> exchanged = new ArrayList<>();
+    List<DqliteDirectorySwap.Node> exchanged = new ArrayList<>();
     for (int i = 0; i < addresses.size(); i++) {
       String address = addresses.get(i);
       String server = clusterSpec.places().get(i).server();
-      Reply.DqliteFound dqliteFound = found.get(i);
+      Reply.DqliteDirectoryInfo directoryInfo = found.get(i);
       for (ClusterRebuilder.RebuiltNode node : made)
         if (node.node().address().equals(address))
-          send(node.directory(), server, dqliteFound.path(), clusterSpec.run());
+          send(node.directory(), server, directoryInfo.path(), clusterSpec.run());
       exchanged.add(
-          new DqliteSwapPlan.Node(server, dqliteFound.path(), address, dqliteFound.state()));
+          new DqliteDirectorySwap.Node(
+              server, directoryInfo.path(), address, directoryInfo.state()));
     }
     RaftPosition end = ClusterRebuilder.endPosition(recoverableState);
-    return new DqliteActivities.PreparedRecovery(
-        new DqliteSwapPlan(
+    return new DqliteRecoveryActivities.PreparedRecovery(
+        new DqliteDirectorySwap(
             clusterSpec.cluster(), clusterSpec.run(), end.term(), end.index(), exchanged),
         describeState(recoverableState, addresses),
         describeLoss(recoverableState),
         recoverableState.completeness() == RecoverableState.Completeness.ALL);
   }
 
-  private Reply.DqliteFound copy(DqliteNodeLocation place, Path copy) throws IOException {
-    Reply.DqliteFound found =
-        call(place.server(), new DqliteCommand.FindDqlite(place.path()), Reply.DqliteFound.class);
+  private Reply.DqliteDirectoryInfo copy(DqliteNodeLocation place, Path copy) throws IOException {
+    Reply.DqliteDirectoryInfo found =
+        call(
+            place.server(),
+            new DqliteRecoveryCommand.ExamineNodeDirectory(place.path()),
+            Reply.DqliteDirectoryInfo.class);
     for (DqliteFile file : found.files()) {
       try (var out = Files.newOutputStream(copy.resolve(file.name()))) {
         long offset = 0;
         while (offset < file.sizeBytes()) {
-          var read = new DqliteCommand.ReadDqlite(found.path(), file.name(), offset);
-          Bytes part = call(place.server(), read, Reply.DqliteChunk.class).bytes();
+          var read = new DqliteRecoveryCommand.ReadNodeFile(found.path(), file.name(), offset);
+          Bytes part = call(place.server(), read, Reply.DqliteFileChunk.class).bytes();
           if (part.size() == 0) break; // The file shrank; the node's state will show this.
           out.write(part.toArray());
           offset += part.size();
@@ -111,7 +116,8 @@ final class DqliteClusterRebuilder {
   }
 
   /** Retries a command after a lost connection, so that a long transfer need not start over. */
-  private <T extends Reply> T call(String server, DqliteCommand command, Class<T> expected) {
+  private <T extends Reply> T call(
+      String server, DqliteRecoveryCommand command, Class<T> expected) {
     for (int tries = 1; ; tries++) {
       try {
         return calls.call(server, command, expected);
@@ -199,9 +205,10 @@ final class DqliteClusterRebuilder {
       long offset = 0;
       try (var in = Files.newInputStream(file)) {
         do {
-          Bytes part = Bytes.of(in.readNBytes(DqliteCommand.PART_BYTES));
+          Bytes part = Bytes.of(in.readNBytes(DqliteRecoveryCommand.PART_BYTES));
           var write =
-              new DqliteCommand.WriteDqlite(path, run, file.getFileName().toString(), offset, part);
+              new DqliteRecoveryCommand.WriteRecoveredFile(
+                  path, run, file.getFileName().toString(), offset, part);
           call(server, write, Reply.Done.class);
           offset += part.size();
           heartbeat.run();
@@ -239,25 +246,28 @@ final class DqliteClusterRebuilder {
     };
   }
 
-  void quarantine(DqliteSwapPlan exchange, String originalRunId, Optional<SignedContent> grant) {
+  void quarantine(
+      DqliteDirectorySwap exchange, String originalRunId, Optional<SignedContent> grant) {
     for (int i = 0; i < exchange.nodes().size(); i++) {
-      var quarantine = new DqliteCommand.QuarantineDqlite(exchange, i, originalRunId, grant);
+      var quarantine =
+          new DqliteRecoveryCommand.QuarantineOldDirectory(exchange, i, originalRunId, grant);
       call(exchange.nodes().get(i).server(), quarantine, Reply.Done.class);
       heartbeat.run();
     }
   }
 
-  void install(DqliteSwapPlan exchange) {
-    for (DqliteSwapPlan.Node node : exchange.nodes()) {
-      var install = new DqliteCommand.InstallDqlite(node.path(), exchange.run());
+  void install(DqliteDirectorySwap exchange) {
+    for (DqliteDirectorySwap.Node node : exchange.nodes()) {
+      var install =
+          new DqliteRecoveryCommand.InstallRecoveredDirectory(node.path(), exchange.run());
       call(node.server(), install, Reply.Done.class);
       heartbeat.run();
     }
   }
 
-  void rollBack(DqliteActivities.ClusterSpec clusterSpec) {
+  void rollBack(DqliteRecoveryActivities.ClusterSpec clusterSpec) {
     for (DqliteNodeLocation place : clusterSpec.places()) {
-      var back = new DqliteCommand.RollBackDqlite(place.path(), clusterSpec.run());
+      var back = new DqliteRecoveryCommand.RollBackNodeDirectory(place.path(), clusterSpec.run());
       call(place.server(), back, Reply.Done.class);
       heartbeat.run();
     }

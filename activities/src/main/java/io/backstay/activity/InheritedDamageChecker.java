@@ -47,7 +47,7 @@ final class InheritedDamageChecker {
   Optional<ErrorInfo> findLastingDamage(String archive) {
     try {
       return info(archive)
-          .filter(info -> info.chain().filter(Reply.ChainInfo::imageComing).isEmpty())
+          .filter(info -> info.chain().filter(Reply.DiffChainInfo::imageComing).isEmpty())
           .flatMap(Reply.ArchiveVolumeInfo::damage)
           .map(this::damageError);
     } catch (ApplicationFailure e) {

@@ -222,7 +222,7 @@ public final class OperationActivitiesImpl implements OperationActivities {
     if (!last.isDue(now, progress.bytesDone(), error)) return progress;
     ProgressThrottle notified = last.afterUpdate(now, progress.bytesDone(), error);
     Instant scheduled = Instant.ofEpochMilli(context.getInfo().getScheduledTimestamp());
-    SignalSender.send(
+    WorkflowSignalSender.send(
         context,
         env,
         "progress",

@@ -93,7 +93,7 @@ public final class ReservationActivitiesImpl implements ReservationActivities {
         .call(
             ServerRpc.CATALOG,
             new Command.WriteVolumeRecord(epoch, record),
-            Reply.SignedRecord.class)
+            Reply.SignedVolumeRecord.class)
         .record();
   }
 
@@ -110,7 +110,10 @@ public final class ReservationActivitiesImpl implements ReservationActivities {
           && volumeRecord.createdVersion().equals(record.createdVersion())) return known;
     }
     return calls
-        .call(ServerRpc.CATALOG, new Command.AdoptVolume(record, epoch), Reply.SignedRecord.class)
+        .call(
+            ServerRpc.CATALOG,
+            new Command.AdoptVolume(record, epoch),
+            Reply.SignedVolumeRecord.class)
         .record();
   }
 

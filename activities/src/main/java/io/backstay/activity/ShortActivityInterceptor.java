@@ -84,7 +84,7 @@ public final class ShortActivityInterceptor extends WorkerInterceptorBase {
               .formatted(
                   since.truncatedTo(ChronoUnit.SECONDS),
                   OperationActivitiesImpl.failureReason(failure));
-      SignalSender.send(
+      WorkflowSignalSender.send(
           context, env, "progress", new ProgressUpdate(since, info.getAttempt(), null, waiting));
     }
   }

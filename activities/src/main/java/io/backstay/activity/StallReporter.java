@@ -50,7 +50,7 @@ public final class StallReporter {
     } else {
       LOG.info("{} is making progress again", request.operation());
     }
-    SignalSender.send(context, env, "alarm", text);
+    WorkflowSignalSender.send(context, env, "alarm", text);
   }
 
   private static String text(

@@ -20,8 +20,8 @@ public final class TemporalRunLiveness implements RunLiveness {
   @Override
   public boolean isOpen(String workflowId, String originalRunId) {
     try {
-      return ExecutionInfo.find(temporal, namespace, workflowId, "")
-          .filter(ExecutionInfo::isOpen)
+      return LatestRunInfo.find(temporal, namespace, workflowId, "")
+          .filter(LatestRunInfo::isOpen)
           .filter(run -> run.originalRunId().equals(originalRunId))
           .isPresent();
     } catch (StatusRuntimeException e) {

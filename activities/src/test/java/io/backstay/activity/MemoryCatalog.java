@@ -92,7 +92,7 @@ final class MemoryCatalog {
         end(end.originalRunId());
         yield new Reply.Done();
       }
-      case Command.RevokePaths(String cluster) -> {
+      case Command.RevokeDqliteRecoveryPaths(String cluster) -> {
         withdrawn.add(cluster);
         yield new Reply.Done();
       }
@@ -107,7 +107,7 @@ final class MemoryCatalog {
         if (records.containsKey(volume))
           throw ErrorCode.ALREADY_EXISTS.exception("there is a " + volume);
         records.put(volume, adopt.record().withVersion(adopt.record().version() + 1));
-        yield new Reply.SignedRecord(sign(records.get(volume)));
+        yield new Reply.SignedVolumeRecord(sign(records.get(volume)));
       }
       case Command.RemoveVolumeRecord remove -> {
         fence(remove.volume(), remove.epoch());
@@ -210,7 +210,7 @@ final class MemoryCatalog {
       throw ErrorCode.VERSION_CONFLICT.exception("stored version is " + version);
     }
     records.put(record.volume(), record);
-    return new Reply.SignedRecord(sign(record));
+    return new Reply.SignedVolumeRecord(sign(record));
   }
 
   private void fence(String volume, long epoch) throws BackstayException {

@@ -123,7 +123,7 @@ final class MemoryPoints {
         .orElseThrow(() -> ErrorCode.POINT_NOT_FOUND.exception("no gid " + gid));
   }
 
-  void keep(Command.KeepSnapshot keep) throws BackstayException {
+  void keep(Command.SetMergeProtection keep) throws BackstayException {
     Point point = find(keep.volume(), keep.gid());
     its(keep.volume())
         .replaceAll(existing -> existing.equals(point) ? marked(point, keep.kept()) : existing);

@@ -1,6 +1,6 @@
 package io.backstay.activity;
 
-import io.backstay.dqlite.DqliteCommandHandler;
+import io.backstay.dqlite.DqliteRecoveryHandler;
 import io.backstay.fake.RecordFixtures;
 import io.backstay.model.*;
 import io.backstay.model.OperationReport.State;
@@ -46,7 +46,7 @@ final class MemoryServer {
   final Map<String, Long> devices = new HashMap<>();
   final Map<String, Reply.LogInfo> logs = new HashMap<>();
   final Map<String, Reply.SpoolInfo> spools = new HashMap<>();
-  final Map<String, Reply.ChainInfo> chains = new HashMap<>();
+  final Map<String, Reply.DiffChainInfo> chains = new HashMap<>();
   final Map<String, String> damages = new HashMap<>();
   final Map<String, ScrubInfo> scrubs = new HashMap<>();
   final Map<String, Long> storedBytes = new HashMap<>();
@@ -98,14 +98,14 @@ final class MemoryServer {
       case Command.FindVolumeRecord find -> {
         requireVolume(find.volume());
         Bytes record = Bytes.of(Cbor.write(volumes.get(find.volume())));
-        yield new Reply.SignedRecord(
+        yield new Reply.SignedVolumeRecord(
             new SignedContent(record, Bytes.of(new byte[0]), Bytes.of(new byte[0])));
       }
       case ComputeRangeHashes hashed -> {
         requireVolume(hashed.volume());
         yield new RangeHashes(List.of(Bytes.of(hash)), 0, 0);
       }
-      case Command.KeepSnapshot keep -> {
+      case Command.SetMergeProtection keep -> {
         points.keep(keep);
         yield new Reply.Done();
       }
@@ -115,8 +115,8 @@ final class MemoryServer {
       }
       case Command.CloseExport close -> exports.close(close);
       case Command.ListExports list -> exports.list(list);
-      case DqliteCommand dqlite -> answer(dqlite);
-      case CommonSnapshotCommand step -> answer(step);
+      case DqliteRecoveryCommand dqlite -> answer(dqlite);
+      case MultiVolumeSnapshotCommand step -> answer(step);
       case Command.Kick _ -> new Reply.Done();
       case Command.DescribeServer _ ->
           new Reply.ServerInfo(
@@ -150,24 +150,25 @@ final class MemoryServer {
     };
   }
 
-  private Reply answer(CommonSnapshotCommand command) throws BackstayException {
+  private Reply answer(MultiVolumeSnapshotCommand command) throws BackstayException {
     for (String volume : command.part().volumes()) requireVolume(volume);
     return switch (command) {
-      case CommonSnapshotCommand.PrepareSnapshot _, CommonSnapshotCommand.AbortSnapshot _ ->
+      case MultiVolumeSnapshotCommand.PrepareSnapshot _,
+          MultiVolumeSnapshotCommand.AbortSnapshot _ ->
           new Reply.Done();
-      case CommonSnapshotCommand.AwaitPrepared _ -> new Reply.CommonSnapshotReady(true);
-      case CommonSnapshotCommand.HoldWrites _ -> new Reply.WritesHeld(env.now());
-      case CommonSnapshotCommand.ReleaseWrites(var part, Instant at) -> {
+      case MultiVolumeSnapshotCommand.AwaitPrepared _ -> new Reply.MultiVolumeSnapshotReady(true);
+      case MultiVolumeSnapshotCommand.HoldWrites _ -> new Reply.WritesHeld(env.now());
+      case MultiVolumeSnapshotCommand.ReleaseWrites(var part, Instant at) -> {
         commonTimes.put(part.attempt(), at);
         yield commonCuts(part, volume -> cut(volume, at, false, Optional.empty(), Duration.ZERO));
       }
-      case CommonSnapshotCommand.CommitSnapshot(var part, Optional<String> label) ->
+      case MultiVolumeSnapshotCommand.CommitSnapshot(var part, Optional<String> label) ->
           commonCuts(part, volume -> group.send(volume, commonTimes.get(part.attempt()), label));
     };
   }
 
   private static Reply commonCuts(
-      CommonSnapshotCommand.Participant part, Function<String, Point> make) {
+      MultiVolumeSnapshotCommand.Participant part, Function<String, Point> make) {
     Map<String, Cut> cuts = new TreeMap<>();
     for (String volume : part.volumes()) {
       Point it = make.apply(volume);
@@ -186,15 +187,15 @@ final class MemoryServer {
               Optional.empty(),
               Optional.empty()));
     }
-    return new Reply.CommonSnapshotCuts(cuts);
+    return new Reply.MultiVolumeSnapshotCuts(cuts);
   }
 
   /** Uses real files, because there is no other implementation. */
-  private static Reply answer(DqliteCommand command) throws BackstayException {
-    if (command instanceof DqliteCommand.QuarantineDqlite quarantine)
+  private static Reply answer(DqliteRecoveryCommand command) throws BackstayException {
+    if (command instanceof DqliteRecoveryCommand.QuarantineOldDirectory quarantine)
       requireGrant(quarantine.grant());
     try {
-      return new DqliteCommandHandler(_ -> Optional.empty()).handle(command);
+      return new DqliteRecoveryHandler(_ -> Optional.empty()).handle(command);
     } catch (IOException e) {
       throw ErrorCode.UNUSABLE_PATH.exception(e.toString());
     }

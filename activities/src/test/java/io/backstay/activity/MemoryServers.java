@@ -227,8 +227,8 @@ public final class MemoryServers implements ServerRpc {
 
   /** The archive's facts about the diffs of a volume. */
   public synchronized void setChainInfo(String volume, boolean imageComing) {
-    Reply.ChainInfo info =
-        new Reply.ChainInfo(
+    Reply.DiffChainInfo info =
+        new Reply.DiffChainInfo(
             Optional.of(1),
             List.of(),
             0,

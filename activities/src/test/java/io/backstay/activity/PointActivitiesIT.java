@@ -158,7 +158,7 @@ class PointActivitiesIT {
 
   private static Reply.SpoolInfo spool(int diffs, Optional<Integer> taking) {
     var delivery =
-        new Reply.DeliveryInfo(
+        new Reply.DiffDeliveryInfo(
             "a0", diffs, 10, Optional.of(FULL), Optional.empty(), Optional.empty());
     return new Reply.SpoolInfo(
         diffs, 10, Optional.of(3L), 0, List.of(delivery), taking, Optional.empty());

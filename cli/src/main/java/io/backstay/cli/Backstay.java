@@ -3,14 +3,14 @@ package io.backstay.cli;
 import io.backstay.cli.aot.AotTraining;
 import io.backstay.cli.bucket.BucketCommands;
 import io.backstay.cli.catalog.CatalogCommands;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.CommandInvocation;
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.console.ConsoleCommand;
+import io.backstay.cli.console.WebConsoleCommand;
 import io.backstay.cli.demo.DemoCommand;
 import io.backstay.cli.doctor.DoctorCommand;
 import io.backstay.cli.doctor.RecoverCommands;
 import io.backstay.cli.doctor.RepairCommands;
-import io.backstay.cli.dqlite.DqliteCommands;
+import io.backstay.cli.dqlite.DqliteRecoveryCommands;
 import io.backstay.cli.drill.DrillCommands;
 import io.backstay.cli.file.FileCommands;
 import io.backstay.cli.group.DownCommand;
@@ -20,30 +20,30 @@ import io.backstay.cli.host.HostCommands;
 import io.backstay.cli.host.JoinCommand;
 import io.backstay.cli.kit.KitCommands;
 import io.backstay.cli.manual.DefaultOptionsFile;
-import io.backstay.cli.manual.ManualCommand;
+import io.backstay.cli.manual.WriteManPagesCommand;
 import io.backstay.cli.notify.NotifyCommands;
-import io.backstay.cli.point.ApplyCommand;
+import io.backstay.cli.point.ApplyToBaseImageCommand;
 import io.backstay.cli.point.BackupCommand;
-import io.backstay.cli.point.ExportCommands;
 import io.backstay.cli.point.MergeCommand;
+import io.backstay.cli.point.NbdExportCommands;
 import io.backstay.cli.point.PointCommands;
 import io.backstay.cli.point.ReplicaCommands;
 import io.backstay.cli.point.ReplicateCommand;
 import io.backstay.cli.point.RestoreCommand;
 import io.backstay.cli.point.RetentionCommands;
+import io.backstay.cli.point.ShipLogToArchiveCommand;
 import io.backstay.cli.point.SnapshotCommands;
-import io.backstay.cli.point.SynchronizeCommand;
 import io.backstay.cli.point.VerifyCommand;
 import io.backstay.cli.pool.DiskCommands;
-import io.backstay.cli.pool.ObjectCommands;
+import io.backstay.cli.pool.PoolFileCommands;
 import io.backstay.cli.process.LogSetup;
-import io.backstay.cli.run.PolicyCommands;
+import io.backstay.cli.run.BackupPolicyCommands;
 import io.backstay.cli.run.RunCommands;
 import io.backstay.cli.run.ScheduleCommands;
 import io.backstay.cli.server.ServerCommands;
-import io.backstay.cli.status.CheckCommand;
+import io.backstay.cli.status.HealthCheckCommand;
 import io.backstay.cli.status.StatusCommand;
-import io.backstay.cli.temporal.TemporalCommand;
+import io.backstay.cli.temporal.RunTemporalCliCommand;
 import io.backstay.cli.terminal.HelpPage;
 import io.backstay.cli.terminal.OutputFormat;
 import io.backstay.cli.tool.ToolCommands;
@@ -153,24 +153,26 @@ public final class Backstay implements Callable<Integer> {
 
   private static final int COMMANDS_LISTED_MAX = 12;
 
-  private final Shell shell;
+  private final CliContext cliContext;
   @Spec private CommandSpec spec;
 
-  private Backstay(Shell shell) {
-    this.shell = shell;
+  private Backstay(CliContext cliContext) {
+    this.cliContext = cliContext;
   }
 
   public static void main(String[] args) throws Exception {
     String training = System.getProperty("backstay.training");
     if (training != null) {
       new AotTraining(
-              AotTraining.Kind.valueOf(training.toUpperCase(Locale.ROOT)), Backstay::execute)
+              AotTraining.ClassCacheKind.valueOf(training.toUpperCase(Locale.ROOT)),
+              Backstay::execute)
           .run();
     }
-    Shell shell = new Shell(System.in, System.out, System.err, System.getenv(), Env.system());
+    CliContext cliContext =
+        new CliContext(System.in, System.out, System.err, System.getenv(), Env.system());
     if (args.length == 1 && hasAnyOption(args, "-V", "--version")) {
       System.out.println(Version.fullVersion());
-      System.exit(checkOutputWritten(shell, 0, args));
+      System.exit(checkOutputWritten(cliContext, 0, args));
     }
     String word = firstPositional(args);
     // This command is started by the group or by systemd, not by a person.
@@ -187,10 +189,11 @@ public final class Backstay implements Callable<Integer> {
     boolean hasDefaults = !isServer && Files.exists(defaults);
     int exit =
         isServer
-            ? execute(shell, args)
-            : new CommandInvocation(shell, attempted(args), List.of(args))
-                .run(() -> hasDefaults ? execute(shell, defaults, args) : execute(shell, args));
-    System.exit(isServer ? exit : checkOutputWritten(shell, exit, args));
+            ? execute(cliContext, args)
+            : new CommandInvocation(cliContext, attempted(args), List.of(args))
+                .run(() ->
+                    hasDefaults ? execute(cliContext, defaults, args) : execute(cliContext, args));
+    System.exit(isServer ? exit : checkOutputWritten(cliContext, exit, args));
   }
 
   private static boolean hasMark(String word, char mark) {
@@ -202,10 +205,10 @@ public final class Backstay implements Callable<Integer> {
    * Returns the command's exit code, or an error code if writing the output failed, so that a
    * script does not mistake a partial list for a complete one.
    */
-  private static int checkOutputWritten(Shell shell, int exit, String... args) {
-    if (!shell.out().checkError()) return exit;
-    if (shell.isStdoutPiped()) return exit == 0 ? CommandError.EXIT_CLOSED_PIPE : exit;
-    shell
+  private static int checkOutputWritten(CliContext cliContext, int exit, String... args) {
+    if (!cliContext.out().checkError()) return exit;
+    if (cliContext.isStdoutPiped()) return exit == 0 ? CommandError.EXIT_CLOSED_PIPE : exit;
+    cliContext
         .output()
         .printError(
             new CommandError(
@@ -218,19 +221,19 @@ public final class Backstay implements Callable<Integer> {
     return exit == 0 ? CommandError.EXIT_FAILED : exit;
   }
 
-  static int execute(Shell shell, Path defaults, String... args) {
+  static int execute(CliContext cliContext, Path defaults, String... args) {
     try {
-      CommandLine line = buildCommandLine(shell, args);
-      line.setDefaultValueProvider(DefaultOptionsFile.read(defaults, buildCommandLine(shell)));
-      return execute(shell, line, args);
+      CommandLine line = buildCommandLine(cliContext, args);
+      line.setDefaultValueProvider(DefaultOptionsFile.read(defaults, buildCommandLine(cliContext)));
+      return execute(cliContext, line, args);
     } catch (IOException | IllegalArgumentException e) {
-      return reportFailure(shell, e, "", args);
+      return reportFailure(cliContext, e, "", args);
     }
   }
 
-  static int execute(Shell shell, String... args) {
+  static int execute(CliContext cliContext, String... args) {
     String[] typed = helpAsOption(args);
-    return execute(shell, buildCommandLine(shell, typed), typed);
+    return execute(cliContext, buildCommandLine(cliContext, typed), typed);
   }
 
   /** Rewrites {@code help volume add}, which many people type, to {@code volume add --help}. */
@@ -241,74 +244,75 @@ public final class Backstay implements Callable<Integer> {
     return typed;
   }
 
-  private static int execute(Shell shell, CommandLine line, String... args) {
-    line.setOut(new PrintWriter(shell.out(), true));
-    line.setErr(new PrintWriter(shell.err(), true));
+  private static int execute(CliContext cliContext, CommandLine line, String... args) {
+    line.setOut(new PrintWriter(cliContext.out(), true));
+    line.setErr(new PrintWriter(cliContext.err(), true));
     line.setCaseInsensitiveEnumValuesAllowed(true);
     line.setHelpFactory(HelpPage::new);
-    line.setParameterExceptionHandler((wrong, given) -> reportUsageError(shell, wrong, given));
+    line.setParameterExceptionHandler((wrong, given) -> reportUsageError(cliContext, wrong, given));
     line.setExecutionExceptionHandler((thrown, command, parsed) ->
-        reportFailure(shell, thrown, command.getCommandSpec().qualifiedName() + " --help", args));
+        reportFailure(
+            cliContext, thrown, command.getCommandSpec().qualifiedName() + " --help", args));
     try {
       return line.execute(args);
     } finally {
-      shell.disconnect();
+      cliContext.disconnect();
     }
   }
 
   /** Uses a switch: a map of constructor references would delay each command by 50 ms. */
-  private static Object command(String word, Shell shell) {
+  private static Object command(String word, CliContext cliContext) {
     return switch (word) {
-      case "up" -> new UpCommand().withShell(shell);
-      case "down" -> new DownCommand().withShell(shell);
-      case "catalog" -> CatalogCommands.createCommandLine(shell);
-      case "host" -> HostCommands.createCommandLine(shell);
-      case "join" -> new JoinCommand().withShell(shell);
-      case "status" -> new StatusCommand().withShell(shell);
-      case "check" -> new CheckCommand().withShell(shell);
-      case "doctor" -> new DoctorCommand().withShell(shell);
-      case "console" -> new ConsoleCommand().withShell(shell);
-      case "group" -> GroupCommands.createCommandLine(shell);
-      case "recover" -> RecoverCommands.createCommandLine(shell);
-      case "repair" -> RepairCommands.createCommandLine(shell);
-      case "volume" -> VolumeCommands.createCommandLine(shell);
-      case "vm" -> VmCommands.createCommandLine(shell);
-      case "backup" -> BackupCommand.createCommandLine(shell);
-      case "snapshot" -> SnapshotCommands.createCommandLine(shell);
-      case "point" -> PointCommands.createCommandLine(shell);
-      case "restore" -> new RestoreCommand().withShell(shell);
-      case "file" -> FileCommands.createCommandLine(shell);
-      case "export" -> ExportCommands.createCommandLine(shell);
-      case "verify" -> new VerifyCommand().withShell(shell);
-      case "disk" -> DiskCommands.createCommandLine(shell);
-      case "object" -> ObjectCommands.createCommandLine(shell);
-      case "apply" -> new ApplyCommand().withShell(shell);
-      case "replicate" -> new ReplicateCommand().withShell(shell);
-      case "synchronize" -> new SynchronizeCommand().withShell(shell);
-      case "replica" -> ReplicaCommands.createCommandLine(shell);
-      case "retention" -> RetentionCommands.createCommandLine(shell);
-      case "merge" -> new MergeCommand().withShell(shell);
-      case "kick" -> new KickCommand().withShell(shell);
-      case "notify" -> NotifyCommands.createCommandLine(shell);
-      case "kit" -> KitCommands.createCommandLine(shell);
-      case "bucket" -> BucketCommands.createCommandLine(shell);
-      case "schedule" -> ScheduleCommands.createCommandLine(shell);
-      case "policy" -> PolicyCommands.createCommandLine(shell);
-      case "run" -> RunCommands.createCommandLine(shell);
-      case "temporal" -> TemporalCommand.createCommandLine(shell);
-      case "tool" -> ToolCommands.createCommandLine(shell, () -> buildCommandLine(shell));
-      case "dqlite" -> DqliteCommands.createCommandLine(shell);
-      case "server" -> ServerCommands.createCommandLine(shell);
-      case "manual" -> new ManualCommand(shell, () -> buildCommandLine(shell));
-      case "drill" -> DrillCommands.createCommandLine(shell, Backstay::execute);
-      case "demo" -> new DemoCommand(shell, Backstay::execute);
+      case "up" -> new UpCommand().bindContext(cliContext);
+      case "down" -> new DownCommand().bindContext(cliContext);
+      case "catalog" -> CatalogCommands.createCommandLine(cliContext);
+      case "host" -> HostCommands.createCommandLine(cliContext);
+      case "join" -> new JoinCommand().bindContext(cliContext);
+      case "status" -> new StatusCommand().bindContext(cliContext);
+      case "check" -> new HealthCheckCommand().bindContext(cliContext);
+      case "doctor" -> new DoctorCommand().bindContext(cliContext);
+      case "console" -> new WebConsoleCommand().bindContext(cliContext);
+      case "group" -> GroupCommands.createCommandLine(cliContext);
+      case "recover" -> RecoverCommands.createCommandLine(cliContext);
+      case "repair" -> RepairCommands.createCommandLine(cliContext);
+      case "volume" -> VolumeCommands.createCommandLine(cliContext);
+      case "vm" -> VmCommands.createCommandLine(cliContext);
+      case "backup" -> BackupCommand.createCommandLine(cliContext);
+      case "snapshot" -> SnapshotCommands.createCommandLine(cliContext);
+      case "point" -> PointCommands.createCommandLine(cliContext);
+      case "restore" -> new RestoreCommand().bindContext(cliContext);
+      case "file" -> FileCommands.createCommandLine(cliContext);
+      case "export" -> NbdExportCommands.createCommandLine(cliContext);
+      case "verify" -> new VerifyCommand().bindContext(cliContext);
+      case "disk" -> DiskCommands.createCommandLine(cliContext);
+      case "object" -> PoolFileCommands.createCommandLine(cliContext);
+      case "apply" -> new ApplyToBaseImageCommand().bindContext(cliContext);
+      case "replicate" -> new ReplicateCommand().bindContext(cliContext);
+      case "synchronize" -> new ShipLogToArchiveCommand().bindContext(cliContext);
+      case "replica" -> ReplicaCommands.createCommandLine(cliContext);
+      case "retention" -> RetentionCommands.createCommandLine(cliContext);
+      case "merge" -> new MergeCommand().bindContext(cliContext);
+      case "kick" -> new KickCommand().bindContext(cliContext);
+      case "notify" -> NotifyCommands.createCommandLine(cliContext);
+      case "kit" -> KitCommands.createCommandLine(cliContext);
+      case "bucket" -> BucketCommands.createCommandLine(cliContext);
+      case "schedule" -> ScheduleCommands.createCommandLine(cliContext);
+      case "policy" -> BackupPolicyCommands.createCommandLine(cliContext);
+      case "run" -> RunCommands.createCommandLine(cliContext);
+      case "temporal" -> RunTemporalCliCommand.createCommandLine(cliContext);
+      case "tool" -> ToolCommands.createCommandLine(cliContext, () -> buildCommandLine(cliContext));
+      case "dqlite" -> DqliteRecoveryCommands.createCommandLine(cliContext);
+      case "server" -> ServerCommands.createCommandLine(cliContext);
+      case "manual" -> new WriteManPagesCommand(cliContext, () -> buildCommandLine(cliContext));
+      case "drill" -> DrillCommands.createCommandLine(cliContext, Backstay::execute);
+      case "demo" -> new DemoCommand(cliContext, Backstay::execute);
       default -> throw new IllegalArgumentException(word);
     };
   }
 
-  static CommandLine buildCommandLine(Shell shell) {
-    CommandLine all = new CommandLine(new Backstay(shell));
-    for (String word : COMMAND_NAMES) all.addSubcommand(word, command(word, shell));
+  static CommandLine buildCommandLine(CliContext cliContext) {
+    CommandLine all = new CommandLine(new Backstay(cliContext));
+    for (String word : COMMAND_NAMES) all.addSubcommand(word, command(word, cliContext));
     return all;
   }
 
@@ -316,11 +320,11 @@ public final class Backstay implements Callable<Integer> {
    * Builds only the part of the command tree that the arguments need, because building the whole
    * tree takes longer than running a short command.
    */
-  static CommandLine buildCommandLine(Shell shell, String[] args) {
+  static CommandLine buildCommandLine(CliContext cliContext, String[] args) {
     String word = firstPositional(args);
     return COMMAND_NAMES.contains(word)
-        ? new CommandLine(new Backstay(shell)).addSubcommand(word, command(word, shell))
-        : buildCommandLine(shell);
+        ? new CommandLine(new Backstay(cliContext)).addSubcommand(word, command(word, cliContext))
+        : buildCommandLine(cliContext);
   }
 
   private static boolean hasAnyOption(String[] args, String... options) {
@@ -337,7 +341,7 @@ public final class Backstay implements Callable<Integer> {
       scope = ScopeType.INHERIT,
       description = "Output format: text (default), json, jsonl.")
   void format(OutputFormat format) {
-    shell.setFormat(format);
+    cliContext.setFormat(format);
   }
 
   @Option(
@@ -347,16 +351,17 @@ public final class Backstay implements Callable<Integer> {
       description =
           "The group's directory on this host. Default: BACKSTAY_DIR, or ~/.local/share/backstay.")
   void directory(Path directory) {
-    shell.setDirectory(directory);
+    cliContext.setDirectory(directory);
   }
 
   @Override
   public Integer call() {
-    spec.commandLine().usage(shell.out());
+    spec.commandLine().usage(cliContext.out());
     return 0;
   }
 
-  private static int reportUsageError(Shell shell, ParameterException wrong, String[] args) {
+  private static int reportUsageError(
+      CliContext cliContext, ParameterException wrong, String[] args) {
     // Parsing may have failed before it reached the output format option.
     List<String> words = Arrays.asList(args);
     for (OutputFormat format : List.of(OutputFormat.JSON, OutputFormat.JSONL)) {
@@ -365,7 +370,7 @@ public final class Backstay implements Callable<Integer> {
       boolean apart =
           option >= 0 && option + 1 < words.size() && words.get(option + 1).equals(name);
       if (apart || words.contains("-o" + name) || words.contains("--output=" + name)) {
-        shell.setFormat(format);
+        cliContext.setFormat(format);
       }
     }
     CommandSpec command = wrong.getCommandLine().getCommandSpec();
@@ -373,7 +378,7 @@ public final class Backstay implements Callable<Integer> {
         CommandError.usage(
                 message(wrong), attempted(args), usageHint(wrong, command.qualifiedName()))
             .withExitCode(command.exitCodeOnInvalidInput());
-    shell.output().printError(commandError);
+    cliContext.output().printError(commandError);
     return commandError.exit();
   }
 
@@ -430,10 +435,11 @@ public final class Backstay implements Callable<Integer> {
   /**
    * @param help command that explains the correct usage
    */
-  private static int reportFailure(Shell shell, Exception thrown, String help, String[] args) {
-    if (shell.isDebugEnabled()) thrown.printStackTrace(shell.err());
+  private static int reportFailure(
+      CliContext cliContext, Exception thrown, String help, String[] args) {
+    if (cliContext.isDebugEnabled()) thrown.printStackTrace(cliContext.err());
     CommandError commandError = CommandError.of(thrown, attempted(args)).withHelpHint(help);
-    shell.output().printError(commandError);
+    cliContext.output().printError(commandError);
     return commandError.exit();
   }
 

@@ -3,8 +3,8 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.ServerPathConverter;
-import io.backstay.cli.command.Shell;
 import io.backstay.cli.terminal.HelpPage;
 import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
@@ -32,8 +32,8 @@ class CommandLineTest {
   private final ByteArrayOutputStream out = new ByteArrayOutputStream();
   private final ByteArrayOutputStream err = new ByteArrayOutputStream();
 
-  private Shell shell() {
-    return new Shell(
+  private CliContext shell() {
+    return new CliContext(
         new ByteArrayInputStream(new byte[0]),
         new PrintStream(out, true, StandardCharsets.UTF_8),
         new PrintStream(err, true, StandardCharsets.UTF_8),

@@ -8,7 +8,7 @@ import io.backstay.fake.Await;
 import io.backstay.fake.Prerequisites;
 import io.backstay.fake.SchemaValidator;
 import io.backstay.host.connection.GroupConnection;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.model.VolumeKind;
 import io.backstay.platform.Env;
@@ -470,7 +470,7 @@ class CommandsIT {
   /** Starts a run as the web UI does, without an approval. */
   private void startInTemporal(RunInput<?> input) throws Exception {
     try (GroupConnection connection = new GroupConnection(group.layout(), Env.system())) {
-      connection.runClient(GroupFile.read(group.layout())).start(input);
+      connection.runClient(GroupConfigFile.read(group.layout())).start(input);
     }
   }
 

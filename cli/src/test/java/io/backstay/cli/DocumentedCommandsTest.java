@@ -2,7 +2,7 @@ package io.backstay.cli;
 
 import static org.assertj.core.api.Assertions.assertThatCode;
 
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.CliContext;
 import io.backstay.platform.Env;
 import java.io.IOException;
 import java.io.InputStream;
@@ -65,10 +65,10 @@ class DocumentedCommandsTest {
             .map(word -> word.group().replace("'", ""))
             .toArray(String[]::new);
     PrintStream nowhere = new PrintStream(OutputStream.nullOutputStream());
-    Shell shell =
-        new Shell(InputStream.nullInputStream(), nowhere, nowhere, Map.of(), Env.system());
+    CliContext cliContext =
+        new CliContext(InputStream.nullInputStream(), nowhere, nowhere, Map.of(), Env.system());
     CommandLine program =
-        Backstay.buildCommandLine(shell, words).setCaseInsensitiveEnumValuesAllowed(true);
+        Backstay.buildCommandLine(cliContext, words).setCaseInsensitiveEnumValuesAllowed(true);
     assertThatCode(() -> program.parseArgs(words)).as(line).doesNotThrowAnyException();
   }
 }

@@ -3,8 +3,8 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.CommandInvocation;
-import io.backstay.cli.command.Shell;
 import io.backstay.cli.harness.CliResult;
 import io.backstay.cli.harness.ScratchGroup;
 import io.backstay.fake.Prerequisites;
@@ -40,9 +40,9 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
     super(LiveGroup::typed, System.getenv(), directory, Env.system());
   }
 
-  private static int typed(Shell shell, String... words) {
-    return new CommandInvocation(shell, "backstay " + String.join(" ", words), List.of(words))
-        .run(() -> Backstay.execute(shell, words));
+  private static int typed(CliContext cliContext, String... words) {
+    return new CommandInvocation(cliContext, "backstay " + String.join(" ", words), List.of(words))
+        .run(() -> Backstay.execute(cliContext, words));
   }
 
   /**

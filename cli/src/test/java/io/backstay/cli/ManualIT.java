@@ -3,7 +3,7 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.CliContext;
 import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import java.io.ByteArrayInputStream;
@@ -77,14 +77,14 @@ class ManualIT {
 
   private String ran(Path file, int exit, String... words) throws IOException {
     ByteArrayOutputStream err = new ByteArrayOutputStream();
-    Shell shell =
-        new Shell(
+    CliContext cliContext =
+        new CliContext(
             new ByteArrayInputStream(new byte[0]),
             new PrintStream(new ByteArrayOutputStream(), true, StandardCharsets.UTF_8),
             new PrintStream(err, true, StandardCharsets.UTF_8),
             Map.of("BACKSTAY_DIR", directory.resolve("group").toString()),
             Env.system());
-    assertThat(Backstay.execute(shell, file, words)).as("%s", err).isEqualTo(exit);
+    assertThat(Backstay.execute(cliContext, file, words)).as("%s", err).isEqualTo(exit);
     return err.toString(StandardCharsets.UTF_8);
   }
 

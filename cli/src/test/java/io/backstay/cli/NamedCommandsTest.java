@@ -3,10 +3,10 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.CliContext;
 import io.backstay.diagnosis.CopyCondition;
 import io.backstay.diagnosis.RemedyChoice;
-import io.backstay.diagnosis.RemedyContext;
+import io.backstay.diagnosis.RemedyHostFacts;
 import io.backstay.diagnosis.RemedyKind;
 import io.backstay.diagnosis.RemedyStep;
 import io.backstay.diagnosis.VolumeCopy;
@@ -72,9 +72,9 @@ class NamedCommandsTest {
     program = Backstay.buildCommandLine(shell()).setCaseInsensitiveEnumValuesAllowed(true);
   }
 
-  private static Shell shell() {
+  private static CliContext shell() {
     PrintStream nowhere = new PrintStream(OutputStream.nullOutputStream());
-    return new Shell(InputStream.nullInputStream(), nowhere, nowhere, Map.of(), Env.system());
+    return new CliContext(InputStream.nullInputStream(), nowhere, nowhere, Map.of(), Env.system());
   }
 
   @Test
@@ -216,7 +216,7 @@ class NamedCommandsTest {
             Instant.EPOCH);
     RemedyChoice choice =
         new RemedyChoice(kind, new VolumeCopy(VolumeCopy.Kind.ARCHIVE, "a1"), List.of());
-    return new VolumeDiagnoser(evidence, RemedyContext.UNKNOWN)
+    return new VolumeDiagnoser(evidence, RemedyHostFacts.UNKNOWN)
         .remedy(finding, choice).steps().stream().map(RemedyStep::command).toList();
   }
 

@@ -3,7 +3,7 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.CliContext;
 import io.backstay.fake.SchemaValidator;
 import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
@@ -37,14 +37,14 @@ abstract class OfflineCli {
   }
 
   final int execute(String... args) {
-    Shell shell =
-        new Shell(
+    CliContext cliContext =
+        new CliContext(
             new ByteArrayInputStream(stdin),
             new PrintStream(out, true, StandardCharsets.UTF_8),
             new PrintStream(err, true, StandardCharsets.UTF_8),
             Map.of("BACKSTAY_DIR", directory.toString()),
             Env.system());
-    return Backstay.execute(shell, args);
+    return Backstay.execute(cliContext, args);
   }
 
   final String out() {

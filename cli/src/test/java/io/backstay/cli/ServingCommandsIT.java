@@ -11,7 +11,7 @@ import io.backstay.fake.Prerequisites;
 import io.backstay.fake.SchemaValidator;
 import io.backstay.gateway.api.ApiRoutes;
 import io.backstay.gateway.http.Route;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.model.ServerRecord;
 import io.backstay.nbd.NbdClient;
 import io.backstay.nbd.RawClient;
@@ -179,7 +179,7 @@ class ServingCommandsIT {
   private String metrics() {
     try {
       StringBuilder all = new StringBuilder();
-      for (ServerRecord server : GroupFile.read(group.layout()).servers())
+      for (ServerRecord server : GroupConfigFile.read(group.layout()).servers())
         all.append(
             get(
                 HttpRequest.newBuilder(
@@ -222,7 +222,7 @@ class ServingCommandsIT {
             .successJson("group-token-add")
             .path("token")
             .asText();
-    String origin = GroupFile.read(group.layout()).consoles().get("g0").origin();
+    String origin = GroupConfigFile.read(group.layout()).consoles().get("g0").origin();
     Function<String, String> api =
         path ->
             get(

@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.harness.TemporalTestServer;
 import io.backstay.cli.harness.WorkloadVolume;
 import io.backstay.fake.Await;
-import io.backstay.host.group.GroupOptions;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.model.Role;
 import java.io.ByteArrayInputStream;
 import java.io.RandomAccessFile;
@@ -49,7 +49,7 @@ class SmokeIT {
     group = new LiveGroup(directory.resolve("group"));
     temporal =
         TemporalTestServer.createGroup(
-            group.layout(), GroupOptions.DEFAULT.with(Role.ARCHIVE, 2), group.env());
+            group.layout(), GroupStartOptions.DEFAULT.with(Role.ARCHIVE, 2), group.env());
     group.up();
     disk = Files.write(directory.resolve("disk.img"), randomBytes(SIZE_BYTES));
   }

@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.MethodOrderer.OrderAnnotation;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.fake.Await;
 import io.backstay.fake.Prerequisites;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.model.Role;
@@ -197,7 +197,7 @@ class UpAndDownIT {
     assertThat(up.error().path("message").asText()).contains("catalog", "is missing");
     assertThat(up.error().path("next").asText()).contains("backstay up --replace c0");
     assertThat(kept).doesNotExist();
-    assertThat(group.group().isRunning(GroupFile.read(group.layout()))).isFalse();
+    assertThat(group.group().isRunning(GroupConfigFile.read(group.layout()))).isFalse();
 
     Files.move(movedTo, kept);
     group.up();

@@ -149,7 +149,7 @@ final class FailingGroup implements AutoCloseable {
       LoggedVolumeFixture.await(() ->
           info(server(archive))
               .flatMap(Reply.VolumeInfo::chain)
-              .flatMap(Reply.ChainInfo::latestGid)
+              .flatMap(Reply.DiffChainInfo::latestGid)
               .filter(gid -> gid >= source.newestGid())
               .isPresent());
   }

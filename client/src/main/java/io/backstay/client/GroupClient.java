@@ -3,7 +3,7 @@ package io.backstay.client;
 import io.backstay.client.connection.ClientConnection;
 import io.backstay.client.console.AccessTokenClient;
 import io.backstay.client.file.FileClient;
-import io.backstay.client.point.ExportClient;
+import io.backstay.client.point.NbdExportClient;
 import io.backstay.client.point.PointClient;
 import io.backstay.client.recovery.RecoveryClient;
 import io.backstay.client.run.RunClient;
@@ -11,8 +11,8 @@ import io.backstay.client.schedule.RetentionClient;
 import io.backstay.client.schedule.ScheduleClient;
 import io.backstay.client.server.PoolClient;
 import io.backstay.client.server.ServerClient;
-import io.backstay.client.status.BucketClient;
-import io.backstay.client.status.CatalogClient;
+import io.backstay.client.status.BucketStatusClient;
+import io.backstay.client.status.CatalogStatusClient;
 import io.backstay.client.status.HostProbe;
 import io.backstay.client.status.StatusClient;
 import io.backstay.client.vm.VmClient;
@@ -76,8 +76,8 @@ public final class GroupClient {
   }
 
   /** Restore points as NBD disks. */
-  public ExportClient exports() {
-    return new ExportClient(connection);
+  public NbdExportClient exports() {
+    return new NbdExportClient(connection);
   }
 
   /** The files inside restore points, and downloads. */
@@ -116,12 +116,12 @@ public final class GroupClient {
   }
 
   /** The nodes of the catalog. */
-  public CatalogClient catalog() {
-    return new CatalogClient(connection);
+  public CatalogStatusClient catalog() {
+    return new CatalogStatusClient(connection);
   }
 
   /** The copies in S3 buckets and directories. */
-  public BucketClient buckets() {
-    return new BucketClient(connection.serverRpc(), connection.env());
+  public BucketStatusClient buckets() {
+    return new BucketStatusClient(connection.serverRpc(), connection.env());
   }
 }

@@ -54,7 +54,7 @@ public final class RecoverableState {
     UNKNOWN,
     /** Entries stored by the voters are lost or unusable. */
     INCOMPLETE,
-    /** The copies come from two different clusters: see {@link SplitCluster}. */
+    /** The copies come from two different clusters: see {@link SplitBrainEvidence}. */
     SPLIT
   }
 
@@ -218,8 +218,8 @@ public final class RecoverableState {
   }
 
   /** Present if the copies come from two different clusters. */
-  public Optional<SplitCluster> detectSplitCluster() {
-    return SplitCluster.detect(copies);
+  public Optional<SplitBrainEvidence> detectSplitCluster() {
+    return SplitBrainEvidence.detect(copies);
   }
 
   /**
@@ -228,7 +228,7 @@ public final class RecoverableState {
    * @throws BackstayException if an operator has to choose one of two clusters
    */
   public RecoverableState requireOneCluster() throws BackstayException {
-    Optional<SplitCluster> split = detectSplitCluster();
+    Optional<SplitBrainEvidence> split = detectSplitCluster();
     if (split.isEmpty()) return this;
     throw ErrorCode.WRONG_STATE
         .exception("these nodes belong to two different clusters")

@@ -386,7 +386,7 @@ class GatewayIT {
                 new AccessToken(
                     "%016x".formatted(i),
                     "bob",
-                    AccessToken.Kind.LINK,
+                    AccessToken.DeliveryMethod.LINK,
                     "*",
                     start.plusSeconds(i),
                     Map.of(Right.SEE, start.plus(Duration.ofDays(1)))))

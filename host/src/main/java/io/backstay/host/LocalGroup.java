@@ -12,13 +12,13 @@ import io.backstay.host.connection.GroupConnection;
 import io.backstay.host.connection.LostServerDirectories;
 import io.backstay.host.failure.SimulatedFailureStore;
 import io.backstay.host.group.DamagedGroupException;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupFilesChecker;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
+import io.backstay.host.group.GroupStartOptions;
+import io.backstay.host.group.LostDirectoryCheck;
 import io.backstay.host.group.OperatorCredentials;
 import io.backstay.host.group.ProcessLauncher;
-import io.backstay.host.group.ServerDirectoryCheck;
 import io.backstay.host.join.CatalogCopyFetcher;
 import io.backstay.host.kit.KitSourceFile;
 import io.backstay.host.supervisor.CatalogLossHandler;
@@ -91,7 +91,7 @@ public final class LocalGroup implements Closeable {
   }
 
   /** Like {@link #client()}, but also works if the group is stopped. */
-  public GroupClient client(GroupFile file) {
+  public GroupClient client(GroupConfigFile file) {
     return connection().client(file);
   }
 
@@ -106,7 +106,7 @@ public final class LocalGroup implements Closeable {
    */
   public String prepareArchiveAccess(String volume, String named)
       throws BackstayException, IOException, InterruptedException {
-    GroupFile file = requireRunning();
+    GroupConfigFile file = requireRunning();
     if (file.isFirstHost() || connection().operatorCredentials().exist()) return named;
     Optional<String> archive =
         VolumeLookup.require(connection().serverRpc(file), volume).allArchives().stream()
@@ -151,7 +151,7 @@ public final class LocalGroup implements Closeable {
       return Diagnosis.ofSingleProblem(
           env.now(),
           HostInspection.damagedGroupFilesProblem(layout.directory().toString(), broken));
-    GroupFile file = readGroupFile();
+    GroupConfigFile file = readGroupFile();
     boolean isLost = !LostServerDirectories.find(layout, file).names().isEmpty();
     if (!isLost && isStopped(file)) return Diagnosis.ofStoppedGroup(env.now(), file.group());
     // A repair may have replaced keys and addresses since the last call.
@@ -165,7 +165,8 @@ public final class LocalGroup implements Closeable {
    *
    * @param replaced servers that may start without their lost files
    */
-  public GroupFile up(GroupOptions options, List<String> replaced, Consumer<String> onProgress)
+  public GroupConfigFile up(
+      GroupStartOptions options, List<String> replaced, Consumer<String> onProgress)
       throws BackstayException, IOException, InterruptedException {
     compareCatalog(replaced, onProgress);
     for (String server : replaced) {
@@ -185,7 +186,7 @@ public final class LocalGroup implements Closeable {
   private void compareCatalog(List<String> replaced, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     if (!KitSourceFile.isIntact(layout.groupFile())) return;
-    GroupFile file = readGroupFile();
+    GroupConfigFile file = readGroupFile();
     String catalog = file.firstHostCatalogNode().name();
     boolean runs = controller.findProcess(catalog).isPresent();
     if (new CatalogLossHandler(layout, file).usesRaft()) return; // A leader brings it up to date.
@@ -218,7 +219,7 @@ public final class LocalGroup implements Closeable {
 
   private void replace(String lost, Consumer<String> onProgress)
       throws IOException, BackstayException {
-    GroupFile group = readGroupFile();
+    GroupConfigFile group = readGroupFile();
     Optional<Role> role =
         group.servers().stream()
             .filter(server -> server.name().equals(lost))
@@ -240,14 +241,14 @@ public final class LocalGroup implements Closeable {
               .orElse(" %s is starting empty because no other server has a copy".formatted(lost)));
       return;
     }
-    if (role.filter(ServerDirectoryCheck::appliesTo).isEmpty())
+    if (role.filter(LostDirectoryCheck::appliesTo).isEmpty())
       throw ErrorCode.UNKNOWN_SERVER
           .exception("this host has no storage server, proxy, archive or catalog with that name")
           .attempted("start %s without its files".formatted(lost))
           .next(
               "run the command on the server's host; 'backstay server list' shows which"
                   + " host that is");
-    new ServerDirectoryCheck(layout, lost)
+    new LostDirectoryCheck(layout, lost)
         .replaceLostWithEmpty()
         .ifPresent(quarantined ->
             onProgress.accept(
@@ -262,7 +263,7 @@ public final class LocalGroup implements Closeable {
    */
   public List<String> removeServer(String server, Consumer<String> onProgress)
       throws BackstayException, IOException, InterruptedException {
-    GroupFile file = requireRunning();
+    GroupConfigFile file = requireRunning();
     ServerRpc servers = connection().serverRpc(file);
     if (servers.fetchCatalog().findServer(server).isEmpty() && !file.hasLocalServer(server))
       throw ErrorCode.UNKNOWN_SERVER
@@ -275,7 +276,7 @@ public final class LocalGroup implements Closeable {
   /** Checks whether a Temporal server meets this group's requirements. Changes nothing. */
   public List<TemporalValidator.Finding> checkTemporalRequirements(
       TemporalClientConfig access, String namespace) throws BackstayException, IOException {
-    GroupFile file = readGroupFile();
+    GroupConfigFile file = readGroupFile();
     try (TemporalValidator check =
         new TemporalValidator(
             access,
@@ -305,10 +306,10 @@ public final class LocalGroup implements Closeable {
    * @throws BackstayException {@code not-found}, or {@code not-authorised} if the directory belongs
    *     to another user
    */
-  public GroupFile readGroupFile() throws BackstayException, IOException {
+  public GroupConfigFile readGroupFile() throws BackstayException, IOException {
     String attempted = "find the group in " + layout.directory();
     try {
-      GroupFile group = GroupFile.read(layout);
+      GroupConfigFile group = GroupConfigFile.read(layout);
       DirectoryOwnerCheck.requireSecure(layout.directory());
       return group;
     } catch (NoSuchFileException e) {
@@ -347,8 +348,8 @@ public final class LocalGroup implements Closeable {
    *
    * @throws BackstayException {@code unreachable} if it is stopped; see also {@link #readGroupFile}
    */
-  public GroupFile requireRunning() throws BackstayException, IOException {
-    GroupFile file = readGroupFile();
+  public GroupConfigFile requireRunning() throws BackstayException, IOException {
+    GroupConfigFile file = readGroupFile();
     if (!isStopped(file)) return file;
     throw new BackstayException(stoppedError());
   }
@@ -358,7 +359,7 @@ public final class LocalGroup implements Closeable {
    * is needed because processes in a container are not visible from outside. Always false on an
    * operator's host, which runs no servers.
    */
-  public boolean isStopped(GroupFile file) {
+  public boolean isStopped(GroupConfigFile file) {
     return !file.isOperatorHost()
         && !controller.isRunning(file)
         && !GroupConnection.isListening(file.firstHostCatalogNode().address());
@@ -367,7 +368,7 @@ public final class LocalGroup implements Closeable {
   /** Whether this is another host, and the first host's catalog node does not answer. */
   public boolean isFirstHostUnreachable()
       throws BackstayException, IOException, InterruptedException {
-    GroupFile file = readGroupFile();
+    GroupConfigFile file = readGroupFile();
     if (file.isFirstHost()) return false;
     try {
       connection().requireReachable(file, file.firstHostCatalogNode());
@@ -397,7 +398,7 @@ public final class LocalGroup implements Closeable {
 
   /** Adds, changes and removes buckets. Only the first host can do that. */
   public BucketAdmin bucketAdmin() throws BackstayException, IOException {
-    GroupFile file = requireRunning();
+    GroupConfigFile file = requireRunning();
     if (file.isFirstHost() && Files.isDirectory(layout.caDirectory()))
       return new BucketAdmin(layout, connection().serverRpc(file), env);
     throw ErrorCode.WRONG_STATE

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.host.connection.LostServerDirectories;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.GroupSetup;
-import io.backstay.host.group.ServerDirectoryCheck;
+import io.backstay.host.group.GroupStartOptions;
+import io.backstay.host.group.LostDirectoryCheck;
 import io.backstay.host.join.InvitationCode;
 import io.backstay.model.BackstayException;
 import io.backstay.platform.Env;
@@ -30,7 +30,7 @@ class OlderFormatsIT {
   void anOlderGroupIsNotStartedOrRepaired() throws Exception {
     Path file = Files.writeString(directory.resolve("group.json"), "{\"format\": 1}");
     try (LocalGroup group = LocalGroup.of(directory)) {
-      assertThatThrownBy(() -> group.up(GroupOptions.DEFAULT, List.of(), _ -> {}))
+      assertThatThrownBy(() -> group.up(GroupStartOptions.DEFAULT, List.of(), _ -> {}))
           .isInstanceOf(BackstayException.class)
           .hasMessageContaining(REFUSED);
     }
@@ -42,9 +42,9 @@ class OlderFormatsIT {
   @ValueSource(strings = {"a0", "c0"})
   void anOlderDiskIsNotAdoptedOrReplaced(String server) throws Exception {
     GroupLayout layout = new GroupLayout(directory);
-    GroupFile file;
+    GroupConfigFile file;
     try (GroupSetup setup = new GroupSetup(layout, Env.system())) {
-      file = setup.createOrUpdateFiles(GroupOptions.DEFAULT);
+      file = setup.createOrUpdateFiles(GroupStartOptions.DEFAULT);
     }
     Path disk = Files.createDirectories(layout.serverDirectory(server));
     String identity =
@@ -52,11 +52,11 @@ class OlderFormatsIT {
             .formatted(server);
     Files.writeString(disk.resolve("identity"), identity);
 
-    assertThatThrownBy(new ServerDirectoryCheck(layout, server)::verifyOrAssignIdentity)
+    assertThatThrownBy(new LostDirectoryCheck(layout, server)::verifyOrAssignIdentity)
         .hasMessageContaining(REFUSED);
     assertThat(LostServerDirectories.find(layout, file).names()).isEmpty();
     try (LocalGroup group = LocalGroup.of(directory)) {
-      assertThatThrownBy(() -> group.up(GroupOptions.DEFAULT, List.of(server), _ -> {}))
+      assertThatThrownBy(() -> group.up(GroupStartOptions.DEFAULT, List.of(server), _ -> {}))
           .hasMessageContaining(REFUSED);
     }
     assertThat(disk.toFile().list()).containsExactly("identity");

@@ -71,11 +71,13 @@ final class DirectIoDevice implements BlockDevice {
   /**
    * Takes ownership of the file. It is closed with the device, or immediately if this call fails.
    */
-  static DirectIoDevice wrap(LinuxFile file, FileKind kind, OpenMode openMode) throws IOException {
+  static DirectIoDevice wrap(LinuxFile file, VolumeBackingKind kind, OpenMode openMode)
+      throws IOException {
     return wrap(file, kind, openMode, CacheMode.DIRECT);
   }
 
-  static DirectIoDevice wrap(LinuxFile file, FileKind kind, OpenMode openMode, CacheMode caching)
+  static DirectIoDevice wrap(
+      LinuxFile file, VolumeBackingKind kind, OpenMode openMode, CacheMode caching)
       throws IOException {
     try {
       long sizeBytes = file.sizeBytes();
@@ -263,9 +265,10 @@ final class DirectIoDevice implements BlockDevice {
   }
 
   /** The alignment for direct IO. Returns 1 if the device needs more than is supported here. */
-  private static int alignment(LinuxFile file, FileKind kind) throws IOException {
+  private static int alignment(LinuxFile file, VolumeBackingKind kind) throws IOException {
     long fragment = file.fragmentBytes();
-    long needed = kind == FileKind.BLOCK_DEVICE ? Math.max(fragment, file.sectorBytes()) : fragment;
+    long needed =
+        kind == VolumeBackingKind.BLOCK_DEVICE ? Math.max(fragment, file.sectorBytes()) : fragment;
     return Long.bitCount(needed) == 1 && needed <= ALIGNMENT_BYTES_MAX ? (int) needed : 1;
   }
 

@@ -180,12 +180,13 @@ public final class FileDirectory implements Directory {
       file.close();
       throw e;
     }
-    return DirectIoDevice.wrap(file, FileKind.FILE, OpenMode.WRITABLE);
+    return DirectIoDevice.wrap(file, VolumeBackingKind.FILE, OpenMode.WRITABLE);
   }
 
   @Override
   public BlockDevice openDevice(String name) throws IOException {
-    return DirectIoDevice.wrap(openFile(name, Syscalls.O_RDWR), FileKind.FILE, OpenMode.WRITABLE);
+    return DirectIoDevice.wrap(
+        openFile(name, Syscalls.O_RDWR), VolumeBackingKind.FILE, OpenMode.WRITABLE);
   }
 
   @Override
@@ -253,7 +254,7 @@ public final class FileDirectory implements Directory {
   private LinuxFile openFile(String name, int flags) throws IOException {
     LinuxFile file = LinuxFile.open(pathOf(name).toString(), flags | Syscalls.O_NOFOLLOW);
     try {
-      FileKind.of(file);
+      VolumeBackingKind.of(file);
       return file;
     } catch (IOException e) {
       file.close();

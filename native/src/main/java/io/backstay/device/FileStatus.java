@@ -16,7 +16,7 @@ import java.util.Map;
  * @param changed when the data or attributes last changed; programs cannot set this time
  */
 record FileStatus(
-    FileKind kind,
+    VolumeBackingKind kind,
     long sizeBytes,
     String device,
     long inode,
@@ -28,7 +28,7 @@ record FileStatus(
     Map<String, Object> stat =
         Files.readAttributes(path, "unix:mode,size,dev,ino,rdev,lastModifiedTime,ctime");
     return new FileStatus(
-        FileKind.ofMode(path.toString(), (int) stat.get("mode")),
+        VolumeBackingKind.ofMode(path.toString(), (int) stat.get("mode")),
         (long) stat.get("size"),
         majorMinor((long) stat.get("dev")),
         (long) stat.get("ino"),
@@ -39,7 +39,7 @@ record FileStatus(
 
   /** As in {@link io.backstay.platform.DeviceInfo}. */
   String identity() {
-    return kind == FileKind.FILE ? device + ":" + inode : blockDevice;
+    return kind == VolumeBackingKind.FILE ? device + ":" + inode : blockDevice;
   }
 
   /** Formats a C dev_t. */

@@ -17,7 +17,7 @@ record KernelFileId(String fileSystem, String inode, String blockDevice) {
   static KernelFileId of(Path path) throws IOException {
     Map<String, Object> stat = Files.readAttributes(path, "unix:dev,ino,rdev,mode");
     String fileSystem = FileStatus.majorMinor((long) stat.get("dev"));
-    boolean block = FileKind.isBlockDevice((int) stat.get("mode"));
+    boolean block = VolumeBackingKind.isBlockDevice((int) stat.get("mode"));
     return new KernelFileId(
         fileSystem,
         "inode %s:%d".formatted(fileSystem, (long) stat.get("ino")),

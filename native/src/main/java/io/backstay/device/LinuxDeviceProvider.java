@@ -91,7 +91,7 @@ public final class LinuxDeviceProvider implements DeviceProvider {
     requireUnattached(at);
     WriterDetector.requireNoWriter(at);
     LinuxFile file = openUnclaimed(at);
-    FileKind kind = kind(file);
+    VolumeBackingKind kind = kind(file);
     try {
       // Check the opened file, not the path: a user who can change the directory could have
       // replaced the file in the meantime.
@@ -110,8 +110,9 @@ public final class LinuxDeviceProvider implements DeviceProvider {
    * Whether no other program uses the file. Block devices are not locked: they are already opened
    * exclusively, and programs such as udev lock them briefly.
    */
-  private static boolean isOurs(LinuxFile file, FileKind kind) throws IOException {
-    return (kind == FileKind.BLOCK_DEVICE || file.tryLockExclusive()) && file.tryLockAsQemuImage();
+  private static boolean isOurs(LinuxFile file, VolumeBackingKind kind) throws IOException {
+    return (kind == VolumeBackingKind.BLOCK_DEVICE || file.tryLockExclusive())
+        && file.tryLockAsQemuImage();
   }
 
   /**
@@ -149,18 +150,19 @@ public final class LinuxDeviceProvider implements DeviceProvider {
       file.close();
       throw e;
     }
-    return DirectIoDevice.wrap(file, FileKind.FILE, OpenMode.WRITABLE);
+    return DirectIoDevice.wrap(file, VolumeBackingKind.FILE, OpenMode.WRITABLE);
   }
 
   @Override
   public Optional<BlockDevice> freeze(String path) throws IOException {
     Path at = absolute(path);
     try (LinuxFile source = LinuxFile.open(at.toString(), Syscalls.O_RDONLY)) {
-      if (kind(source) == FileKind.BLOCK_DEVICE) return Optional.empty();
+      if (kind(source) == VolumeBackingKind.BLOCK_DEVICE) return Optional.empty();
       Optional<LinuxFile> clone = openUnnamed(at);
       if (clone.isEmpty()) return Optional.empty();
       if (clone.get().reflinkFrom(source))
-        return Optional.of(DirectIoDevice.wrap(clone.get(), FileKind.FILE, OpenMode.READ_ONLY));
+        return Optional.of(
+            DirectIoDevice.wrap(clone.get(), VolumeBackingKind.FILE, OpenMode.READ_ONLY));
       clone.get().close();
       return Optional.empty();
     }
@@ -256,7 +258,7 @@ public final class LinuxDeviceProvider implements DeviceProvider {
       return LinuxFile.openToWrite(at, Syscalls.O_RDWR | Syscalls.O_CREAT | Syscalls.O_EXCL);
     } catch (FileAlreadyExistsException e) {
       FileStatus status = FileStatus.of(at);
-      if (status.kind() != FileKind.FILE || status.sizeBytes() > 0) throw e;
+      if (status.kind() != VolumeBackingKind.FILE || status.sizeBytes() > 0) throw e;
       LinuxFile file = LinuxFile.openToWrite(SafeLinkResolver.resolve(at), Syscalls.O_RDWR);
       if (file.isExclusivelyOwned()) return file;
       file.close();
@@ -275,12 +277,12 @@ public final class LinuxDeviceProvider implements DeviceProvider {
   }
 
   private static boolean isBlockDevice(String path) throws IOException {
-    return FileStatus.of(Path.of(path)).kind() == FileKind.BLOCK_DEVICE;
+    return FileStatus.of(Path.of(path)).kind() == VolumeBackingKind.BLOCK_DEVICE;
   }
 
-  private static FileKind kind(LinuxFile file) throws IOException {
+  private static VolumeBackingKind kind(LinuxFile file) throws IOException {
     try {
-      return FileKind.of(file);
+      return VolumeBackingKind.of(file);
     } catch (IOException e) {
       file.close();
       throw e;

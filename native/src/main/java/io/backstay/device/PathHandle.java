@@ -280,7 +280,7 @@ public final class PathHandle implements Closeable {
   // ---- the object itself
 
   public boolean isBlockDevice() throws IOException {
-    return FileKind.isBlockDevice((int) Files.getAttribute(descriptorPath(), "unix:mode"));
+    return VolumeBackingKind.isBlockDevice((int) Files.getAttribute(descriptorPath(), "unix:mode"));
   }
 
   /**

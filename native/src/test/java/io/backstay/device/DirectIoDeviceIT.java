@@ -69,7 +69,7 @@ class DirectIoDeviceIT {
     @Override
     protected BlockDevice reopen() throws IOException {
       LinuxFile file = LinuxFile.open(directory.resolve("image").toString(), Syscalls.O_RDWR);
-      return DirectIoDevice.wrap(file, FileKind.FILE, OpenMode.WRITABLE, CacheMode.CACHED);
+      return DirectIoDevice.wrap(file, VolumeBackingKind.FILE, OpenMode.WRITABLE, CacheMode.CACHED);
     }
 
     @Override

@@ -37,7 +37,7 @@ class LinuxFileIT {
     try (LoopDevice device = loop.get();
         LinuxFile file = LinuxFile.open(device.path(), Syscalls.O_RDONLY)) {
       assertThat(file.sectorBytes()).isEqualTo(512);
-      assertThat(FileKind.of(file)).isEqualTo(FileKind.BLOCK_DEVICE);
+      assertThat(VolumeBackingKind.of(file)).isEqualTo(VolumeBackingKind.BLOCK_DEVICE);
     }
   }
 

@@ -1,6 +1,6 @@
 package io.backstay.e2e;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.points.AgedVolume;
 import io.backstay.cli.LiveGroup;
 import io.backstay.device.FileDirectory;
@@ -8,7 +8,7 @@ import io.backstay.device.IsalErasureCode;
 import io.backstay.device.LinuxPoolMounts;
 import io.backstay.device.ProgramRunner;
 import io.backstay.host.connection.GroupConnection;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.nbd.NbdClient;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.Directory;
@@ -102,8 +102,8 @@ public final class AgedVolumeGenerator {
 
   private static void writeHistory(Directory root, String volume, AgedVolume aged)
       throws Exception {
-    VolumeMetadataStore<ArchiveVolume> store =
-        new VolumeMetadataStore<>(root, ArchiveVolume.class, ArchiveVolume::empty);
+    VolumeMetadataStore<ArchiveVolumeMetadata> store =
+        new VolumeMetadataStore<>(root, ArchiveVolumeMetadata.class, ArchiveVolumeMetadata::empty);
     store.loadAll();
     aged.writeTo(store, volume, Env.system());
   }
@@ -123,7 +123,7 @@ public final class AgedVolumeGenerator {
     String uri = group.runChecked("volume", "show", volume).at("/volume/nbdUri").asText();
     try (NbdClient client = NbdClient.connect(uri);
         GroupConnection connection = new GroupConnection(group.layout(), Env.system())) {
-      ServerRpc servers = connection.serverRpc(GroupFile.read(group.layout()));
+      ServerRpc servers = connection.serverRpc(GroupConfigFile.read(group.layout()));
       for (long round : rounds) {
         for (int block : aged.blocks(round))
           client.write(AgedVolume.content(round, block), (long) block * AgedVolume.BLOCK_BYTES);

@@ -7,8 +7,8 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.backstay.cli.LiveGroup;
 import io.backstay.fake.Prerequisites;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.GroupSetup;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -65,7 +65,7 @@ class ImpostorServerIT {
 
   private GroupLayout otherGroup() throws Exception {
     GroupLayout other = new GroupLayout(directory.resolve("other"));
-    new GroupSetup(other, Env.system()).createOrUpdateFiles(GroupOptions.DEFAULT);
+    new GroupSetup(other, Env.system()).createOrUpdateFiles(GroupStartOptions.DEFAULT);
     return other;
   }
 
@@ -182,7 +182,7 @@ class ImpostorServerIT {
     Path asking = Files.createDirectories(directory.resolve("asking"));
     Files.copy(group.directory().resolve("group.json"), asking.resolve("group.json"));
     GroupLayout other = new GroupLayout(directory.resolve("asking-other"));
-    new GroupSetup(other, Env.system()).createOrUpdateFiles(GroupOptions.DEFAULT);
+    new GroupSetup(other, Env.system()).createOrUpdateFiles(GroupStartOptions.DEFAULT);
     Files.move(other.operatorDirectory(), asking.resolve("operator"));
     Files.move(other.caDirectory(), asking.resolve("ca"));
 

@@ -11,7 +11,7 @@ import io.backstay.model.PathPermission;
 import io.backstay.model.Role;
 import io.backstay.model.SharedRetention;
 import io.backstay.model.SignedContent;
-import io.backstay.model.VmReadPermission;
+import io.backstay.model.VmBackupReadPermission;
 import io.backstay.model.VolumeRecord;
 import io.backstay.wire.CatalogDigest;
 import io.backstay.wire.Cbor;
@@ -131,13 +131,14 @@ public final class SignatureVerifier {
    *
    * @throws BackstayException not-authorised, wrong-group
    */
-  public VmReadPermission verifyVmReadPermission(SignedContent signed) throws BackstayException {
+  public VmBackupReadPermission verifyVmReadPermission(SignedContent signed)
+      throws BackstayException {
     byte[] verified = verify(signed, Role.OPERATOR);
-    VmReadPermission access = content(signed, verified, VmReadPermission.class);
+    VmBackupReadPermission access = content(signed, verified, VmBackupReadPermission.class);
     // A retention policy also has a group and volumes, and unknown fields are ignored.
     if (!Arrays.equals(Cbor.write(access), verified))
       throw verificationError(
-          "the signed content is not a VmReadPermission", "it has other fields", "");
+          "the signed content is not a VmBackupReadPermission", "it has other fields", "");
     if (access.group().equals(group)) return access;
     throw wrongGroup("a permission for group " + access.group());
   }

@@ -5,7 +5,7 @@ import io.backstay.model.Grant;
 import io.backstay.model.PathPermission;
 import io.backstay.model.SharedRetention;
 import io.backstay.model.SignedContent;
-import io.backstay.model.VmReadPermission;
+import io.backstay.model.VmBackupReadPermission;
 import io.backstay.model.VolumeRecord;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -56,7 +56,7 @@ public final class Signer {
   }
 
   /** Signs the permission to read virtual machines; used by operators. */
-  public SignedContent sign(VmReadPermission access) {
+  public SignedContent sign(VmBackupReadPermission access) {
     return sign(Cbor.write(access));
   }
 

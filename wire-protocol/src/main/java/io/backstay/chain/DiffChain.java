@@ -28,7 +28,7 @@ public final class DiffChain {
   private DiffChain() {}
 
   /** The relation between a diff and a snapshot. */
-  public enum Relation {
+  public enum Applicability {
     APPLICABLE,
     /** The diff ends at or before the snapshot, so the snapshot contains all of its changes. */
     TOO_OLD,
@@ -38,15 +38,15 @@ public final class DiffChain {
     NOT_APPLICABLE
   }
 
-  public static Relation relationToSnap(Snap snap, Diff diff) {
+  public static Applicability relationToSnap(Snap snap, Diff diff) {
     if (diff.compared())
-      return diff.from().equals(snap) ? Relation.APPLICABLE : Relation.NOT_APPLICABLE;
-    if (diff.from().begin() > snap.begin()) return Relation.TOO_NEW;
-    return diff.to().begin() <= snap.begin() ? Relation.TOO_OLD : Relation.APPLICABLE;
+      return diff.from().equals(snap) ? Applicability.APPLICABLE : Applicability.NOT_APPLICABLE;
+    if (diff.from().begin() > snap.begin()) return Applicability.TOO_NEW;
+    return diff.to().begin() <= snap.begin() ? Applicability.TOO_OLD : Applicability.APPLICABLE;
   }
 
   public static boolean isApplicable(Snap snap, Diff diff) {
-    return relationToSnap(snap, diff) == Relation.APPLICABLE;
+    return relationToSnap(snap, diff) == Applicability.APPLICABLE;
   }
 
   /**

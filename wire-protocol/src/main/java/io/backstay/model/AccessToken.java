@@ -20,7 +20,12 @@ import java.util.regex.Pattern;
  * @param until when each right expires; not empty
  */
 public record AccessToken(
-    String id, String name, Kind use, String volumes, Instant issued, Map<Right, Instant> until) {
+    String id,
+    String name,
+    DeliveryMethod use,
+    String volumes,
+    Instant issued,
+    Map<Right, Instant> until) {
   public static final String ALL_VOLUMES = "*";
 
   /** How long a link can be exchanged for a token. Also the tolerated difference between clocks. */
@@ -30,7 +35,7 @@ public record AccessToken(
   private static final Pattern VOLUMES = Pattern.compile("[A-Za-z0-9_*,-]{1,256}");
 
   /** How a token reaches its holder. */
-  public enum Kind {
+  public enum DeliveryMethod {
     /** In a link, which a browser exchanges once for a token. */
     LINK,
     /** Directly, as a token. */
@@ -57,9 +62,9 @@ public record AccessToken(
     }
 
     /** The maximum lifetime of this right. */
-    public Duration maxLifetime(Kind kind) {
+    public Duration maxLifetime(DeliveryMethod deliveryMethod) {
       return switch (this) {
-        case SEE -> Duration.ofDays(kind == Kind.SCRIPT ? 365 : 30);
+        case SEE -> Duration.ofDays(deliveryMethod == DeliveryMethod.SCRIPT ? 365 : 30);
         case RUN -> Duration.ofHours(12);
         case FILES -> Duration.ofHours(1);
       };
@@ -161,7 +166,7 @@ public record AccessToken(
         .attempted("use the token of " + name)
         .found(found)
         .next(
-            use == Kind.LINK
+            use == DeliveryMethod.LINK
                 ? "get a new link: backstay console"
                 : "get a new token: backstay group token add");
   }

@@ -47,7 +47,7 @@ public sealed interface PoolWork extends Work.ForPool {
       implements PoolWork {
     public ChangeDisk {
       Objects.requireNonNull(change, "change");
-      path = PoolNames.normalizeMountPoint(path);
+      path = PoolPathSyntax.normalizeMountPoint(path);
     }
 
     /** The {@link Grant#command} that permits this work; its target is the path. */
@@ -69,12 +69,12 @@ public sealed interface PoolWork extends Work.ForPool {
   /**
    * Reads every shard of some files. Results in {@link WorkResult.ObjectsChecked}.
    *
-   * @param object see {@link PoolNames#normalizeObject}
+   * @param object see {@link PoolPathSyntax#normalizeObject}
    * @param repair whether to rewrite what is damaged or missing
    */
   record CheckObjects(String object, boolean repair) implements PoolWork {
     public CheckObjects {
-      object = PoolNames.normalizeObject(object);
+      object = PoolPathSyntax.normalizeObject(object);
     }
   }
 }

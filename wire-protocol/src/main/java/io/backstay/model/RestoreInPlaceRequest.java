@@ -40,7 +40,7 @@ public record RestoreInPlaceRequest(
   public static void requireNoStandby(VolumeRecord record, Predicate<String> isLost)
       throws BackstayException {
     Optional<String> found =
-        record.standbys().stream().map(Standby::storage).filter(isLost.negate()).findFirst();
+        record.standbys().stream().map(StandbyServer::storage).filter(isLost.negate()).findFirst();
     if (found.isEmpty()) return;
     String standby = found.get();
     throw ErrorCode.WRONG_STATE

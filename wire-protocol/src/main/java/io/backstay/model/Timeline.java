@@ -32,7 +32,7 @@ public record Timeline(
     int points,
     List<TimeSlot> steps,
     List<Gap> gaps,
-    List<Marker> marks,
+    List<NotablePoint> marks,
     boolean more) {
   public static final int STEPS_MAX = 500;
 
@@ -70,7 +70,7 @@ public record Timeline(
    *
    * @param time time of the point
    */
-  public record Marker(Kind kind, long gid, Instant time, String text) {
+  public record NotablePoint(Kind kind, long gid, Instant time, String text) {
     public enum Kind {
       LABEL,
       PROOF,

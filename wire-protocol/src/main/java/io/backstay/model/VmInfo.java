@@ -25,7 +25,7 @@ public record VmInfo(
     List<String> stateFiles,
     List<OmittedDevice> omissions,
     Optional<ScratchShortage> scratch,
-    Optional<RehearsalResult> rehearsal) {
+    Optional<BootRehearsalResult> rehearsal) {
 
   /** What operators have decided about the VM on this host. */
   public enum BackupInclusion {
@@ -61,7 +61,7 @@ public record VmInfo(
    * @param seconds from the start of the VM until the outcome was known
    * @param screenshot a file on the host; empty if the guest booted, or never started
    */
-  public record RehearsalResult(
+  public record BootRehearsalResult(
       Instant time, Outcome outcome, double seconds, Optional<String> screenshot) {
     /** Only an answer from the guest agent counts as success. */
     public enum Outcome {

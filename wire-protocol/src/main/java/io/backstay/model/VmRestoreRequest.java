@@ -92,7 +92,7 @@ public record VmRestoreRequest(
     return VmRestoreRequestBuilder.builder(this);
   }
 
-  public String volumePrefix() {
+  public String sourceVolumePrefix() {
     return VmVolumes.prefixOf(volume);
   }
 }

@@ -52,7 +52,7 @@ public record VolumeRecord(
     Optional<ShippingSettings> shipping,
     SourceIdentity source,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> replicas,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Standby> standbys,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) List<StandbyServer> standbys,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> createdVersion,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> history,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> substitutes,
@@ -239,15 +239,17 @@ public record VolumeRecord(
   /** All storage servers that serve the volume, with the target first; none if it is retired. */
   public List<String> storages() {
     if (retired.isPresent()) return List.of();
-    return Stream.concat(Stream.of(storage), standbys.stream().map(Standby::storage)).toList();
+    return Stream.concat(Stream.of(storage), standbys.stream().map(StandbyServer::storage))
+        .toList();
   }
 
   /** Whether the given storage server sends its log to the archives. */
   public boolean isLogSentBy(String server) {
-    return storage.equals(server) || findStandby(server).filter(Standby::successor).isPresent();
+    return storage.equals(server)
+        || findStandby(server).filter(StandbyServer::successor).isPresent();
   }
 
-  public Optional<Standby> findStandby(String server) {
+  public Optional<StandbyServer> findStandby(String server) {
     return standbys.stream().filter(standby -> standby.storage().equals(server)).findFirst();
   }
 
@@ -257,13 +259,14 @@ public record VolumeRecord(
   }
 
   /** The next version of this record, with these standbys. */
-  public VolumeRecord withStandbys(List<Standby> newStandbys) {
+  public VolumeRecord withStandbys(List<StandbyServer> newStandbys) {
     return builderFor(targetAsStandby()).version(version + 1).standbys(newStandbys).build();
   }
 
   /** The next version of this record, in which a standby and the target swap roles. */
   public VolumeRecord withTargetStorage(String server) {
-    Stream<Standby> others = standbys.stream().filter(standby -> !standby.storage().equals(server));
+    Stream<StandbyServer> others =
+        standbys.stream().filter(standby -> !standby.storage().equals(server));
     return builderFor(findStandby(server).orElseThrow())
         .version(version + 1)
         .storage(server)
@@ -271,11 +274,11 @@ public record VolumeRecord(
         .build();
   }
 
-  private Standby targetAsStandby() {
-    return new Standby(storage, device, log.orElseThrow(), source, false);
+  private StandbyServer targetAsStandby() {
+    return new StandbyServer(storage, device, log.orElseThrow(), source, false);
   }
 
-  private VolumeRecordBuilder builderFor(Standby place) {
+  private VolumeRecordBuilder builderFor(StandbyServer place) {
     WriteLogConfig plan = log.orElseThrow();
     return toBuilder()
         .device(place.device())

@@ -16,12 +16,13 @@ public sealed interface BucketCommand extends Command.ForBuckets {
    * Test whether a bucket works with these settings, and mark it as belonging to their key. The
    * archive does not store the settings. Answered by {@link Reply.Done}.
    */
-  record ProbeBucket(BucketSettings settings) implements BucketCommand {}
+  record ProbeAndClaimBucket(BucketSettings settings) implements BucketCommand {}
 
   /**
-   * Find out which keys the copy at an address was made with. Answered by {@link Reply.BucketKeys}.
+   * Find out which keys the copy at an address was made with. Answered by {@link
+   * Reply.EncryptionKeyIds}.
    */
-  record FindBucketKeys(BucketAddress address, Optional<BucketCredentials> credentials)
+  record FindEncryptionKeyIds(BucketAddress address, Optional<BucketCredentials> credentials)
       implements BucketCommand {}
 
   /**
@@ -45,7 +46,7 @@ public sealed interface BucketCommand extends Command.ForBuckets {
    *
    * @param acknowledge whether to stop reporting the objects that were hidden until now
    */
-  record CheckBucket(String bucket, boolean acknowledge) implements BucketCommand {}
+  record StartBucketContentCheck(String bucket, boolean acknowledge) implements BucketCommand {}
 
   /**
    * List a volume's points in a bucket, whichever archive uploaded them. Answered by {@link
@@ -53,6 +54,7 @@ public sealed interface BucketCommand extends Command.ForBuckets {
    */
   record ListBucketPoints(String bucket, Command.ListPoints list) implements BucketCommand {}
 
-  /** Like {@link Command.PlanRetention}, for the points that the archive has uploaded. */
-  record PlanBucketRetention(String bucket, Command.PlanRetention plan) implements BucketCommand {}
+  /** Like {@link Command.PreviewRetention}, for the points that the archive has uploaded. */
+  record PreviewBucketRetention(String bucket, Command.PreviewRetention plan)
+      implements BucketCommand {}
 }

@@ -33,8 +33,8 @@ public record BucketInfo(
     Instant since,
     boolean checking,
     Optional<ErrorInfo> error,
-    Optional<CheckResult> check,
-    Usage usage,
+    Optional<ContentCheckResult> check,
+    BillableUsage usage,
     List<UploadedVolume> copies,
     Map<String, Instant> volumes) {
   /** How often an archive checks each bucket. */
@@ -51,7 +51,7 @@ public record BucketInfo(
    * @param lifecycle names of the lifecycle rules that expire or freeze objects; empty if the rules
    *     cannot be read
    */
-  public record CheckResult(
+  public record ContentCheckResult(
       Instant time,
       long totalBytes,
       long groupBytes,
@@ -67,7 +67,7 @@ public record BucketInfo(
    * @param writes PUT and LIST requests, including lock extensions
    * @param reads GET, HEAD and DELETE requests
    */
-  public record Usage(String month, long writes, long reads, long downloadedBytes) {}
+  public record BillableUsage(String month, long writes, long reads, long downloadedBytes) {}
 
   /**
    * The points of one volume that this archive has uploaded.

@@ -1,6 +1,6 @@
 package io.backstay.wire;
 
-import io.backstay.model.ActiveHost;
+import io.backstay.model.ActiveTemporalHost;
 import io.backstay.model.CatalogNodeList;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.ErrorCode;
@@ -41,7 +41,7 @@ public record CatalogView(
     RevocationList revocations,
     boolean isCopy,
     Optional<CatalogNodeList> nodes,
-    Optional<ActiveHost> active) {
+    Optional<ActiveTemporalHost> active) {
   /**
    * Maximum number of volumes in one group. Every message and workflow history that grows with the
    * number of volumes is sized for this many.

@@ -2,7 +2,7 @@ package io.backstay.wire;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.AccessToken;
-import io.backstay.model.ActiveHost;
+import io.backstay.model.ActiveTemporalHost;
 import io.backstay.model.AuditEntry;
 import io.backstay.model.Bytes;
 import io.backstay.model.CatalogVersion;
@@ -16,7 +16,7 @@ import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.SignedContent;
 import io.backstay.model.Timeline;
-import io.backstay.model.TokenRunKind;
+import io.backstay.model.TokenPermittedRun;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.wlog.SessionUuid;
@@ -39,7 +39,7 @@ public sealed interface Command {
   // ---- every server
 
   /** Commands accepted by every server that manages volumes. */
-  sealed interface ForOperations extends Command {}
+  sealed interface ForVolumeServers extends Command {}
 
   /** Answered by {@link Reply.ServerInfo}. */
   record DescribeServer() implements Command {}
@@ -70,7 +70,7 @@ public sealed interface Command {
    */
   record StartOperation(
       String operation, String volume, long epoch, Work work, RequestingRun requester)
-      implements ForOperations {
+      implements ForVolumeServers {
 
     private static final char STEP = '/';
 
@@ -102,10 +102,10 @@ public sealed interface Command {
    * Ask for an operation's progress, which counts as watching the operation. Answered by {@link
    * Reply.Operation}.
    */
-  record WatchOperation(String operation, String volume) implements ForOperations {}
+  record WatchOperation(String operation, String volume) implements ForVolumeServers {}
 
   /** Stop an operation cleanly, keeping its durable data. Answered like {@link WatchOperation}. */
-  record CancelOperation(String operation, String volume) implements ForOperations {}
+  record CancelOperation(String operation, String volume) implements ForVolumeServers {}
 
   /**
    * List the ledger, newest first. {@code run list} shows the ledger if Temporal is unreachable.
@@ -113,7 +113,7 @@ public sealed interface Command {
    *
    * @param volume empty for all volumes
    */
-  record ListOperations(Optional<String> volume, Filter filter) implements ForOperations {
+  record ListOperations(Optional<String> volume, Filter filter) implements ForVolumeServers {
     /** Server-side filter, because the ledgers of many volumes are too long for one reply. */
     public enum Filter {
       /** The newest 1,000 operations of any kind. */
@@ -141,9 +141,9 @@ public sealed interface Command {
 
   /**
    * Ask for the newest record of a volume that this server has seen. Answered by {@link
-   * Reply.SignedRecord}, or refused as {@code unknown-volume}.
+   * Reply.SignedVolumeRecord}, or refused as {@code unknown-volume}.
    */
-  record FindVolumeRecord(String volume) implements ForOperations {
+  record FindVolumeRecord(String volume) implements ForVolumeServers {
     public FindVolumeRecord {
       Names.requireValid("volume", volume);
     }
@@ -197,8 +197,8 @@ public sealed interface Command {
   }
 
   /** Store the group's newest encrypted recovery kit. Answered by {@link Reply.Done}. */
-  record StoreKit(Bytes kit) implements Command {
-    public StoreKit {
+  record StoreRecoveryKit(Bytes kit) implements Command {
+    public StoreRecoveryKit {
       Objects.requireNonNull(kit, "kit");
     }
   }
@@ -246,7 +246,7 @@ public sealed interface Command {
    * @param process random id, new at each start of the sender
    * @param seal authenticates count and process; creating or checking it requires the sender's key
    */
-  record HostHeartbeat(long count, String process, String seal) implements Command {}
+  record CloneDetectionHeartbeat(long count, String process, String seal) implements Command {}
 
   // ---- storage
 
@@ -312,8 +312,8 @@ public sealed interface Command {
    *
    * @param session number of the session to end; nothing happens if a later one has started
    */
-  record ResetVolume(String volume, int session) implements ForLoggedVolume {
-    public ResetVolume {
+  record ResetVolumeLog(String volume, int session) implements ForLoggedVolume {
+    public ResetVolumeLog {
       Names.requireValid("volume", volume);
     }
   }
@@ -335,19 +335,23 @@ public sealed interface Command {
 
   /** Commands that compare the bytes of a volume. */
   sealed interface ForComparison extends BetweenServers
-      permits FindLastWrites, FindNewestCut, ComputeRangeHashes, ComputeSourceHashes, ReadBlocks {}
+      permits SampleLastArchivedWrites,
+          FindNewestCut,
+          ComputeRangeHashes,
+          ComputeSourceHashes,
+          ReadBlocksForHeal {}
 
   /** Commands that act on a dqlite node's directory on the storage server's host. */
-  sealed interface ForDqlite extends Command permits DqliteCommand {}
+  sealed interface ForDqliteRecovery extends Command permits DqliteRecoveryCommand {}
 
   /** Commands that concern the virtual machines on the storage server's host. */
   sealed interface ForVms extends Command permits VmCommand {}
 
   /** Commands by which a storage server reads a virtual machine's points from an archive. */
-  sealed interface ForRemoteRead extends Command permits RemoteReadCommand {}
+  sealed interface ForVmRestoreRead extends Command permits VmRestoreReadCommand {}
 
   /** The steps of one snapshot of several volumes. */
-  sealed interface ForCommonSnapshot extends Command permits CommonSnapshotCommand {}
+  sealed interface ForMultiVolumeSnapshot extends Command permits MultiVolumeSnapshotCommand {}
 
   // ---- storage and proxy
 
@@ -367,7 +371,8 @@ public sealed interface Command {
    *
    * @param sizeBytes size of the point
    */
-  record ExamineTarget(String volume, long gid, long sizeBytes, String path) implements Command {}
+  record ExamineRestoreTarget(String volume, long gid, long sizeBytes, String path)
+      implements Command {}
 
   // ---- archive
 
@@ -391,15 +396,15 @@ public sealed interface Command {
    * @param shared the policy that the next run would apply if the volume has none of its own
    * @param fromGid first point to include in the reply
    */
-  record PlanRetention(
+  record PreviewRetention(
       String volume,
       Optional<RetentionPolicy> policy,
       Optional<RetentionPolicy> shared,
       long fromGid)
       implements Command {
     /** Asks for the first page, using the volume's own policy. */
-    public static PlanRetention forCurrentPolicy(String volume) {
-      return new PlanRetention(volume, Optional.empty(), Optional.empty(), 0);
+    public static PreviewRetention forCurrentPolicy(String volume) {
+      return new PreviewRetention(volume, Optional.empty(), Optional.empty(), 0);
     }
   }
 
@@ -410,7 +415,7 @@ public sealed interface Command {
    * @param work the work, without a grant
    * @param fromGid first point to include in the reply
    */
-  record PlanRemoval(String volume, Work work, long fromGid) implements Command {}
+  record PreviewPointRemoval(String volume, Work work, long fromGid) implements Command {}
 
   /**
    * List restorable points, oldest first. Answered by {@link Reply.Points}.
@@ -525,7 +530,7 @@ public sealed interface Command {
   /**
    * Storage to archive, before a new session of a volume's log begins: from then on, the archive
    * accepts diffs of this session, even after a restart. Answered by {@link
-   * Reply.SessionNegotiated}. A repeated request with the same uuid refers to the same session.
+   * Reply.LogSessionNegotiated}. A repeated request with the same uuid refers to the same session.
    *
    * @param operation id of the backup: original run id + "/" + step
    * @param epoch epoch of the run's reservation
@@ -533,7 +538,7 @@ public sealed interface Command {
    * @param firstGidMin minimum for the first gid; greater than every gid that the sender has
    *     assigned
    */
-  record NegotiateSession(
+  record NegotiateLogSession(
       String operation,
       String volume,
       long epoch,
@@ -541,7 +546,7 @@ public sealed interface Command {
       int numberMin,
       long firstGidMin)
       implements BetweenServers {
-    public NegotiateSession {
+    public NegotiateLogSession {
       Objects.requireNonNull(operation, "operation");
       Names.requireValid("volume", volume);
       Objects.requireNonNull(uuid, "uuid");
@@ -564,8 +569,8 @@ public sealed interface Command {
    *
    * @param kept true to keep the point; walb calls this enabling the snapshot
    */
-  record KeepSnapshot(String volume, long gid, boolean kept) implements Command {
-    public KeepSnapshot {
+  record SetMergeProtection(String volume, long gid, boolean kept) implements Command {
+    public SetMergeProtection {
       Names.requireValid("volume", volume);
     }
   }
@@ -620,14 +625,15 @@ public sealed interface Command {
   }
 
   /**
-   * Outline the points of all volumes in a span of time. Answered by {@link Reply.PointOutlines},
-   * with one character for each step: 'x' if continuous backup was interrupted, otherwise '=' if
-   * consecutive cuts are kept, '|' for single points, and '.' for none.
+   * Outline the points of all volumes in a span of time. Answered by {@link
+   * Reply.PointCoverageOutlines}, with one character for each step: 'x' if continuous backup was
+   * interrupted, otherwise '=' if consecutive cuts are kept, '|' for single points, and '.' for
+   * none.
    */
-  record OutlinePoints(Instant from, Instant to) implements Command {
+  record OutlinePointCoverage(Instant from, Instant to) implements Command {
     public static final int STEPS = 96;
 
-    public OutlinePoints {
+    public OutlinePointCoverage {
       if (!from.isBefore(to)) throw new IllegalArgumentException("'from' must be before 'to'");
     }
   }
@@ -683,7 +689,7 @@ public sealed interface Command {
    *
    * @param gid the point to verify or restore; empty for the newest
    */
-  record StartRun(SignedContent token, String volume, TokenRunKind action, Optional<Long> gid)
+  record StartRun(SignedContent token, String volume, TokenPermittedRun action, Optional<Long> gid)
       implements ForConsole {
     public StartRun {
       Objects.requireNonNull(token, "token");
@@ -692,7 +698,9 @@ public sealed interface Command {
       if (action == null)
         throw new IllegalArgumentException(
             "the action must be backup, snapshot, verify, rehearsal or restore");
-      if (gid.isPresent() && action != TokenRunKind.VERIFY && action != TokenRunKind.RESTORE)
+      if (gid.isPresent()
+          && action != TokenPermittedRun.VERIFY
+          && action != TokenPermittedRun.RESTORE)
         throw new IllegalArgumentException("only verify and restore accept a gid");
     }
   }
@@ -725,21 +733,22 @@ public sealed interface Command {
   // ---- catalog
 
   /** Commands to one particular node of the catalog, whether or not it leads. */
-  sealed interface ForNode extends Command {}
+  sealed interface ForCatalogNode extends Command {}
 
   /**
-   * Answered by {@link NodeInfo}.
+   * Answered by {@link CatalogNodeInfo}.
    *
-   * @param details whether to include {@link NodeInfo.Details}, which takes a pass over the state
+   * @param details whether to include {@link CatalogNodeInfo.Details}, which takes a pass over the
+   *     state
    */
-  record DescribeNode(boolean details) implements ForNode {}
+  record DescribeCatalogNode(boolean details) implements ForCatalogNode {}
 
   /**
    * One of Raft's calls between nodes. Answered by {@link Reply.RaftResponse}.
    *
    * @param request the request of Apache Ratis, in Protocol Buffers format
    */
-  record RaftCall(Kind kind, Bytes request) implements ForNode {
+  record RaftCall(Kind kind, Bytes request) implements ForCatalogNode {
     /** The calls of the Raft protocol. */
     public enum Kind {
       REQUEST_VOTE,
@@ -771,7 +780,7 @@ public sealed interface Command {
   }
 
   /** Commands to the catalog. Only the leader answers them. */
-  sealed interface ForCatalog extends Command {}
+  sealed interface ForCatalogLeader extends Command {}
 
   /**
    * Read all records. Answered by {@link Reply.CatalogRecords}.
@@ -781,13 +790,13 @@ public sealed interface Command {
    * @param proof the catalog's signature for that state. Without it, the catalog ignores any claim
    *     of a newer state
    * @param volumes {@link Reply.CatalogRecords#hashOfVolumes} of the caller's copy. If the
-   *     catalog's hash is the same, the catalog replies with {@link Reply.VolumesUnchanged}
+   *     catalog's hash is the same, the catalog replies with {@link Reply.CatalogWithoutVolumes}
    */
   record ReadCatalog(
       Optional<CatalogVersion> known,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<SignedContent> proof,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> volumes)
-      implements ForCatalog {
+      implements ForCatalogLeader {
     public ReadCatalog(Optional<CatalogVersion> known, Optional<SignedContent> proof) {
       this(known, proof, Optional.empty());
     }
@@ -802,19 +811,19 @@ public sealed interface Command {
    * Store a server's record. Answered by {@link Reply.Written}. Refused unless the stored version
    * equals {@code expectedVersion}, which is 0 for a new server.
    */
-  record WriteServer(ServerRecord server, long expectedVersion) implements ForCatalog {}
+  record WriteServer(ServerRecord server, long expectedVersion) implements ForCatalogLeader {}
 
   /**
    * Remove a server. Idempotent; refused while the server is still needed. Answered by {@link
    * Reply.Done}.
    */
-  record RemoveServer(String name) implements ForCatalog {}
+  record RemoveServer(String name) implements ForCatalogLeader {}
 
   /**
    * Remove a host and all its servers atomically. Idempotent; refused while any of the servers is
    * still needed. Answered by {@link Reply.Done}.
    */
-  record RemoveHost(String host) implements ForCatalog {}
+  record RemoveHost(String host) implements ForCatalogLeader {}
 
   /**
    * Replace the list of nodes. Refused unless the list's version is the stored one plus 1. The
@@ -822,8 +831,8 @@ public sealed interface Command {
    *
    * @param nodes a {@link io.backstay.model.CatalogNodeList}, signed by an operator
    */
-  record ChangeNodes(SignedContent nodes) implements ForCatalog {
-    public ChangeNodes {
+  record ChangeCatalogNodes(SignedContent nodes) implements ForCatalogLeader {
+    public ChangeCatalogNodes {
       Objects.requireNonNull(nodes, "nodes");
     }
   }
@@ -832,8 +841,8 @@ public sealed interface Command {
    * Name the active host. Refused unless the generation is the stored one plus 1, or 0 if none is
    * stored. Answered by {@link Reply.Done}.
    */
-  record SetActiveHost(ActiveHost active) implements ForCatalog {
-    public SetActiveHost {
+  record SetActiveTemporalHost(ActiveTemporalHost active) implements ForCatalogLeader {
+    public SetActiveTemporalHost {
       Objects.requireNonNull(active, "active");
     }
   }
@@ -842,7 +851,7 @@ public sealed interface Command {
    * Store an open run. If it is already stored, only a first plan or a cancellation is added.
    * Answered by {@link Reply.Done}.
    */
-  record RecordRun(OpenRun run) implements ForCatalog {
+  record RecordRun(OpenRun run) implements ForCatalogLeader {
     public RecordRun {
       Objects.requireNonNull(run, "run");
     }
@@ -852,43 +861,43 @@ public sealed interface Command {
    * Mark the open run with this id as cancelled. Answered by {@link Reply.OpenRuns} with that run,
    * or with none if the catalog has no such run.
    */
-  record CancelRun(String workflowId) implements ForCatalog {}
+  record CancelRun(String workflowId) implements ForCatalogLeader {}
 
   /** Remove a run that has ended. Idempotent. Answered by {@link Reply.Done}. */
-  record RemoveRun(String originalRunId) implements ForCatalog {}
+  record RemoveRun(String originalRunId) implements ForCatalogLeader {}
 
   /** Answered by {@link Reply.OpenRuns}. */
-  record ListOpenRuns() implements ForCatalog {}
+  record ListOpenRuns() implements ForCatalogLeader {}
 
   /** List all schedules by name. Answered by {@link Reply.Schedules}. */
-  record ListSchedules() implements ForCatalog {}
+  record ListSchedules() implements ForCatalogLeader {}
 
   /**
    * Store a schedule. Refused unless its version matches the one in the catalog (0 for a new
    * schedule). Answered by {@link Reply.Written} with the new version.
    */
-  record WriteSchedule(ScheduleRecord schedule) implements ForCatalog {}
+  record WriteSchedule(ScheduleRecord schedule) implements ForCatalogLeader {}
 
   /** Remove a schedule. Idempotent. Answered by {@link Reply.Done}. */
-  record RemoveSchedule(String name) implements ForCatalog {}
+  record RemoveSchedule(String name) implements ForCatalogLeader {}
 
   /**
    * Store the record of a volume and sign it; needs the volume's current reservation. The record's
-   * version must be the stored one plus 1. Answered by {@link Reply.SignedRecord}.
+   * version must be the stored one plus 1. Answered by {@link Reply.SignedVolumeRecord}.
    */
-  record WriteVolumeRecord(long epoch, VolumeRecord record) implements ForCatalog {}
+  record WriteVolumeRecord(long epoch, VolumeRecord record) implements ForCatalogLeader {}
 
   /**
    * Register a volume that exists on servers but is missing from the catalog. Its record gets a
-   * higher version than those servers have seen. Answered by {@link Reply.SignedRecord}.
+   * higher version than those servers have seen. Answered by {@link Reply.SignedVolumeRecord}.
    *
    * @param record the newest record on any server
    * @param epoch the highest epoch that any server has seen for this volume
    */
-  record AdoptVolume(VolumeRecord record, long epoch) implements ForCatalog {}
+  record AdoptVolume(VolumeRecord record, long epoch) implements ForCatalogLeader {}
 
   /** Delete a volume's record; needs the current reservation. The epoch counter is not reset. */
-  record RemoveVolumeRecord(long epoch, String volume) implements ForCatalog {}
+  record RemoveVolumeRecord(long epoch, String volume) implements ForCatalogLeader {}
 
   /**
    * Reserve the volume. A repeated request with the same workflow, original run and operation
@@ -905,17 +914,17 @@ public sealed interface Command {
       String originalRunId,
       String inputHash,
       Optional<Long> supersedes)
-      implements ForCatalog {}
+      implements ForCatalogLeader {}
 
   /** Release a reservation. Idempotent; a reservation with a different epoch is kept. */
-  record ReleaseReservation(String volume, long epoch) implements ForCatalog {}
+  record ReleaseReservation(String volume, long epoch) implements ForCatalogLeader {}
 
   /**
    * Mark a destructive run as finished. The run gets no new reservation, and {@link
    * CheckDestroyAllowed} is refused, even if an older copy of Temporal's database resumes the run.
    * Existing reservations remain until they are released. Idempotent.
    */
-  record EndRun(String originalRunId) implements ForCatalog {}
+  record EndRun(String originalRunId) implements ForCatalogLeader {}
 
   /**
    * Queue a {@link CancelOperation} in the catalog while the operation's server is down. The
@@ -924,13 +933,13 @@ public sealed interface Command {
    *
    * @param runId the cancelling run; after a reset, another run may repeat the operation
    */
-  record QueueCancel(String operation, String runId) implements ForCatalog {}
+  record QueueCancel(String operation, String runId) implements ForCatalogLeader {}
 
   /**
    * Sent by a server before it resumes an operation. Refused with {@code cancelled} if there was a
    * matching {@link QueueCancel}, otherwise answered by {@link Reply.Done}.
    */
-  record CheckResumeAllowed(String operation, String runId) implements ForCatalog {}
+  record CheckResumeAllowed(String operation, String runId) implements ForCatalogLeader {}
 
   /**
    * Store an operator's permission for an open run to destroy data. It is kept until the run ends;
@@ -938,7 +947,7 @@ public sealed interface Command {
    *
    * @param grant a {@link io.backstay.model.Grant}, which names the run
    */
-  record StoreGrant(SignedContent grant) implements ForCatalog {}
+  record StoreGrant(SignedContent grant) implements ForCatalogLeader {}
 
   /**
    * Store an operator's permission for servers to use certain paths for a volume. Answered by
@@ -946,15 +955,15 @@ public sealed interface Command {
    *
    * @param permission a {@link io.backstay.model.PathPermission}
    */
-  record PermitPaths(SignedContent permission) implements ForCatalog {}
+  record PermitPaths(SignedContent permission) implements ForCatalogLeader {}
 
   /**
    * After a dqlite cluster is recovered, revoke the permission to use its directories. Does not
    * affect volumes: they keep their paths until deleted. Idempotent. Answered by {@link
    * Reply.Done}.
    */
-  record RevokePaths(String cluster) implements ForCatalog {
-    public RevokePaths {
+  record RevokeDqliteRecoveryPaths(String cluster) implements ForCatalogLeader {
+    public RevokeDqliteRecoveryPaths {
       Names.requireValid("cluster", cluster);
     }
   }
@@ -963,14 +972,14 @@ public sealed interface Command {
    * Record that an {@link io.backstay.model.AccessToken} is in use. Answered by {@link Reply.Done}.
    * Refused as {@code already-exists} the second time, so that a link works only once.
    */
-  record RegisterToken(SignedContent token) implements ForCatalog {
+  record RegisterToken(SignedContent token) implements ForCatalogLeader {
     public RegisterToken {
       Objects.requireNonNull(token, "token");
     }
   }
 
   /** Revoke a token because its holder signs out. Idempotent. Answered by {@link Reply.Done}. */
-  record SignOut(SignedContent token) implements ForCatalog {
+  record SignOut(SignedContent token) implements ForCatalogLeader {
     public SignOut {
       Objects.requireNonNull(token, "token");
     }
@@ -981,7 +990,7 @@ public sealed interface Command {
    *
    * @param id the id of a token, or a name for all its tokens; empty for all tokens issued so far
    */
-  record RevokeTokens(Optional<String> id) implements ForCatalog {
+  record RevokeTokens(Optional<String> id) implements ForCatalogLeader {
     public RevokeTokens {
       id.filter(given -> !AccessToken.isValidId(given))
           .ifPresent(name -> Names.requireValid("token", name));
@@ -989,10 +998,10 @@ public sealed interface Command {
   }
 
   /** List the recorded tokens that are still valid. Answered by {@link Reply.Tokens}. */
-  record ListTokens() implements ForCatalog {}
+  record ListTokens() implements ForCatalogLeader {}
 
   /** Fetch an operator's grant for a run. Answered by {@link Reply.GrantLookup}. */
-  record FindGrant(String originalRunId) implements ForCatalog {}
+  record FindGrant(String originalRunId) implements ForCatalogLeader {}
 
   /**
    * Sent by a server before each attempt to destroy data. The catalog checks that the run is still
@@ -1014,7 +1023,7 @@ public sealed interface Command {
       long epoch,
       Instant granted,
       Instant clock)
-      implements ForCatalog {
+      implements ForCatalogLeader {
     public CheckDestroyAllowed(
         String volume, OperationKind operation, String originalRunId, long epoch, Instant granted) {
       this(volume, operation, originalRunId, epoch, granted, null);

@@ -1,6 +1,6 @@
 package io.backstay.wire;
 
-import io.backstay.model.ActiveHost;
+import io.backstay.model.ActiveTemporalHost;
 import io.backstay.model.CatalogNodeList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
@@ -16,7 +16,9 @@ import java.util.Optional;
  * @param active empty if the first host has always been the active one
  */
 public record Membership(
-    List<ServerRecord> servers, Optional<CatalogNodeList> list, Optional<ActiveHost> active) {
+    List<ServerRecord> servers,
+    Optional<CatalogNodeList> list,
+    Optional<ActiveTemporalHost> active) {
 
   public static final Membership UNKNOWN =
       new Membership(List.of(), Optional.empty(), Optional.empty());
@@ -62,7 +64,7 @@ public record Membership(
   }
 
   public long activeHostGeneration() {
-    return active.map(ActiveHost::generation).orElse(0L);
+    return active.map(ActiveTemporalHost::generation).orElse(0L);
   }
 
   /**

@@ -26,7 +26,7 @@ public final class MultipartMessages {
           Command.ListTokens _,
           VmCommand.ListVms _,
           Command.ListOpenRuns _,
-          Command.OutlinePoints _,
+          Command.OutlinePointCoverage _,
           Command.ForConsole _,
           Command.ListOperations _,
           Command.QueryPaths _ ->

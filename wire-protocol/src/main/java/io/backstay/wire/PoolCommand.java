@@ -2,7 +2,7 @@ package io.backstay.wire;
 
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.model.PoolNames;
+import io.backstay.model.PoolPathSyntax;
 import java.util.Optional;
 
 /**
@@ -13,7 +13,7 @@ public sealed interface PoolCommand extends Command.ForPool {
   /** Prepare a blank disk for the pool. Answered by {@link Reply.Done}. */
   record InitDisk(String path) implements PoolCommand {
     public InitDisk {
-      path = PoolNames.normalizeMountPoint(path);
+      path = PoolPathSyntax.normalizeMountPoint(path);
     }
   }
 
@@ -24,14 +24,14 @@ public sealed interface PoolCommand extends Command.ForPool {
   record RepairPool() implements PoolCommand {}
 
   /**
-   * List the next files of a volume. Answered by {@link Reply.PoolObjects}.
+   * List the next files of a volume. Answered by {@link Reply.PoolFiles}.
    *
-   * @param object see {@link PoolNames#normalizeObject}
+   * @param object see {@link PoolPathSyntax#normalizeObject}
    * @param after the last object of the previous reply
    */
-  record ListObjects(String object, Optional<String> after) implements PoolCommand {
-    public ListObjects {
-      object = PoolNames.normalizeObject(object);
+  record ListPoolFiles(String object, Optional<String> after) implements PoolCommand {
+    public ListPoolFiles {
+      object = PoolPathSyntax.normalizeObject(object);
     }
   }
 

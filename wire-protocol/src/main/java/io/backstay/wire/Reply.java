@@ -2,7 +2,7 @@ package io.backstay.wire;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.AccessToken;
-import io.backstay.model.ActiveHost;
+import io.backstay.model.ActiveTemporalHost;
 import io.backstay.model.AuditEntry;
 import io.backstay.model.Bytes;
 import io.backstay.model.CatalogNodeList;
@@ -44,7 +44,7 @@ public sealed interface Reply {
   /**
    * @param keyIds empty if the address has no copy
    */
-  record BucketKeys(List<String> keyIds) implements Reply {}
+  record EncryptionKeyIds(List<String> keyIds) implements Reply {}
 
   /**
    * @param detached the volumes that need no backups, because their disk was detached or excluded
@@ -58,8 +58,8 @@ public sealed interface Reply {
       List<String> detached,
       Optional<String> error,
       boolean hasLibvirt,
-      List<LaunchedVm> launched,
-      Map<String, VmInfo.RehearsalResult> rehearsals)
+      List<LaunchedVmRestore> launched,
+      Map<String, VmInfo.BootRehearsalResult> rehearsals)
       implements Reply {
 
     /**
@@ -68,7 +68,7 @@ public sealed interface Reply {
      * @param volume the volume of the VM's definition
      * @param bytesTotal 0 if no data is being copied
      */
-    public record LaunchedVm(
+    public record LaunchedVmRestore(
         String volume,
         String vm,
         boolean rehearsal,
@@ -77,7 +77,8 @@ public sealed interface Reply {
         VmRestoreProgress progress) {}
 
     /** For a host whose VMs are unknown. */
-    public static Vms unavailable(String error, boolean hasLibvirt, List<LaunchedVm> launched) {
+    public static Vms unavailable(
+        String error, boolean hasLibvirt, List<LaunchedVmRestore> launched) {
       return new Vms(List.of(), List.of(), Optional.of(error), hasLibvirt, launched, Map.of());
     }
 
@@ -102,7 +103,7 @@ public sealed interface Reply {
       boolean done,
       long bytesDone,
       Optional<String> waiting,
-      Optional<VmInfo.RehearsalResult> rehearsal)
+      Optional<VmInfo.BootRehearsalResult> rehearsal)
       implements Reply {}
 
   record VmRestorePlanned(VmRestorePreview preview) implements Reply {}
@@ -167,7 +168,7 @@ public sealed interface Reply {
    *     yet known
    * @param proof that process's newest heartbeat
    */
-  record DuplicateServer(ErrorInfo error, Command.HostHeartbeat proof) implements Reply {
+  record DuplicateServer(ErrorInfo error, Command.CloneDetectionHeartbeat proof) implements Reply {
     public DuplicateServer {
       Objects.requireNonNull(error, "error");
       Objects.requireNonNull(proof, "proof");
@@ -193,7 +194,7 @@ public sealed interface Reply {
       Optional<String> error,
       List<StuckRun> stuck,
       Boolean isCutOff,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ReplicaRepairInfo> newCopies,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ReplicaReplacementInfo> newCopies,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> generation,
       boolean isDiskFull)
       implements Reply {
@@ -285,7 +286,7 @@ public sealed interface Reply {
       return archive.flatMap(ArchiveVolumeInfo::newest);
     }
 
-    public Optional<ChainInfo> chain() {
+    public Optional<DiffChainInfo> chain() {
       return archive.flatMap(ArchiveVolumeInfo::chain);
     }
 
@@ -311,7 +312,7 @@ public sealed interface Reply {
    */
   record ArchiveVolumeInfo(
       Optional<Point> newest,
-      Optional<ChainInfo> chain,
+      Optional<DiffChainInfo> chain,
       Optional<Long> storedBytes,
       Optional<Instant> proven,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> damage,
@@ -370,7 +371,7 @@ public sealed interface Reply {
       long bytes,
       Optional<Long> receivedGid,
       int quarantined,
-      List<DeliveryInfo> deliveries,
+      List<DiffDeliveryInfo> deliveries,
       Optional<Integer> receivingSession,
       Optional<Long> secondsToFull) {
     public SpoolInfo {
@@ -386,7 +387,7 @@ public sealed interface Reply {
    * @param failingSince time of the first failure since the archive last accepted a diff;
    *     corresponds to walb's wdiff-send-error
    */
-  record DeliveryInfo(
+  record DiffDeliveryInfo(
       String archive,
       int diffs,
       long bytes,
@@ -407,7 +408,7 @@ public sealed interface Reply {
    *     damaged diff
    * @param imageComing whether the archive is receiving an image
    */
-  record ChainInfo(
+  record DiffChainInfo(
       Optional<Integer> session,
       List<Integer> pending,
       int diffs,
@@ -416,7 +417,7 @@ public sealed interface Reply {
       Optional<Instant> upToDateAt,
       Optional<String> missing,
       boolean imageComing) {
-    public ChainInfo {
+    public DiffChainInfo {
       pending = List.copyOf(pending);
     }
   }
@@ -497,16 +498,16 @@ public sealed interface Reply {
 
   record SnapshotTaken(Cut cut) implements Reply {}
 
-  /** Whether the volumes are ready to hold their writes for a common snapshot. */
-  record CommonSnapshotReady(boolean ready) implements Reply {}
+  /** Whether the volumes are ready to hold their writes for a multi-volume snapshot. */
+  record MultiVolumeSnapshotReady(boolean ready) implements Reply {}
 
   /**
    * @param since when the last hold began, by the storage server's clock
    */
   record WritesHeld(Instant since) implements Reply {}
 
-  /** The durable cuts of a step of a common snapshot, by volume. */
-  record CommonSnapshotCuts(Map<String, Cut> cuts) implements Reply {}
+  /** The durable cuts of a step of a multi-volume snapshot, by volume. */
+  record MultiVolumeSnapshotCuts(Map<String, Cut> cuts) implements Reply {}
 
   /** The replies to {@link Command.QueryPaths}, in the order of the questions. */
   record PathReplies(List<Reply> replies) implements Reply {
@@ -589,7 +590,7 @@ public sealed interface Reply {
   }
 
   /** The session number and first gid agreed between the storage server and the archive. */
-  record SessionNegotiated(int number, long firstGid) implements Reply {}
+  record LogSessionNegotiated(int number, long firstGid) implements Reply {}
 
   record Exports(List<ExportInfo> exports) implements Reply {}
 
@@ -600,7 +601,7 @@ public sealed interface Reply {
   /**
    * @param volumes the outline of each volume whose points can currently be read
    */
-  record PointOutlines(Map<String, String> volumes) implements Reply {}
+  record PointCoverageOutlines(Map<String, String> volumes) implements Reply {}
 
   /**
    * @param began when each schedule last started a round, by name, if that is known
@@ -622,13 +623,13 @@ public sealed interface Reply {
   }
 
   /** Replies of a catalog node about itself. */
-  sealed interface NodeReply extends Reply permits NodeInfo {}
+  sealed interface CatalogNodeReply extends Reply permits CatalogNodeInfo {}
 
   /** Answers {@link Command.RaftCall}. */
   record RaftResponse(Bytes reply) implements Reply {}
 
   /**
-   * A catalog node that does not lead answers this to every {@link Command.ForCatalog}.
+   * A catalog node that does not lead answers this to every {@link Command.ForCatalogLeader}.
    *
    * @param leader address of the leader, if the node knows one
    * @param nodes addresses of all nodes
@@ -654,7 +655,7 @@ public sealed interface Reply {
     }
   }
 
-  record SignedRecord(SignedContent record) implements Reply {}
+  record SignedVolumeRecord(SignedContent record) implements Reply {}
 
   /**
    * @param file the server's file {@code catalog-copy}
@@ -672,8 +673,8 @@ public sealed interface Reply {
    * The catalog minus the volume records and paths. The caller already has those; they are large
    * and rarely change.
    */
-  record VolumesUnchanged(CatalogRecords rest) implements Reply {
-    public VolumesUnchanged {
+  record CatalogWithoutVolumes(CatalogRecords rest) implements Reply {
+    public CatalogWithoutVolumes {
       Objects.requireNonNull(rest, "rest");
     }
   }
@@ -703,7 +704,7 @@ public sealed interface Reply {
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<SignedContent> proof,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<RevocationList> revocations,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<SignedContent> nodes,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ActiveHost> active)
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ActiveTemporalHost> active)
       implements Reply {
     public CatalogRecords {
 
@@ -760,7 +761,7 @@ public sealed interface Reply {
     }
 
     public CatalogRecords withNodes(
-        Optional<SignedContent> newNodes, Optional<ActiveHost> newActive) {
+        Optional<SignedContent> newNodes, Optional<ActiveTemporalHost> newActive) {
       return new CatalogRecords(
           version,
           group,
@@ -806,24 +807,24 @@ public sealed interface Reply {
   }
 
   /**
-   * Answers {@link DqliteCommand.FindDqlite}.
+   * Answers {@link DqliteRecoveryCommand.ExamineNodeDirectory}.
    *
    * @param path the directory's real path, with links resolved
    * @param state a value that changes whenever the node writes
    */
-  record DqliteFound(String path, String state, List<DqliteFile> files) implements Reply {
-    public DqliteFound {
+  record DqliteDirectoryInfo(String path, String state, List<DqliteFile> files) implements Reply {
+    public DqliteDirectoryInfo {
       files = List.copyOf(files);
     }
   }
 
   /**
-   * Answers {@link PoolCommand.ListObjects}.
+   * Answers {@link PoolCommand.ListPoolFiles}.
    *
    * @param objects in order; empty after the last one
    */
-  record PoolObjects(List<PoolFileInfo> objects) implements Reply {
-    public PoolObjects {
+  record PoolFiles(List<PoolFileInfo> objects) implements Reply {
+    public PoolFiles {
       objects = List.copyOf(objects);
     }
   }
@@ -836,12 +837,12 @@ public sealed interface Reply {
    */
   record PoolFileInfo(String object, long sizeBytes) {}
 
-  /** Answers {@link DqliteCommand.ReadDqlite}. */
-  record DqliteChunk(Bytes bytes) implements Reply {}
+  /** Answers {@link DqliteRecoveryCommand.ReadNodeFile}. */
+  record DqliteFileChunk(Bytes bytes) implements Reply {}
 
   /** Replies to commands that compare the bytes of a volume. */
   sealed interface ComparisonReply extends Reply
-      permits LastWritesReply, NewestCut, RangeHashes, SourceHashes, StoredBlocks {}
+      permits LastArchivedWrites, NewestCut, RangeHashes, SourceHashes, BlocksForHeal {}
 
   /** What a removal would do. Lists no points if the volume has no retention policy. */
   record RemovalDecisionList(PointRemovalPreview summary) implements Reply {

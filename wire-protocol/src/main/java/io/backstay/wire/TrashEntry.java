@@ -85,7 +85,7 @@ public record TrashEntry(
     for (ServerRecord archive : servers.fetchCatalog().servers(Role.ARCHIVE)) {
       try {
         Reply reply = servers.call(archive.name(), new Command.FindVolumeRecord(copy));
-        if (reply instanceof Reply.SignedRecord signed)
+        if (reply instanceof Reply.SignedVolumeRecord signed)
           return Optional.of(Cbor.decodeVolumeRecord(signed.record()).withQuarantineName(copy));
         if (reply instanceof Reply.Refused refused
             && refused.error().code().retryAdvice() == ErrorCode.RetryAdvice.RETRY)

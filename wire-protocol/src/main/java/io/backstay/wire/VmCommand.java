@@ -45,7 +45,7 @@ public sealed interface VmCommand extends Command.ForVms {
   /**
    * Check an order without changing anything. Answered by {@link Reply.VmRestorePlanned}.
    *
-   * @param access a signed {@link io.backstay.model.VmReadPermission}
+   * @param access a signed {@link io.backstay.model.VmBackupReadPermission}
    */
   record PreviewVmRestore(VmRestoreRequest request, SignedContent access) implements VmCommand {}
 

@@ -14,9 +14,9 @@ import java.util.Optional;
  * @param salt salt of the log
  * @param paddingMode whether zero-length paddings are accepted
  */
-public record PackHeaderReader(int blockBytes, int salt, PaddingMode paddingMode) {
+public record PackHeaderReader(int blockBytes, int salt, EmptyPaddingPolicy paddingMode) {
   /** How zero-length paddings are handled. */
-  public enum PaddingMode {
+  public enum EmptyPaddingPolicy {
     /** Reject zero-length paddings. Backstay and the walb driver never write them. */
     FILLED,
     /** Accept zero-length paddings. Walb's test generators write them. */
@@ -93,7 +93,9 @@ public record PackHeaderReader(int blockBytes, int salt, PaddingMode paddingMode
               .formatted(
                   Long.toUnsignedString(lsid), lsidLocal(in, at), Long.toUnsignedString(packLsid)));
     }
-    if (kind == LogRecord.Kind.PADDING && size(in, at) == 0 && paddingMode == PaddingMode.FILLED) {
+    if (kind == LogRecord.Kind.PADDING
+        && size(in, at) == 0
+        && paddingMode == EmptyPaddingPolicy.FILLED) {
       return Optional.of("a padding of length 0");
     }
     return LogRecord.validationError(kind, in.getLong(at + 8), size(in, at), lsidLocal(in, at));

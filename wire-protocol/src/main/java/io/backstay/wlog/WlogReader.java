@@ -1,6 +1,6 @@
 package io.backstay.wlog;
 
-import io.backstay.wlog.PackHeaderReader.PaddingMode;
+import io.backstay.wlog.PackHeaderReader.EmptyPaddingPolicy;
 import io.backstay.wlog.WlogItem.EndReason;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -25,7 +25,7 @@ public final class WlogReader {
   private static final int FIRST_BUFFER_BYTES = 64 * 1024;
 
   private final ReadableByteChannel in;
-  private final PaddingMode paddingMode;
+  private final EmptyPaddingPolicy paddingPolicy;
   private final WlogFault.Sink faults;
   private final ByteBuffer first = ByteBuffer.allocate(WlogHeader.SIZE_BYTES);
   private ByteBuffer data = ByteBuffer.allocateDirect(FIRST_BUFFER_BYTES);
@@ -48,15 +48,16 @@ public final class WlogReader {
 
   /** Stops at the first error, and rejects zero-length paddings. */
   public WlogReader(ReadableByteChannel in) {
-    this(in, PaddingMode.FILLED, WlogFault.Sink.failFast());
+    this(in, EmptyPaddingPolicy.FILLED, WlogFault.Sink.failFast());
   }
 
   /**
    * @param faults receives each error; if it does not throw, reading continues where possible
    */
-  public WlogReader(ReadableByteChannel in, PaddingMode paddingMode, WlogFault.Sink faults) {
+  public WlogReader(
+      ReadableByteChannel in, EmptyPaddingPolicy paddingPolicy, WlogFault.Sink faults) {
     this.in = in;
-    this.paddingMode = paddingMode;
+    this.paddingPolicy = paddingPolicy;
     this.faults = faults;
   }
 
@@ -82,7 +83,7 @@ public final class WlogReader {
 
   private WlogItem begin(long at, WlogHeader found) {
     header = found;
-    packs = new PackHeaderReader(found.blockBytes(), found.salt(), paddingMode);
+    packs = new PackHeaderReader(found.blockBytes(), found.salt(), paddingPolicy);
     lsid = found.beginLsid();
     state = State.PACK;
     return new WlogItem.Begin(at, found);

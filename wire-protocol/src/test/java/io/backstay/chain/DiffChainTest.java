@@ -6,7 +6,7 @@ import static io.backstay.chain.WalbNotation.snap;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
-import io.backstay.chain.DiffChain.Relation;
+import io.backstay.chain.DiffChain.Applicability;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -44,11 +44,11 @@ class DiffChainTest {
     "'|4|',   3-->8 C, NOT_APPLICABLE",
     "'|3,9|', 3-->8 C, NOT_APPLICABLE"
   })
-  void anInapplicableDiffIsRefused(String from, String diff, Relation relation) {
-    assertThat(DiffChain.relationToSnap(snap(from), diff(diff))).isEqualTo(relation);
+  void anInapplicableDiffIsRefused(String from, String diff, Applicability applicability) {
+    assertThat(DiffChain.relationToSnap(snap(from), diff(diff))).isEqualTo(applicability);
     assertThatIllegalArgumentException()
         .isThrownBy(() -> DiffChain.snapAfter(snap(from), diff(diff)))
-        .withMessageContaining(relation.name());
+        .withMessageContaining(applicability.name());
   }
 
   @ParameterizedTest

@@ -24,7 +24,7 @@ import io.backstay.model.WriteLogConfig;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.DiskSpaceInfo;
 import io.backstay.wire.Reply;
-import io.backstay.wire.Reply.ChainInfo;
+import io.backstay.wire.Reply.DiffChainInfo;
 import io.backstay.wire.Reply.RetentionInfo;
 import io.backstay.wire.Reply.ShippingInfo;
 import java.time.Instant;
@@ -145,7 +145,7 @@ public final class RecordFixtures {
   /** For an archive without known damage. */
   public static Reply.ArchiveVolumeInfo archiveInfo(
       Optional<Point> newest,
-      Optional<ChainInfo> chain,
+      Optional<DiffChainInfo> chain,
       Optional<Long> storedBytes,
       Optional<Instant> proven) {
     return new Reply.ArchiveVolumeInfo(

@@ -33,7 +33,7 @@ class VmVolumesTest {
 
   @Test
   void aPermissionCoversOneVmAndOneServer() throws BackstayException {
-    var access = new VmReadPermission("g", "vm:web", Optional.of("s1"));
+    var access = new VmBackupReadPermission("g", "vm:web", Optional.of("s1"));
     access.requireAllowed("s1", "web-vdb", "s0");
 
     assertThatThrownBy(() -> access.requireAllowed("s0", "web-vdb", "s0"))

@@ -2,7 +2,7 @@ package io.backstay.wlog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.wlog.PackHeaderReader.PaddingMode;
+import io.backstay.wlog.PackHeaderReader.EmptyPaddingPolicy;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -52,7 +52,8 @@ class HostileLogTest {
       for (int i = random.nextInt(3); i >= 0; i--) damage(block, 4, 24 + 4 * 32, random);
       if (lsid != 5) block.putLong(8, lsid);
       block.putInt(0, 0).putInt(0, WalbChecksum.of(block, SALT));
-      PackHeaderReader reader = new PackHeaderReader(blockBytes, SALT, PaddingMode.MAY_BE_EMPTY);
+      PackHeaderReader reader =
+          new PackHeaderReader(blockBytes, SALT, EmptyPaddingPolicy.MAY_BE_EMPTY);
       if (reader.read(block, lsid) instanceof PackReadResult.Pack(PackHeader header)) {
         assertThat(header.nextPackLsid()).as("seed %d", seed).isGreaterThan(header.lsid());
         assertThat(header.lsid()).as("seed %d", seed).isEqualTo(lsid);
@@ -95,7 +96,7 @@ class HostileLogTest {
         RedoScanner scan =
             new RedoScanner(
                 new LogLayout(4096, 0, ringBlocks),
-                new PackHeaderReader(4096, SALT, PaddingMode.FILLED),
+                new PackHeaderReader(4096, SALT, EmptyPaddingPolicy.FILLED),
                 (_, into) -> into.position(into.limit()));
         assertThat(scan.scan(from, (_, _, _) -> {}).lsid()).isEqualTo(from);
       }
@@ -120,7 +121,7 @@ class HostileLogTest {
         WlogReaderIT.items(
             new WlogReader(
                 Channels.newChannel(new ByteArrayInputStream(bytes)),
-                PaddingMode.MAY_BE_EMPTY,
+                EmptyPaddingPolicy.MAY_BE_EMPTY,
                 fault -> assertThat(fault.found()).isNotBlank()));
       } catch (MalformedLogException expected) {
         assertThat(expected.getMessage()).as("seed %d", seed).contains("wlog");

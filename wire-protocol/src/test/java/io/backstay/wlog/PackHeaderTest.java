@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.wlog.LogRecord.Kind;
-import io.backstay.wlog.PackHeaderReader.PaddingMode;
+import io.backstay.wlog.PackHeaderReader.EmptyPaddingPolicy;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.List;
@@ -13,7 +13,8 @@ import org.junit.jupiter.api.Test;
 
 class PackHeaderTest {
   private static final int SALT = 0x12345678;
-  private final PackHeaderReader reader = new PackHeaderReader(512, SALT, PaddingMode.FILLED);
+  private final PackHeaderReader reader =
+      new PackHeaderReader(512, SALT, EmptyPaddingPolicy.FILLED);
 
   @Test
   void writtenDataIsReadBack() {
@@ -24,7 +25,7 @@ class PackHeaderTest {
       pack.addPadding(4);
       PackHeader header = pack.build();
       assertThat(header.records()).hasSize(blockBytes == 512 ? 15 : 127);
-      PackHeaderReader reader = new PackHeaderReader(blockBytes, SALT, PaddingMode.FILLED);
+      PackHeaderReader reader = new PackHeaderReader(blockBytes, SALT, EmptyPaddingPolicy.FILLED);
       assertThat(reader.read(written(header), 1000)).isEqualTo(new PackReadResult.Pack(header));
     }
   }
@@ -76,7 +77,8 @@ class PackHeaderTest {
     ByteBuffer block = written(onePack());
     assertThat(invalid(reader.read(block, 117)))
         .isEqualTo("a valid header with lsid 7, expected 117");
-    assertThat(invalid(new PackHeaderReader(512, SALT + 1, PaddingMode.FILLED).read(block, 7)))
+    assertThat(
+            invalid(new PackHeaderReader(512, SALT + 1, EmptyPaddingPolicy.FILLED).read(block, 7)))
         .matches(
             "stored checksum \\p{XDigit}{8}, but the checksum computed with salt 12345679 is \\p{XDigit}{8}");
   }
@@ -116,7 +118,9 @@ class PackHeaderTest {
     PackHeader header = new PackHeader(512, 7, List.of(new LogRecord(Kind.PADDING, 0, 0, 0, 1)));
     assertThat(invalid(reader.read(written(header), 7)))
         .isEqualTo("record 0: a padding of length 0");
-    assertThat(new PackHeaderReader(512, SALT, PaddingMode.MAY_BE_EMPTY).read(written(header), 7))
+    assertThat(
+            new PackHeaderReader(512, SALT, EmptyPaddingPolicy.MAY_BE_EMPTY)
+                .read(written(header), 7))
         .isEqualTo(new PackReadResult.Pack(header));
   }
 

@@ -3,7 +3,7 @@ package io.backstay.wlog;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.fake.CaseSampler;
-import io.backstay.wlog.PackHeaderReader.PaddingMode;
+import io.backstay.wlog.PackHeaderReader.EmptyPaddingPolicy;
 import io.backstay.wlog.RedoScanner.Result;
 import io.backstay.wlog.RedoScanner.TornPack;
 import io.backstay.wlog.RingWriter.WrittenRecord;
@@ -27,7 +27,8 @@ class RedoScannerTest {
     assertThat(sector.ringBlocks()).isEqualTo(110);
     assertThat(sector.writtenLsid()).isEqualTo(2070);
     assertThat(sector.layout()).isEqualTo(LogLayout.forDevice(512, device.length));
-    PackHeaderReader reader = new PackHeaderReader(512, sector.salt(), PaddingMode.MAY_BE_EMPTY);
+    PackHeaderReader reader =
+        new PackHeaderReader(512, sector.salt(), EmptyPaddingPolicy.MAY_BE_EMPTY);
     byte[] image = new byte[65536];
     List<Long> packs = new ArrayList<>();
     RedoScanner.Sink sink =
@@ -135,7 +136,7 @@ class RedoScannerTest {
     RedoScanner scan =
         new RedoScanner(
             log.layout,
-            new PackHeaderReader(log.layout.blockBytes(), SALT, PaddingMode.FILLED),
+            new PackHeaderReader(log.layout.blockBytes(), SALT, EmptyPaddingPolicy.FILLED),
             WlogSamples.ring(log.device));
     assertThat(scan.scan(from, middle, (_, _, _) -> {}).lsid()).isEqualTo(middle);
     Result before = scan.scan(from, middle + 1, (_, _, _) -> {});
@@ -174,7 +175,7 @@ class RedoScannerTest {
   private static ScanOutcome walk(RingWriter log, long from) throws IOException {
     List<WrittenRecord> records = new ArrayList<>();
     PackHeaderReader reader =
-        new PackHeaderReader(log.layout.blockBytes(), SALT, PaddingMode.FILLED);
+        new PackHeaderReader(log.layout.blockBytes(), SALT, EmptyPaddingPolicy.FILLED);
     Result result =
         new RedoScanner(log.layout, reader, WlogSamples.ring(log.device))
             .scan(

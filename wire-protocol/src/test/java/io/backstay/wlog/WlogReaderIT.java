@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
-import io.backstay.wlog.PackHeaderReader.PaddingMode;
+import io.backstay.wlog.PackHeaderReader.EmptyPaddingPolicy;
 import io.backstay.wlog.WlogItem.EndReason;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -122,7 +122,9 @@ class WlogReaderIT {
     List<WlogFault> faults = new ArrayList<>();
     WlogReader reader =
         new WlogReader(
-            Channels.newChannel(new ByteArrayInputStream(wlog)), PaddingMode.FILLED, faults::add);
+            Channels.newChannel(new ByteArrayInputStream(wlog)),
+            EmptyPaddingPolicy.FILLED,
+            faults::add);
     List<WlogItem> items = items(reader);
     assertThat(faults).extracting(WlogFault::lsid).containsExactly(11L, 15L);
     assertThat(ends(items)).extracting(WlogItem.End::lsid).containsExactly(22L);

@@ -3,7 +3,7 @@ package io.backstay.wlog;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.wlog.LogRecord.Kind;
-import io.backstay.wlog.PackHeaderReader.PaddingMode;
+import io.backstay.wlog.PackHeaderReader.EmptyPaddingPolicy;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -78,7 +78,7 @@ class WlogSamplesTest {
   private static WlogReader reader(byte[] wlog) {
     return new WlogReader(
         Channels.newChannel(new ByteArrayInputStream(wlog)),
-        PaddingMode.MAY_BE_EMPTY,
+        EmptyPaddingPolicy.MAY_BE_EMPTY,
         WlogFault.Sink.failFast());
   }
 }

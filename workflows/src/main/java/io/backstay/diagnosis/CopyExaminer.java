@@ -4,7 +4,7 @@ import io.backstay.diagnosis.VolumeCopy.Kind;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
 import io.backstay.model.ShippingSettings;
-import io.backstay.model.Standby;
+import io.backstay.model.StandbyServer;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.platform.DeviceInfo;
@@ -302,9 +302,9 @@ public final class CopyExaminer {
   }
 
   private void examineLag(String archive, Reply.VolumeInfo info) {
-    Optional<Reply.DeliveryInfo> late = lateDelivery(archive);
+    Optional<Reply.DiffDeliveryInfo> late = lateDelivery(archive);
     if (deliveries(archive).anyMatch(delivery -> delivery.diffs() > 0)) catchingUp.add(archive);
-    Optional<String> gap = info.chain().flatMap(Reply.ChainInfo::missing);
+    Optional<String> gap = info.chain().flatMap(Reply.DiffChainInfo::missing);
     Optional<Long> missed = missed(archive);
     if (!record.streamsLogToArchive(archive) || isBackedUpNow()) {
       setCondition(Kind.ARCHIVE, archive, CopyCondition.HEALTHY, "");
@@ -352,7 +352,7 @@ public final class CopyExaminer {
             .isPresent();
   }
 
-  private Stream<Reply.DeliveryInfo> deliveries(String archive) {
+  private Stream<Reply.DiffDeliveryInfo> deliveries(String archive) {
     return evidence.replies().keySet().stream()
         .flatMap(server -> evidence.infoFromServer(server).stream())
         .flatMap(info -> info.spool().stream())
@@ -361,13 +361,13 @@ public final class CopyExaminer {
   }
 
   /** Diffs that have been waiting at a proxy for longer than usual. */
-  private Optional<Reply.DeliveryInfo> lateDelivery(String archive) {
+  private Optional<Reply.DiffDeliveryInfo> lateDelivery(String archive) {
     return deliveries(archive)
         .filter(delivery -> delivery.oldest().filter(this::isLate).isPresent())
         .findFirst();
   }
 
-  private static String describe(String archive, Reply.DeliveryInfo late) {
+  private static String describe(String archive, Reply.DiffDeliveryInfo late) {
     return "diffs waiting for %3$s: %1$d (%2$s), the oldest since %4$s%5$s"
         .formatted(
             late.diffs(),
@@ -399,19 +399,19 @@ public final class CopyExaminer {
           "%s is missing the changes made after %s, but %s has them"
               .formatted(archive, time(until), ahead.get()));
     Optional<Reply.LogInfo> log = storage().flatMap(Reply.VolumeInfo::log);
-    Optional<Integer> followed = info.chain().flatMap(Reply.ChainInfo::session);
+    Optional<Integer> followed = info.chain().flatMap(Reply.DiffChainInfo::session);
     if (log.filter(Reply.LogInfo::protectedNow).isPresent()
         && followed.filter(session -> session < log.get().session()).isPresent())
       return Optional.of(
           "%s is not receiving new data because a new log session has started".formatted(archive));
-    boolean isSwitched = record.standbys().stream().noneMatch(Standby::successor);
+    boolean isSwitched = record.standbys().stream().noneMatch(StandbyServer::successor);
     if (log.filter(Reply.LogInfo::protectedNow).isPresent()
         && isSwitched
         && followed.filter(session -> session > log.get().session()).isPresent())
       return Optional.of(
           "the newest points on %s do not belong to the log on %s"
               .formatted(archive, record.storage()));
-    Optional<Long> has = info.chain().flatMap(Reply.ChainInfo::latestGid);
+    Optional<Long> has = info.chain().flatMap(Reply.DiffChainInfo::latestGid);
     return log.flatMap(Reply.LogInfo::shipping)
         .filter(shipping -> shipping.unarchivedBytes() == 0 && has.isPresent())
         .flatMap(Reply.ShippingInfo::sent)
@@ -429,12 +429,12 @@ public final class CopyExaminer {
 
   /** Compares gids, not times: a newly filled archive may not know yet that it is up to date. */
   private boolean hasMore(String other, Reply.VolumeInfo info) {
-    Optional<Long> has = info.chain().flatMap(Reply.ChainInfo::latestGid);
+    Optional<Long> has = info.chain().flatMap(Reply.DiffChainInfo::latestGid);
     Optional<Long> found =
         evidence
             .infoFromServer(other)
             .flatMap(Reply.VolumeInfo::chain)
-            .flatMap(Reply.ChainInfo::latestGid);
+            .flatMap(Reply.DiffChainInfo::latestGid);
     return has.isEmpty() || found.isEmpty() || found.get() > has.get();
   }
 

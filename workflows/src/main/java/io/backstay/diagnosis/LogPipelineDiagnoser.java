@@ -59,7 +59,7 @@ final class LogPipelineDiagnoser {
     if (record.shipping().isPresent() && proxies().isEmpty()) delays.add(noProxyProblem());
     log.flatMap(Reply.LogInfo::shipping).flatMap(this::checkProxyHop).ifPresent(delays::add);
     spools.forEach((proxy, spool) -> {
-      for (Reply.DeliveryInfo delivery : spool.deliveries())
+      for (Reply.DiffDeliveryInfo delivery : spool.deliveries())
         checkArchiveHop(proxy, delivery).ifPresent(delays::add);
       if (spool.quarantined() > 0) delays.add(rejectedProblem(proxy, spool.quarantined()));
     });
@@ -126,7 +126,7 @@ final class LogPipelineDiagnoser {
         : Optional.empty();
   }
 
-  private Optional<Problem> checkArchiveHop(String proxy, Reply.DeliveryInfo delivery) {
+  private Optional<Problem> checkArchiveHop(String proxy, Reply.DiffDeliveryInfo delivery) {
     return delivery
         .failingSince()
         .map(since ->
@@ -141,7 +141,7 @@ final class LogPipelineDiagnoser {
   }
 
   /** No transfer has failed, so the archive is either hung or too slow to keep up. */
-  private Problem lagProblem(String proxy, Reply.DeliveryInfo delivery, Instant oldest) {
+  private Problem lagProblem(String proxy, Reply.DiffDeliveryInfo delivery, Instant oldest) {
     return new Problem(
         Kind.LOG_LATE,
         Subject.volumeOnServer(record.volume(), delivery.archive()),
@@ -246,7 +246,7 @@ final class LogPipelineDiagnoser {
         spool.deliveries().stream()
             .filter(delivery ->
                 delivery.failingSince().or(delivery::oldest).filter(this::isLate).isPresent())
-            .map(Reply.DeliveryInfo::archive)
+            .map(Reply.DiffDeliveryInfo::archive)
             .toList();
     if (behind.isEmpty()) return Optional.empty();
     return spool

@@ -3,8 +3,8 @@ package io.backstay.diagnosis;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
 import io.backstay.policy.DurationFormatter;
-import io.backstay.wire.ReplicaRepairInfo;
-import io.backstay.wire.ReplicaRepairInfo.Reason;
+import io.backstay.wire.ReplicaReplacementInfo;
+import io.backstay.wire.ReplicaReplacementInfo.DelayReason;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -19,13 +19,15 @@ public final class NewCopyDiagnoser {
    *
    * @param isUp whether a server has answered since the worker's report, which may be 10 s old
    */
-  public static Optional<Problem> diagnose(ReplicaRepairInfo info, Predicate<String> isUp) {
-    Optional<ReplicaRepairInfo.DownServer> down =
+  public static Optional<Problem> diagnose(ReplicaReplacementInfo info, Predicate<String> isUp) {
+    Optional<ReplicaReplacementInfo.DownServer> down =
         info.down().stream()
             .filter(server -> server.role() == Role.ARCHIVE && !isUp.test(server.server()))
             .findFirst();
-    List<ReplicaRepairInfo.WaitingVolumes> waiting =
-        info.waiting().stream().filter(volumes -> volumes.reason() != Reason.NO_POLICY).toList();
+    List<ReplicaReplacementInfo.WaitingVolumes> waiting =
+        info.waiting().stream()
+            .filter(volumes -> volumes.reason() != DelayReason.NO_POLICY)
+            .toList();
     boolean isWorking = info.queued() + info.inFlight().size() > 0;
     if (down.isEmpty() || !isWorking && waiting.isEmpty() && info.completed() == 0)
       return Optional.empty();
@@ -64,7 +66,7 @@ public final class NewCopyDiagnoser {
   }
 
   /** For example, "no new copy of vol0, vol1 yet: ...". */
-  public static String describeWaitingVolumes(ReplicaRepairInfo.WaitingVolumes waiting) {
+  public static String describeWaitingVolumes(ReplicaReplacementInfo.WaitingVolumes waiting) {
     List<String> names = waiting.volumes();
     String which =
         waiting.count() > names.size()

@@ -124,7 +124,8 @@ public record Remedy(RemedyKind kind, List<RemedyStep> steps, String loses, Stri
   public String command(Optional<Path> directory) {
     String backstay =
         directory
-            .map(path -> "backstay --dir %s ".formatted(RunCommandFormatter.quote(path.toString())))
+            .map(path ->
+                "backstay --dir %s ".formatted(EquivalentCommandFormatter.quote(path.toString())))
             .orElse("backstay ");
     return steps.stream()
         .map(RemedyStep::command)

@@ -32,9 +32,9 @@ import java.util.stream.Stream;
 /** Converts the {@link io.backstay.diagnosis.RemedyKind} of repairing a copy into steps. */
 final class RemedyBuilder {
   private final VolumeEvidence evidence;
-  private final RemedyContext site;
+  private final RemedyHostFacts site;
 
-  RemedyBuilder(VolumeEvidence evidence, RemedyContext site) {
+  RemedyBuilder(VolumeEvidence evidence, RemedyHostFacts site) {
     this.evidence = evidence;
     this.site = site;
   }

@@ -73,10 +73,11 @@ public sealed interface RemedyStep {
       // An interactive shell expands "!" even between double quotes.
       if (line.contains("!"))
         return "ssh %s %s"
-            .formatted(RunCommandFormatter.quote(host), RunCommandFormatter.quote(line));
+            .formatted(
+                EquivalentCommandFormatter.quote(host), EquivalentCommandFormatter.quote(line));
       return "ssh %s %s"
           .formatted(
-              RunCommandFormatter.quote(host),
+              EquivalentCommandFormatter.quote(host),
               line.contains("'") ? '"' + line.replaceAll("[\"$`\\\\]", "\\\\$0") + '"' : line);
     }
   }
@@ -94,7 +95,7 @@ public sealed interface RemedyStep {
   /** The command line to type; empty for {@link Manual}. */
   default String command() {
     return switch (this) {
-      case StartWorkflow startWorkflow -> RunCommandFormatter.format(startWorkflow.input());
+      case StartWorkflow startWorkflow -> EquivalentCommandFormatter.format(startWorkflow.input());
       case Kick kick -> "backstay kick " + kick.volume();
       case Adopt adopt -> "backstay volume adopt " + adopt.volume();
       case AcceptLoss accept -> "backstay volume accept-loss " + accept.volume();
@@ -108,14 +109,14 @@ public sealed interface RemedyStep {
       case SignalProcess signal -> "kill -%s %d".formatted(signal.signal(), signal.pid());
       case TerminateRun run ->
           "backstay temporal workflow terminate --workflow-id "
-              + RunCommandFormatter.quote(run.workflowId());
+              + EquivalentCommandFormatter.quote(run.workflowId());
       case Rejoin rejoin -> "backstay server rejoin " + rejoin.server();
       case ChangePoolDisk disk ->
           "backstay disk %s %s %s"
               .formatted(
                   disk.verb().name().toLowerCase(Locale.ROOT),
                   disk.archive(),
-                  RunCommandFormatter.quote(disk.path()));
+                  EquivalentCommandFormatter.quote(disk.path()));
       case ExpeditePoolRepair repair -> "backstay repair start --pool " + repair.archive();
       case EndSimulation _ -> "backstay drill end";
       case OnOtherHost there -> there.sshCommand();

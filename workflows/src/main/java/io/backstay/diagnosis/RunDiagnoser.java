@@ -4,7 +4,7 @@ import io.backstay.diagnosis.Problem.Kind;
 import io.backstay.diagnosis.Problem.Subject;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.StuckRun;
-import io.backstay.policy.BucketResolver;
+import io.backstay.policy.BucketArchiveSelector;
 import io.backstay.policy.IneffectiveSchedule;
 import io.backstay.wire.Reply;
 import io.backstay.workflow.replication.ReplicateWorkflow;
@@ -96,7 +96,7 @@ public final class RunDiagnoser {
 
   /** Schedules that do nothing for some of their volumes. */
   public static List<Problem> diagnose(
-      Collection<ScheduleRecord> schedules, BucketResolver buckets) {
+      Collection<ScheduleRecord> schedules, BucketArchiveSelector buckets) {
     return schedules.stream()
         .filter(schedule -> !schedule.paused())
         .flatMap(schedule ->

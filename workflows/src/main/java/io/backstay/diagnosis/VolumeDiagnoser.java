@@ -40,11 +40,11 @@ public final class VolumeDiagnoser {
   private final CopyExaminer.Result result;
   private final RemedyBuilder remedies;
 
-  public VolumeDiagnoser(VolumeEvidence evidence, RemedyContext remedyContext) {
+  public VolumeDiagnoser(VolumeEvidence evidence, RemedyHostFacts hostFacts) {
     this.evidence = evidence;
     this.volumeRecord = evidence.record();
     this.result = CopyExaminer.examine(evidence);
-    this.remedies = new RemedyBuilder(evidence, remedyContext);
+    this.remedies = new RemedyBuilder(evidence, hostFacts);
   }
 
   public VolumeRecord volumeRecord() {
@@ -474,7 +474,8 @@ public final class VolumeDiagnoser {
       case "VerifyRestore" -> new VerifyRestoreWorkflow.Input(volume, null, archive);
       case "VerifySource" -> new VerifySourceWorkflow.Input(volume, archive, null);
       case "HashBackup" -> new HashBackupWorkflow.Input(volume, null, archive);
-      case "Snapshot", "CommonSnapshot" -> new SnapshotWorkflow.Input(volume, null, null, null);
+      case "Snapshot", "MultiVolumeSnapshot" ->
+          new SnapshotWorkflow.Input(volume, null, null, null);
       default -> new FullBackupWorkflow.Input(volume, null, archive);
     };
   }

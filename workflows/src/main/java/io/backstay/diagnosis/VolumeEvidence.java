@@ -132,7 +132,7 @@ public record VolumeEvidence(
   Optional<Long> latestGid(String archive) {
     return infoFromServer(archive)
         .flatMap(Reply.VolumeInfo::chain)
-        .flatMap(Reply.ChainInfo::latestGid);
+        .flatMap(Reply.DiffChainInfo::latestGid);
   }
 
   /** Whether an archive has all the log data that the storage server has discarded. */

@@ -10,11 +10,11 @@ import io.backstay.wire.Reply;
 import io.backstay.workflow.backup.BackupPlanActivities;
 import io.backstay.workflow.backup.CloseGapWorkflow;
 import io.backstay.workflow.backup.CloseGapWorkflow.GapState;
-import io.backstay.workflow.backup.CommonSnapshotPlan;
-import io.backstay.workflow.backup.CommonSnapshotWorkflow;
 import io.backstay.workflow.backup.FullBackupPlan;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.backup.MultiVolumeSnapshotPlan;
+import io.backstay.workflow.backup.MultiVolumeSnapshotWorkflow;
 import io.backstay.workflow.backup.SnapshotPlan;
 import io.backstay.workflow.backup.SnapshotWorkflow;
 import io.backstay.workflow.core.RateParser;
@@ -51,10 +51,11 @@ public final class BackupPlanActivitiesImpl implements BackupPlanActivities {
   }
 
   @Override
-  public CommonSnapshotPlan planCommonSnapshot(CommonSnapshotWorkflow.Input input) {
+  public MultiVolumeSnapshotPlan planMultiVolumeSnapshot(MultiVolumeSnapshotWorkflow.Input input) {
     List<VolumeRecord> records =
         input.volumeNames().stream().map(context::requireActiveVolume).toList();
-    return planOrFail(() -> CommonSnapshotPlan.choose(context.head(), input.volume(), records));
+    return planOrFail(
+        () -> MultiVolumeSnapshotPlan.choose(context.head(), input.volume(), records));
   }
 
   @Override

@@ -9,8 +9,8 @@ import io.backstay.model.Point;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.ArchivePlan;
 import io.backstay.policy.ArchiveSelector;
+import io.backstay.policy.BucketArchiveSelector;
 import io.backstay.policy.BucketDownloadEstimate;
-import io.backstay.policy.BucketResolver;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.Plan;
 import io.backstay.policy.PointFinder;
@@ -44,13 +44,14 @@ final class BucketPlanner {
 
   /** Whether to treat the name as a bucket, because no server has it. False for null. */
   boolean isBucketName(String name) {
-    return name != null && BucketResolver.mayBeBucket(calls.fetchCatalog(), name);
+    return name != null && BucketArchiveSelector.mayBeBucket(calls.fetchCatalog(), name);
   }
 
-  private BucketResolver resolver(String volume) {
+  private BucketArchiveSelector resolver(String volume) {
     CatalogView view = calls.fetchCatalog();
-    return new BucketResolver(
-        view, new ServerQueries(calls).queryVolume(volume, BucketResolver.allArchiveNames(view)));
+    return new BucketArchiveSelector(
+        view,
+        new ServerQueries(calls).queryVolume(volume, BucketArchiveSelector.allArchiveNames(view)));
   }
 
   ArchivePlan planArchive(VolumeRecord record, String bucket) throws BackstayException {
@@ -82,7 +83,7 @@ final class BucketPlanner {
 
   ReplicatePlan planFetch(VolumeRecord record, ReplicateWorkflow.Input input)
       throws BackstayException {
-    BucketResolver choice = resolver(record.volume());
+    BucketArchiveSelector choice = resolver(record.volume());
     ReplicatePlan.resolveDestination(choice.view(), input.to(), Optional.empty());
     String archive = choice.firstArchiveUsing(input.archive(), List.of(input.to()));
     requireNoSeed(input);
@@ -116,7 +117,7 @@ final class BucketPlanner {
           which.toQuery(record),
           list -> page(archive, new BucketCommand.ListBucketPoints(bucket, list)));
     } catch (BackstayException e) {
-      throw BucketResolver.toBucketPointNotFound(e, record.volume(), bucket);
+      throw BucketArchiveSelector.toBucketPointNotFound(e, record.volume(), bucket);
     } catch (InterruptedException e) {
       throw new IllegalStateException("an activity's calls handle their own interrupts", e);
     }
@@ -141,8 +142,8 @@ final class BucketPlanner {
     RetentionScheduleResolver schedules =
         new RetentionScheduleResolver(isAutomatic ? calls.fetchSchedules() : List.of());
     Predicate<String> isWanted = Names.selectorPattern(input.volumes()).asMatchPredicate();
-    return new BucketResolver(
-            view, new ServerQueries(calls).listVolumes(BucketResolver.allArchiveNames(view)))
+    return new BucketArchiveSelector(
+            view, new ServerQueries(calls).listVolumes(BucketArchiveSelector.allArchiveNames(view)))
         .copiesInBucket(bucket).stream()
             .filter(copy -> copy.neededBytes() + copy.expiredBytes() + copy.points() > 0)
             .filter(

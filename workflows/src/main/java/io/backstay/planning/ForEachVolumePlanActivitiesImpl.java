@@ -27,7 +27,7 @@ import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.core.RunPayloads;
 import io.backstay.workflow.retention.SharedRetentionLookup;
-import io.backstay.workflow.vm.VmChangeInputs;
+import io.backstay.workflow.vm.VmVolumeChangeRuns;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -50,7 +50,7 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
 
   /** The runs that leave out retired volumes. */
   private static final Set<String> NEEDING_SOURCE =
-      Set.of("FullBackup", "HashBackup", "Snapshot", "CommonSnapshot", "VerifySource");
+      Set.of("FullBackup", "HashBackup", "Snapshot", "MultiVolumeSnapshot", "VerifySource");
 
   private final PlanContext context;
   private final ActivityRpcClient calls;
@@ -78,7 +78,7 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
                       .asMatchPredicate()
                       .and(_ -> BACKUPS.contains(input.run())))
               .stream()
-              .map(change -> asChild(VmChangeInputs.toRunInput(change)))
+              .map(change -> asChild(VmVolumeChangeRuns.toRunInput(change)))
               .toList();
       Set<String> volumes = new TreeSet<>();
       try {

@@ -97,7 +97,9 @@ public final class GroupRecoveryActivitiesImpl implements GroupRecoveryActivitie
       for (BucketInfo bucket : buckets)
         if (bucket.check().isEmpty())
           calls.call(
-              archive, new BucketCommand.CheckBucket(bucket.name(), false), Reply.Done.class);
+              archive,
+              new BucketCommand.StartBucketContentCheck(bucket.name(), false),
+              Reply.Done.class);
     });
     try {
       while (buckets().values().stream()

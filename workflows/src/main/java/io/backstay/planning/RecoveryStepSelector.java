@@ -136,7 +136,7 @@ record RecoveryStepSelector(Plan.Head head, VolumeDiagnoser diagnosis, boolean h
 
   private RecoveryPlan step(VolumeCopy copy, RemedyChoice choice) {
     var procedures =
-        new ProcedureSelector(
+        new RecoveryProcedureSelector(
             copy.kind(),
             diagnosis.copyConditions().conditionOf(copy),
             choice.kind(),

@@ -13,7 +13,7 @@ import java.util.Optional;
  *
  * @param gap how much older the point is than the requested time, if a time was requested
  */
-public record ChosenPoint(Point point, Optional<Gap> gap) {
+public record ChosenPoint(Point point, Optional<GapToRequestedTime> gap) {
   public ChosenPoint {
     Objects.requireNonNull(point, "point");
     Objects.requireNonNull(gap, "gap");
@@ -28,12 +28,12 @@ public record ChosenPoint(Point point, Optional<Gap> gap) {
     return "gid %d at %s%s".formatted(point.gid(), point.time(), description(gap));
   }
 
-  public static String description(Optional<Gap> gap) {
+  public static String description(Optional<GapToRequestedTime> gap) {
     return gap.map(missing -> ", " + missing.description()).orElse("");
   }
 
   /** Why a point is also valid for a later requested time. */
-  public enum GapEvidence {
+  public enum StillValidReason {
     /** Nothing was written between the point and the requested time. */
     NOTHING_WRITTEN,
     /** There may have been writes, but the gap is within the allowed maximum. */
@@ -49,8 +49,8 @@ public record ChosenPoint(Point point, Optional<Gap> gap) {
    * @param asked the requested time
    * @param length how much older the point is than the requested time
    */
-  public record Gap(Instant asked, Duration length, GapEvidence evidence) {
-    public Gap {
+  public record GapToRequestedTime(Instant asked, Duration length, StillValidReason evidence) {
+    public GapToRequestedTime {
       Objects.requireNonNull(asked, "asked");
       Objects.requireNonNull(evidence, "evidence");
       if (length.isNegative())

@@ -34,7 +34,7 @@ public record IneffectiveSchedule(
     NEEDS_LOG
   }
 
-  private static final Set<String> SNAPSHOTS = Set.of("Snapshot", "CommonSnapshot");
+  private static final Set<String> SNAPSHOTS = Set.of("Snapshot", "MultiVolumeSnapshot");
   private static final Set<String> READING = Set.of("Retain", "RestoreDrill", "VerifyRestore");
 
   public IneffectiveSchedule {

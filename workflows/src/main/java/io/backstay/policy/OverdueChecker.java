@@ -118,7 +118,7 @@ public record OverdueChecker(
   /** Time of the newest state that the archive can restore. */
   public static Optional<Instant> newestRestorableTime(Reply.VolumeInfo info) {
     return info.chain()
-        .flatMap(Reply.ChainInfo::upToDateAt)
+        .flatMap(Reply.DiffChainInfo::upToDateAt)
         .or(() -> info.newestPoint().map(Point::unchangedUntil));
   }
 

@@ -146,7 +146,7 @@ public final class PointFinder {
             .filter(p -> !p.latestPossibleTime().isAfter(byTime.time()))
             .reduce((_, last) -> last);
     if (before.isPresent()) {
-      Optional<ChosenPoint.Gap> gap = gap(before.get(), byTime);
+      Optional<ChosenPoint.GapToRequestedTime> gap = gap(before.get(), byTime);
       if (gap.isPresent()) return new ChosenPoint(before.get(), gap);
     }
     List<Point> later =
@@ -196,16 +196,18 @@ public final class PointFinder {
   }
 
   /** Empty if the gap exceeds the allowed maximum and may contain writes. */
-  private static Optional<ChosenPoint.Gap> gap(Point before, Query.ByTime byTime) {
+  private static Optional<ChosenPoint.GapToRequestedTime> gap(Point before, Query.ByTime byTime) {
     Duration length = Duration.between(before.time(), byTime.time());
     if (before.matchesVolumeAt(byTime.time()))
       return Optional.of(
-          new ChosenPoint.Gap(byTime.time(), length, ChosenPoint.GapEvidence.NOTHING_WRITTEN));
+          new ChosenPoint.GapToRequestedTime(
+              byTime.time(), length, ChosenPoint.StillValidReason.NOTHING_WRITTEN));
     return Duration.between(before.earliestPossibleTime(), byTime.time()).compareTo(byTime.maxGap())
             > 0
         ? Optional.empty()
         : Optional.of(
-            new ChosenPoint.Gap(byTime.time(), length, ChosenPoint.GapEvidence.WITHIN_MAX_GAP));
+            new ChosenPoint.GapToRequestedTime(
+                byTime.time(), length, ChosenPoint.StillValidReason.WITHIN_MAX_GAP));
   }
 
   private static String neighbours(Optional<Point> before, Optional<Point> after) {

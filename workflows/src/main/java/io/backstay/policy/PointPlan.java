@@ -18,7 +18,7 @@ public record PointPlan(
     long gid,
     long sizeBytes,
     Instant pointTime,
-    Optional<ChosenPoint.Gap> gap,
+    Optional<ChosenPoint.GapToRequestedTime> gap,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<BucketDownloadEstimate> bucket)
     implements Plan.Persistent {
   public static PointPlan of(Head head, String volume, String archive, ChosenPoint chosen) {

@@ -10,7 +10,7 @@ import io.backstay.planning.GroupDiagnoser;
 import io.backstay.platform.Env;
 import io.backstay.platform.PeriodicTask;
 import io.backstay.platform.WakeSignal;
-import io.backstay.wire.ReplicaRepairInfo;
+import io.backstay.wire.ReplicaReplacementInfo;
 import io.backstay.wire.ServerRpc;
 import io.backstay.workflow.core.RunPayloads;
 import io.grpc.StatusRuntimeException;
@@ -77,7 +77,7 @@ public final class BackstayWorker implements AutoCloseable {
   private final WorkflowServiceStubs temporal;
   private final WorkerFactory factory;
   private final Env env;
-  private final GroupNamespace namespace;
+  private final TemporalNamespace namespace;
   private final SearchAttributeRegistrar attributes;
   private final ScheduleReconciler schedules;
   private final LateVolumeGauge late;
@@ -111,7 +111,7 @@ public final class BackstayWorker implements AutoCloseable {
         WorkflowServiceStubs.newServiceStubs(
             settings.access().stubOptions().setMetricsScope(metrics).build());
     this.namespace =
-        new GroupNamespace(
+        new TemporalNamespace(
             temporal, settings.namespace(), settings.access().ownerId(settings.group()));
     this.attributes = new SearchAttributeRegistrar(temporal, settings.namespace());
     this.schedules =
@@ -135,8 +135,8 @@ public final class BackstayWorker implements AutoCloseable {
     this.runTracker = new RunTrackingInterceptor(open, env);
     this.factory = WorkerFactory.newInstance(client(), factoryOptions(env, runTracker));
     Worker worker = factory.newWorker(settings.taskQueue(), workerOptions(settings.temporal()));
-    WorkerRegistrar.registerWorkflows(worker);
-    WorkerRegistrar.registerActivities(
+    WorkflowRegistrar.registerWorkflows(worker);
+    WorkflowRegistrar.registerActivities(
         worker, servers, open.liveness(), diagnoser, () -> hasSearchAttributes, registry, env);
   }
 
@@ -309,7 +309,7 @@ public final class BackstayWorker implements AutoCloseable {
   }
 
   /** The progress of new copies; empty if it is not known now. */
-  public Optional<ReplicaRepairInfo> replicaRepairProgress() {
+  public Optional<ReplicaReplacementInfo> replicaRepairProgress() {
     return copies.progress();
   }
 

@@ -4,7 +4,7 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.platform.Env;
 import io.backstay.wire.CatalogView;
-import io.backstay.wire.ReplicaRepairInfo;
+import io.backstay.wire.ReplicaReplacementInfo;
 import io.backstay.workflow.placement.NewCopyPolicy;
 import java.time.Duration;
 import java.time.Instant;
@@ -52,12 +52,12 @@ final class DowntimeTracker {
     return silent;
   }
 
-  List<ReplicaRepairInfo.DownServer> downServers() {
+  List<ReplicaReplacementInfo.DownServer> downServers() {
     return downtimes().entrySet().stream()
         .filter(entry -> entry.getValue().compareTo(NewCopyPolicy.DOWN_AFTER) >= 0)
         .map(Map.Entry::getKey)
         .map(server ->
-            new ReplicaRepairInfo.DownServer(
+            new ReplicaReplacementInfo.DownServer(
                 server, last.get(server).role(), last.get(server).seen()))
         .toList();
   }

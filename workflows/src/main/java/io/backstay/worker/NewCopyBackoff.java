@@ -3,7 +3,7 @@ package io.backstay.worker;
 import io.backstay.platform.Env;
 import io.backstay.platform.ExponentialBackoff;
 import io.backstay.policy.DurationFormatter;
-import io.backstay.wire.ReplicaRepairInfo.Reason;
+import io.backstay.wire.ReplicaReplacementInfo.DelayReason;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.placement.NewCopiesWorkflow;
 import io.backstay.workflow.placement.NewCopyPolicy;
@@ -91,7 +91,7 @@ final class NewCopyBackoff implements NewCopyPolicy.EligibilityCheck {
         .map(pause ->
             new NewCopyPolicy.Deferred(
                 volume,
-                Reason.FAILED,
+                DelayReason.FAILED,
                 "%s; the next attempt is in %s, or run 'backstay repair start'"
                     .formatted(
                         pause.reason(),

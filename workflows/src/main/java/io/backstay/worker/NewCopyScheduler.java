@@ -8,8 +8,8 @@ import io.backstay.planning.NewCopyPlanner;
 import io.backstay.platform.Env;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
-import io.backstay.wire.ReplicaRepairInfo;
-import io.backstay.wire.ReplicaRepairInfo.ActiveCopy;
+import io.backstay.wire.ReplicaReplacementInfo;
+import io.backstay.wire.ReplicaReplacementInfo.ActiveCopy;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
@@ -61,10 +61,10 @@ final class NewCopyScheduler {
   private final NewCopyBackoff backoff;
 
   /** The start of the period over which the rate is measured. */
-  private record Sample(long nanos, long bytesLeft) {}
+  private record RateBaseline(long nanos, long bytesLeft) {}
 
-  private Sample first = new Sample(0, 0);
-  private volatile Optional<ReplicaRepairInfo> progress = Optional.empty();
+  private RateBaseline first = new RateBaseline(0, 0);
+  private volatile Optional<ReplicaReplacementInfo> progress = Optional.empty();
 
   NewCopyScheduler(ServerRpc servers, TemporalRunClient runs, MeterRegistry metrics, Env env) {
     this.servers = servers;
@@ -73,15 +73,15 @@ final class NewCopyScheduler {
     this.planner = new NewCopyPlanner(new ActivityRpcClient(servers, env));
     this.downtime = new DowntimeTracker(env);
     this.backoff = new NewCopyBackoff(env);
-    gauge(metrics, "queued", ReplicaRepairInfo::queued);
+    gauge(metrics, "queued", ReplicaReplacementInfo::queued);
     gauge(metrics, "in-flight", known -> known.inFlight().size());
-    gauge(metrics, "completed", ReplicaRepairInfo::completed);
-    for (ReplicaRepairInfo.Reason reason : ReplicaRepairInfo.Reason.values())
+    gauge(metrics, "completed", ReplicaReplacementInfo::completed);
+    for (ReplicaReplacementInfo.DelayReason reason : ReplicaReplacementInfo.DelayReason.values())
       gauge(metrics, reason.externalName(), known -> known.waitingCount(reason));
   }
 
   private void gauge(
-      MeterRegistry metrics, String state, ToDoubleFunction<ReplicaRepairInfo> count) {
+      MeterRegistry metrics, String state, ToDoubleFunction<ReplicaReplacementInfo> count) {
     Gauge.builder(
             "backstay.repair.volumes", () -> progress.map(count::applyAsDouble).orElse(Double.NaN))
         .description(
@@ -91,7 +91,7 @@ final class NewCopyScheduler {
   }
 
   /** As of the last {@link #poll}; empty if that failed. */
-  Optional<ReplicaRepairInfo> progress() {
+  Optional<ReplicaReplacementInfo> progress() {
     return progress;
   }
 
@@ -105,7 +105,8 @@ final class NewCopyScheduler {
     }
   }
 
-  private ReplicaRepairInfo repair() throws BackstayException, IOException, InterruptedException {
+  private ReplicaReplacementInfo repair()
+      throws BackstayException, IOException, InterruptedException {
     CatalogView view = servers.fetchCatalog();
     Map<String, Reply.ServerInfo> up = planner.probeUsableServers(view);
     downtime.recordReachable(view, up.keySet());
@@ -113,8 +114,8 @@ final class NewCopyScheduler {
     if (inFlight.isEmpty()
         && view.servers(Role.ARCHIVE).stream().allMatch(server -> up.containsKey(server.name()))) {
       backoff.reset();
-      first = new Sample(0, 0);
-      return ReplicaRepairInfo.idle(downtime.downServers());
+      first = new RateBaseline(0, 0);
+      return ReplicaReplacementInfo.idle(downtime.downServers());
     }
 
     Optional<RunListEntry> automatic =
@@ -160,7 +161,7 @@ final class NewCopyScheduler {
                 decision -> decision instanceof NewCopyPolicy.MakeCopy copy ? copy.bytes() : 0)
             .sum();
     int completed = (int) others.stream().filter(NewCopyPolicy.Satisfied.class::isInstance).count();
-    return new ReplicaRepairInfo(
+    return new ReplicaReplacementInfo(
         downtime.downServers(),
         queue.size(),
         inFlight,
@@ -200,15 +201,15 @@ final class NewCopyScheduler {
   /** At the average rate since the amount of work last grew beyond its starting value. */
   private Optional<Long> secondsLeft(long bytesLeft) {
     if (bytesLeft == 0 || bytesLeft > first.bytesLeft())
-      first = new Sample(env.nanoTime(), bytesLeft);
+      first = new RateBaseline(env.nanoTime(), bytesLeft);
     long sent = first.bytesLeft() - bytesLeft;
     if (sent == 0) return Optional.empty();
     return Optional.of(Math.round((env.nanoTime() - first.nanos()) / 1e9 * bytesLeft / sent));
   }
 
   /** Groups the volumes by reason. Each kind of reason has at least one entry. */
-  private static List<ReplicaRepairInfo.WaitingVolumes> waiting(List<Decision> needs) {
-    Map<ReplicaRepairInfo.Reason, Map<String, List<String>>> groups = new TreeMap<>();
+  private static List<ReplicaReplacementInfo.WaitingVolumes> waiting(List<Decision> needs) {
+    Map<ReplicaReplacementInfo.DelayReason, Map<String, List<String>>> groups = new TreeMap<>();
     for (Decision decision : needs)
       if (decision instanceof NewCopyPolicy.Deferred deferred) {
         var byText = groups.computeIfAbsent(deferred.reason(), _ -> new LinkedHashMap<>());
@@ -218,11 +219,11 @@ final class NewCopyScheduler {
                 fits ? deferred.message() : "for similar reasons", _ -> new ArrayList<>())
             .add(deferred.volume());
       }
-    List<ReplicaRepairInfo.WaitingVolumes> waiting = new ArrayList<>();
+    List<ReplicaReplacementInfo.WaitingVolumes> waiting = new ArrayList<>();
     groups.forEach((reason, byText) ->
         byText.forEach((explanation, volumes) ->
             waiting.add(
-                new ReplicaRepairInfo.WaitingVolumes(
+                new ReplicaReplacementInfo.WaitingVolumes(
                     reason,
                     explanation,
                     volumes.size(),

@@ -1,7 +1,7 @@
 package io.backstay.worker;
 
 import io.backstay.activity.ActivityRpcClient;
-import io.backstay.activity.ExecutionInfo;
+import io.backstay.activity.LatestRunInfo;
 import io.backstay.activity.RunLiveness;
 import io.backstay.activity.TemporalRunLiveness;
 import io.backstay.model.BackstayException;
@@ -72,16 +72,16 @@ final class OpenRunReconciler {
    */
   void record(RunKey key, Optional<OpenRun.SavedPlan> plan)
       throws BackstayException, IOException, InterruptedException {
-    Optional<ExecutionInfo> run =
-        ExecutionInfo.find(temporal, namespace, key.workflowId(), key.runId())
-            .filter(ExecutionInfo::isOpen)
+    Optional<LatestRunInfo> run =
+        LatestRunInfo.find(temporal, namespace, key.workflowId(), key.runId())
+            .filter(LatestRunInfo::isOpen)
             .filter(OpenRunReconciler::isOwnRun);
     if (run.isPresent())
       servers.callExpectingSuccess(
           ServerRpc.CATALOG, new Command.RecordRun(entry(run.get(), plan)));
   }
 
-  private static boolean isOwnRun(ExecutionInfo run) {
+  private static boolean isOwnRun(LatestRunInfo run) {
     boolean isIndependent =
         !run.startEvent().hasParentWorkflowExecution()
             || run.startEvent().getMemo().containsFields(RunSearchAttributes.MEMO_INDEPENDENT);
@@ -89,7 +89,7 @@ final class OpenRunReconciler {
         && RunType.byName(run.startEvent().getWorkflowType().getName()).isPresent();
   }
 
-  private static OpenRun entry(ExecutionInfo run, Optional<OpenRun.SavedPlan> plan) {
+  private static OpenRun entry(LatestRunInfo run, Optional<OpenRun.SavedPlan> plan) {
     String id = run.execution().getWorkflowId();
     return new OpenRun(
         id,
@@ -102,7 +102,7 @@ final class OpenRunReconciler {
         run.description().getWorkflowExtendedInfo().getCancelRequested());
   }
 
-  private static Instant started(ExecutionInfo run) {
+  private static Instant started(LatestRunInfo run) {
     return RunLister.toInstant(run.description().getWorkflowExecutionInfo().getStartTime());
   }
 
@@ -151,10 +151,10 @@ final class OpenRunReconciler {
   }
 
   private void reconcile(OpenRun run) throws BackstayException, IOException, InterruptedException {
-    Optional<ExecutionInfo> latest = ExecutionInfo.find(temporal, namespace, run.workflowId(), "");
-    Optional<ExecutionInfo> same =
+    Optional<LatestRunInfo> latest = LatestRunInfo.find(temporal, namespace, run.workflowId(), "");
+    Optional<LatestRunInfo> same =
         latest.filter(execution -> execution.originalRunId().equals(run.originalRunId()));
-    if (same.filter(ExecutionInfo::isOpen).isPresent()) propagateCancellation(run, same.get());
+    if (same.filter(LatestRunInfo::isOpen).isPresent()) propagateCancellation(run, same.get());
     else if (same.isPresent()) finish(run, same.get());
     else if (latest.filter(other -> isSuccessor(other, run)).isPresent()) forget(run);
     else if (run.cancelled()) abandon(run);
@@ -169,11 +169,11 @@ final class OpenRunReconciler {
   }
 
   /** An earlier run with the same id appears if Temporal's database was restored from a backup. */
-  private static boolean isSuccessor(ExecutionInfo other, OpenRun run) {
+  private static boolean isSuccessor(LatestRunInfo other, OpenRun run) {
     return other.isOpen() || started(other).isAfter(run.started());
   }
 
-  private void propagateCancellation(OpenRun run, ExecutionInfo open)
+  private void propagateCancellation(OpenRun run, LatestRunInfo open)
       throws BackstayException, IOException, InterruptedException {
     boolean isRequested = open.description().getWorkflowExtendedInfo().getCancelRequested();
     if (isRequested && !run.cancelled())
@@ -192,7 +192,7 @@ final class OpenRunReconciler {
   }
 
   /** Releases leftover reservations, because a restarted run may skip the step that does so. */
-  private void finish(OpenRun run, ExecutionInfo ended)
+  private void finish(OpenRun run, LatestRunInfo ended)
       throws BackstayException, IOException, InterruptedException {
     if (ended.startEvent().getMemo().containsFields(OpenRun.MEMO_ORIGINAL_RUN))
       releaseAll(run, servers.fetchCatalog());
@@ -281,7 +281,7 @@ final class OpenRunReconciler {
     Set<String> listed = list().stream().map(OpenRun::originalRunId).collect(Collectors.toSet());
     for (Reservation held : view.reservations())
       if (!listed.contains(held.originalRunId())
-          && ExecutionInfo.find(temporal, namespace, held.workflowId(), "").isEmpty())
+          && LatestRunInfo.find(temporal, namespace, held.workflowId(), "").isEmpty())
         release(held);
   }
 
@@ -301,7 +301,7 @@ final class OpenRunReconciler {
 
   private boolean isAwaitingRestart(String workflowId, String originalRunId) {
     try {
-      Optional<ExecutionInfo> latest = ExecutionInfo.find(temporal, namespace, workflowId, "");
+      Optional<LatestRunInfo> latest = LatestRunInfo.find(temporal, namespace, workflowId, "");
       // The run may have been started again since Temporal was asked.
       if (latest.isPresent())
         return latest.get().isOpen() && latest.get().originalRunId().equals(originalRunId);

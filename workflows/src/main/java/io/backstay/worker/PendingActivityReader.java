@@ -2,7 +2,7 @@ package io.backstay.worker;
 
 import com.google.protobuf.ByteString;
 import io.backstay.activity.ApplicationFailures;
-import io.backstay.activity.ExecutionInfo;
+import io.backstay.activity.LatestRunInfo;
 import io.backstay.activity.OperationProgress;
 import io.backstay.workflow.core.RunPayloads;
 import io.temporal.api.enums.v1.EventType;
@@ -37,7 +37,7 @@ final class PendingActivityReader {
     this.namespace = namespace;
   }
 
-  List<RunDescription.RetryingActivity> read(ExecutionInfo run) {
+  List<RunDescription.RetryingActivity> read(LatestRunInfo run) {
     List<PendingActivityInfo> failing =
         run.description().getPendingActivitiesList().stream()
             .filter(PendingActivityInfo::hasLastFailure)
@@ -86,7 +86,7 @@ final class PendingActivityReader {
   }
 
   /** When each activity was first scheduled, by id. Temporal describes only the last attempt. */
-  private Map<String, Instant> scheduled(ExecutionInfo run) {
+  private Map<String, Instant> scheduled(LatestRunInfo run) {
     Map<String, Instant> times = new HashMap<>();
     ByteString page = ByteString.EMPTY;
     for (int i = 0; i < PAGES_MAX; i++) {

@@ -4,7 +4,7 @@ import io.backstay.activity.TemporalOutageDetector;
 import io.backstay.model.BackstayException;
 import io.backstay.platform.Env;
 import io.backstay.policy.BatchRunId;
-import io.backstay.policy.RunQueue;
+import io.backstay.policy.PerServerRunLimiter;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import io.backstay.workflow.core.RunControlActivities;
@@ -44,7 +44,7 @@ final class RunControlActivitiesImpl implements RunControlActivities {
   }
 
   @Override
-  public TakeoverResult takeOverRound(long startedMillis) {
+  public RoundHandoverResult takeOverRound(long startedMillis) {
     String own = Activity.getExecutionContext().getInfo().getWorkflowId();
     Optional<String> schedule = new BatchRunId(own).scheduleName();
     List<String> earlier = new ArrayList<>();
@@ -53,10 +53,10 @@ final class RunControlActivitiesImpl implements RunControlActivities {
       if (other.id().equals(own) || !other.scheduleName().equals(schedule)) continue;
       Instant started = RunLister.toInstant(run.getStartTime());
       if (!other.isContinuation() && started.toEpochMilli() > startedMillis)
-        return new TakeoverResult(true, List.of());
+        return new RoundHandoverResult(true, List.of());
       earlier.add(other.id());
     }
-    return new TakeoverResult(
+    return new RoundHandoverResult(
         false,
         earlier.stream()
             .limit(EARLIER_MAX)
@@ -80,8 +80,8 @@ final class RunControlActivitiesImpl implements RunControlActivities {
   }
 
   @Override
-  public Map<String, RunQueue.RunState> findOpenRuns(List<String> types) {
-    Map<String, RunQueue.RunState> runs = new TreeMap<>();
+  public Map<String, PerServerRunLimiter.RunState> findOpenRuns(List<String> types) {
+    Map<String, PerServerRunLimiter.RunState> runs = new TreeMap<>();
     for (WorkflowExecutionInfo run : listOpen())
       if (types.contains(run.getType().getName()))
         state(run).ifPresent(state -> runs.put(run.getExecution().getWorkflowId(), state));
@@ -123,7 +123,7 @@ final class RunControlActivitiesImpl implements RunControlActivities {
   }
 
   /** Empty if the run has ended since it was listed. */
-  private static Optional<RunQueue.RunState> state(WorkflowExecutionInfo run) {
+  private static Optional<PerServerRunLimiter.RunState> state(WorkflowExecutionInfo run) {
     DescribeWorkflowExecutionResponse described;
     try {
       described =
@@ -142,7 +142,8 @@ final class RunControlActivitiesImpl implements RunControlActivities {
     if (described.getWorkflowExecutionInfo().hasCloseTime()) return Optional.empty();
     boolean waits =
         described.getPendingActivitiesList().stream().anyMatch(PendingActivityReader::isWaiting);
-    return Optional.of(waits ? RunQueue.RunState.WAITING : RunQueue.RunState.WORKING);
+    return Optional.of(
+        waits ? PerServerRunLimiter.RunState.WAITING : PerServerRunLimiter.RunState.WORKING);
   }
 
   private List<WorkflowExecutionInfo> listOpen() {

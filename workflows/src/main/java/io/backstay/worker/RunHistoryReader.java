@@ -3,7 +3,7 @@ package io.backstay.worker;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.NullNode;
 import io.backstay.activity.ApplicationFailures;
-import io.backstay.activity.ExecutionInfo;
+import io.backstay.activity.LatestRunInfo;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.platform.Env;
@@ -85,9 +85,9 @@ final class RunHistoryReader {
 
   /** The run that continues this run's work, if this run was ended by a reset. */
   Optional<RunKey> successorAfterReset(RunKey run) {
-    Optional<ExecutionInfo> was =
-        ExecutionInfo.find(temporal, namespace, run.workflowId(), run.runId());
-    Optional<ExecutionInfo> latest = ExecutionInfo.find(temporal, namespace, run.workflowId(), "");
+    Optional<LatestRunInfo> was =
+        LatestRunInfo.find(temporal, namespace, run.workflowId(), run.runId());
+    Optional<LatestRunInfo> latest = LatestRunInfo.find(temporal, namespace, run.workflowId(), "");
     return latest
         .filter(found -> !found.execution().getRunId().equals(run.runId()))
         .filter(found -> was.isPresent() && found.originalRunId().equals(was.get().originalRunId()))

@@ -3,7 +3,7 @@ package io.backstay.worker;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.backstay.activity.ExecutionInfo;
+import io.backstay.activity.LatestRunInfo;
 import io.backstay.wire.Cbor;
 import io.backstay.workflow.RunType;
 import io.backstay.workflow.core.RunInput;
@@ -15,7 +15,7 @@ final class RunInputReader {
   private RunInputReader() {}
 
   /** Empty if the run is not a Backstay run or its input is invalid. */
-  static Optional<RunInput<?>> read(ExecutionInfo run) {
+  static Optional<RunInput<?>> read(LatestRunInfo run) {
     Optional<RunType> type = RunType.byName(run.startEvent().getWorkflowType().getName());
     if (type.isEmpty() || run.startEvent().getInput().getPayloadsCount() == 0)
       return Optional.empty();
@@ -27,7 +27,7 @@ final class RunInputReader {
   }
 
   /** The original JSON for display, without the grant. */
-  static JsonNode withoutGrant(ExecutionInfo run) {
+  static JsonNode withoutGrant(LatestRunInfo run) {
     if (run.startEvent().getInput().getPayloadsCount() == 0) return MissingNode.getInstance();
     try {
       JsonNode input = Cbor.jsonMapper().readTree(json(run));
@@ -39,7 +39,7 @@ final class RunInputReader {
     }
   }
 
-  private static byte[] json(ExecutionInfo run) {
+  private static byte[] json(LatestRunInfo run) {
     return run.startEvent().getInput().getPayloads(0).getData().toByteArray();
   }
 

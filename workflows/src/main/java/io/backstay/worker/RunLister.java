@@ -1,7 +1,7 @@
 package io.backstay.worker;
 
 import com.google.protobuf.Timestamp;
-import io.backstay.activity.ExecutionInfo;
+import io.backstay.activity.LatestRunInfo;
 import io.backstay.model.StuckRun;
 import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
@@ -78,7 +78,7 @@ final class RunLister {
     return rows;
   }
 
-  RunListEntry toEntry(ExecutionInfo run) {
+  RunListEntry toEntry(LatestRunInfo run) {
     WorkflowExecutionInfo info = run.description().getWorkflowExecutionInfo();
     return toEntry(info, run.isOpen() ? flags(run.description()) : Set.of());
   }
@@ -244,7 +244,7 @@ final class RunLister {
 
   private Set<StuckRun.Cause> flags(WorkflowExecutionInfo info) {
     if (state(info.getStatus()) != RunListEntry.State.RUNNING) return Set.of();
-    return ExecutionInfo.find(
+    return LatestRunInfo.find(
             temporal,
             namespace,
             info.getExecution().getWorkflowId(),

@@ -9,9 +9,9 @@ import java.util.Objects;
  * @param inputHash hash of the input without its grant, so that {@link TemporalRunClient#await} can
  *     switch to the run that holds the volume
  */
-public record StartResult(RunKey run, Mode mode, String inputHash) {
+public record StartResult(RunKey run, StartedOrAttached mode, String inputHash) {
   /** Whether this call started the run. */
-  public enum Mode {
+  public enum StartedOrAttached {
     STARTED,
     /** A run with an equal input was already running. */
     ATTACHED

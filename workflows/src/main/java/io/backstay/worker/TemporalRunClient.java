@@ -1,6 +1,6 @@
 package io.backstay.worker;
 
-import io.backstay.activity.ExecutionInfo;
+import io.backstay.activity.LatestRunInfo;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Reservation;
@@ -76,13 +76,13 @@ public final class TemporalRunClient implements AutoCloseable {
   private final WorkflowServiceStubs temporal;
   private final Optional<ClientEventLoop> eventLoop;
   private final String namespace;
-  private final GroupNamespace groupNamespace;
+  private final TemporalNamespace groupNamespace;
   private final WorkflowClient client;
   private final Env env;
   private final RunHistoryReader histories;
 
   private TemporalRunClient(
-      Optional<ClientEventLoop> eventLoop, GroupNamespace groupNamespace, Env env) {
+      Optional<ClientEventLoop> eventLoop, TemporalNamespace groupNamespace, Env env) {
     this.temporal = groupNamespace.temporal();
     this.eventLoop = eventLoop;
     this.groupNamespace = groupNamespace;
@@ -122,7 +122,7 @@ public final class TemporalRunClient implements AutoCloseable {
                 .build());
     return new TemporalRunClient(
         Optional.of(eventLoop),
-        new GroupNamespace(temporal, namespace, access.ownerId(group)),
+        new TemporalNamespace(temporal, namespace, access.ownerId(group)),
         env);
   }
 
@@ -134,11 +134,11 @@ public final class TemporalRunClient implements AutoCloseable {
 
   /** Uses the caller's stubs, which {@link #close} shuts down. */
   static TemporalRunClient forNamespace(WorkflowServiceStubs temporal, String namespace, Env env) {
-    return forNamespace(new GroupNamespace(temporal, namespace, namespace), env);
+    return forNamespace(new TemporalNamespace(temporal, namespace, namespace), env);
   }
 
   /** Uses the namespace's stubs, which {@link #close} shuts down. */
-  static TemporalRunClient forNamespace(GroupNamespace groupNamespace, Env env) {
+  static TemporalRunClient forNamespace(TemporalNamespace groupNamespace, Env env) {
     return new TemporalRunClient(Optional.empty(), groupNamespace, env);
   }
 
@@ -234,7 +234,7 @@ public final class TemporalRunClient implements AutoCloseable {
 
   /** The id with which a run first started; empty if Temporal does not know the run. */
   public Optional<String> originalRunId(RunKey run) throws UnreachableException {
-    return latest(run.workflowId(), run.runId()).map(ExecutionInfo::originalRunId);
+    return latest(run.workflowId(), run.runId()).map(LatestRunInfo::originalRunId);
   }
 
   /** The run that continues the one with this original id; empty if Temporal has none. */
@@ -268,8 +268,8 @@ public final class TemporalRunClient implements AutoCloseable {
       Optional<StartResult> begun =
           tryStart(input, options(input, input.workflowId(), "the command line"));
       if (begun.isPresent()) return begun.get();
-      Optional<ExecutionInfo> running =
-          latest(input.workflowId(), "").filter(ExecutionInfo::isOpen);
+      Optional<LatestRunInfo> running =
+          latest(input.workflowId(), "").filter(LatestRunInfo::isOpen);
       if (running.isPresent()) {
         requireStarted(input, running.get());
         return attach(input, running.get());
@@ -316,8 +316,8 @@ public final class TemporalRunClient implements AutoCloseable {
   /**
    * Takes the operator's task of a group recovery that has just started; empty if it offers none.
    */
-  public Optional<OperatorActivityTask> claimOperatorTask(RunKey run) {
-    return OperatorActivityTask.claim(temporal, namespace, run.workflowId(), env);
+  public Optional<PrivilegedRepairTask> claimOperatorTask(RunKey run) {
+    return PrivilegedRepairTask.claim(temporal, namespace, run.workflowId(), env);
   }
 
   /**
@@ -351,7 +351,8 @@ public final class TemporalRunClient implements AutoCloseable {
     WorkflowStub stub = client.newUntypedWorkflowStub(input.workflowType(), options.build());
     try {
       RunKey run = toRunKey(stub.start(input));
-      return Optional.of(new StartResult(run, StartResult.Mode.STARTED, input.inputHash()));
+      return Optional.of(
+          new StartResult(run, StartResult.StartedOrAttached.STARTED, input.inputHash()));
     } catch (WorkflowExecutionAlreadyStarted e) {
       return Optional.empty();
     } catch (StatusRuntimeException | WorkflowException e) {
@@ -360,7 +361,7 @@ public final class TemporalRunClient implements AutoCloseable {
   }
 
   /** Refuses if the existing run is scheduled in Temporal to start later. */
-  private void requireStarted(RunInput<?> input, ExecutionInfo running) throws BackstayException {
+  private void requireStarted(RunInput<?> input, LatestRunInfo running) throws BackstayException {
     Instant begins =
         RunLister.toInstant(running.description().getWorkflowExecutionInfo().getExecutionTime());
     if (!begins.isAfter(env.now())) return;
@@ -371,12 +372,12 @@ public final class TemporalRunClient implements AutoCloseable {
         .next("cancel it: backstay run cancel " + input.workflowId());
   }
 
-  private static StartResult attach(RunInput<?> input, ExecutionInfo running)
+  private static StartResult attach(RunInput<?> input, LatestRunInfo running)
       throws BackstayException {
     Optional<String> hash = RunInputReader.read(running).map(RunInput::inputHash);
     if (hash.equals(Optional.of(input.inputHash()))) {
       return new StartResult(
-          toRunKey(running.execution()), StartResult.Mode.ATTACHED, input.inputHash());
+          toRunKey(running.execution()), StartResult.StartedOrAttached.ATTACHED, input.inputHash());
     }
     throw ErrorCode.ALREADY_RUNNING
         .exception("%s is already running with a different input".formatted(input.workflowId()))
@@ -405,7 +406,7 @@ public final class TemporalRunClient implements AutoCloseable {
 
   private Optional<RunOutcome> follow(
       RunOutcome.Failed failed, Reservation holder, Duration timeout) throws UnreachableException {
-    Optional<ExecutionInfo> run = latest(holder.workflowId(), "");
+    Optional<LatestRunInfo> run = latest(holder.workflowId(), "");
     return run.isPresent() && run.get().originalRunId().equals(holder.originalRunId())
         ? await(toRunKey(run.get().execution()), timeout)
         : Optional.of(failed);
@@ -470,7 +471,7 @@ public final class TemporalRunClient implements AutoCloseable {
    * @throws BackstayException {@code not-found}
    */
   public String workflowType(RunKey run) throws BackstayException, UnreachableException {
-    ExecutionInfo found =
+    LatestRunInfo found =
         latest(run.workflowId(), run.runId()).orElseThrow(() -> notFound(run.workflowId()));
     return found.description().getWorkflowExecutionInfo().getType().getName();
   }
@@ -519,7 +520,7 @@ public final class TemporalRunClient implements AutoCloseable {
   /** The latest run with a workflow id; empty if there is none, or if it has ended. */
   public Optional<ActiveRun> findOpen(String workflowId) throws UnreachableException {
     return latest(workflowId, "")
-        .filter(ExecutionInfo::isOpen)
+        .filter(LatestRunInfo::isOpen)
         .map(run ->
             new ActiveRun(
                 toRunKey(run.execution()), run.originalRunId(), RunInputReader.read(run)));
@@ -536,7 +537,7 @@ public final class TemporalRunClient implements AutoCloseable {
 
   /** Describes a specific run rather than the latest run with its workflow id. */
   public RunDescription describe(RunKey wanted) throws BackstayException, UnreachableException {
-    ExecutionInfo latest =
+    LatestRunInfo latest =
         latest(wanted.workflowId(), wanted.runId())
             .orElseThrow(() -> notFound(wanted.workflowId() + " " + wanted.runId()));
     RunKey run = toRunKey(latest.execution());
@@ -557,7 +558,7 @@ public final class TemporalRunClient implements AutoCloseable {
   /** Why a run is waiting. This is the part of {@link #describe} that changes frequently. */
   public List<RunDescription.RetryingActivity> retryingActivities(RunKey run)
       throws UnreachableException {
-    Optional<ExecutionInfo> found = latest(run.workflowId(), run.runId());
+    Optional<LatestRunInfo> found = latest(run.workflowId(), run.runId());
     if (found.isEmpty()) return List.of();
     return call(
         "checking what %s is waiting for".formatted(run.workflowId()),
@@ -603,7 +604,7 @@ public final class TemporalRunClient implements AutoCloseable {
 
   /** The latest run with a workflow id. Unlike the lists, this is never out of date. */
   public Optional<RunListEntry> findLatestEntry(String workflowId) throws UnreachableException {
-    Optional<ExecutionInfo> run = latest(workflowId, "");
+    Optional<LatestRunInfo> run = latest(workflowId, "");
     return call(
         "asking for " + workflowId,
         () -> run.map(new RunLister(temporal, namespace, env)::toEntry));
@@ -615,11 +616,11 @@ public final class TemporalRunClient implements AutoCloseable {
     ALL
   }
 
-  private Optional<ExecutionInfo> latest(String workflowId, String runId)
+  private Optional<LatestRunInfo> latest(String workflowId, String runId)
       throws UnreachableException {
     return call(
         "asking for " + workflowId,
-        () -> ExecutionInfo.find(temporal, namespace, workflowId, runId));
+        () -> LatestRunInfo.find(temporal, namespace, workflowId, runId));
   }
 
   private <T> T call(String attempted, Supplier<T> call) throws UnreachableException {

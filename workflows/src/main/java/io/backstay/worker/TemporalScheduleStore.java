@@ -52,10 +52,10 @@ public final class TemporalScheduleStore {
   private static final Duration RETRY_MAX = Duration.ofSeconds(2);
 
   private final WorkflowServiceStubs temporal;
-  private final GroupNamespace namespace;
+  private final TemporalNamespace namespace;
   private final Env env;
 
-  TemporalScheduleStore(GroupNamespace namespace, Env env) {
+  TemporalScheduleStore(TemporalNamespace namespace, Env env) {
     this.temporal = namespace.temporal();
     this.namespace = namespace;
     this.env = env;

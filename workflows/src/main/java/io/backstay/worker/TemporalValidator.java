@@ -31,7 +31,7 @@ public final class TemporalValidator implements AutoCloseable {
 
   private final TemporalClientConfig access;
   private final WorkflowServiceStubs temporal;
-  private final GroupNamespace groupNamespace;
+  private final TemporalNamespace groupNamespace;
   private final Path groupAuthority;
   private final List<Finding> findings = new ArrayList<>();
 
@@ -65,7 +65,7 @@ public final class TemporalValidator implements AutoCloseable {
     this.access = access;
     this.groupAuthority = groupAuthority;
     this.temporal = WorkflowServiceStubs.newServiceStubs(access.stubOptions().build());
-    this.groupNamespace = new GroupNamespace(temporal, namespace, access.ownerId(group));
+    this.groupNamespace = new TemporalNamespace(temporal, namespace, access.ownerId(group));
   }
 
   /** Returns one finding per part, stopping at a failure that makes further checks impossible. */
@@ -151,7 +151,7 @@ public final class TemporalValidator implements AutoCloseable {
       DescribeNamespaceResponse found =
           stub()
               .describeNamespace(DescribeNamespaceRequest.newBuilder().setNamespace(name).build());
-      Optional<String> owner = GroupNamespace.owner(found);
+      Optional<String> owner = TemporalNamespace.owner(found);
       if (owner.isPresent() && !owner.get().equals(groupNamespace.group()))
         fail(
             CheckKind.NAMESPACE,
@@ -167,8 +167,8 @@ public final class TemporalValidator implements AutoCloseable {
             "'backstay temporal move' creates it. If the group is not allowed to create namespaces, a cluster administrator must run: temporal operator namespace create --namespace %s --retention %dd --data %s=%s"
                 .formatted(
                     name,
-                    GroupNamespace.RETENTION.toDays(),
-                    GroupNamespace.OWNER,
+                    TemporalNamespace.RETENTION.toDays(),
+                    TemporalNamespace.OWNER,
                     groupNamespace.group()));
       else
         fail(
@@ -181,8 +181,8 @@ public final class TemporalValidator implements AutoCloseable {
   }
 
   private void checkRetention(DescribeNamespaceResponse found) {
-    long days = GroupNamespace.retention(found).toDays();
-    long wanted = GroupNamespace.RETENTION.toDays();
+    long days = TemporalNamespace.retention(found).toDays();
+    long wanted = TemporalNamespace.RETENTION.toDays();
     if (days < wanted)
       fail(
           CheckKind.RETENTION,

@@ -2,12 +2,12 @@ package io.backstay.workflow;
 
 import io.backstay.workflow.backup.CloseGapWorkflow;
 import io.backstay.workflow.backup.CloseGapWorkflowImpl;
-import io.backstay.workflow.backup.CommonSnapshotWorkflow;
-import io.backstay.workflow.backup.CommonSnapshotWorkflowImpl;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.backup.FullBackupWorkflowImpl;
 import io.backstay.workflow.backup.HashBackupWorkflow;
 import io.backstay.workflow.backup.HashBackupWorkflowImpl;
+import io.backstay.workflow.backup.MultiVolumeSnapshotWorkflow;
+import io.backstay.workflow.backup.MultiVolumeSnapshotWorkflowImpl;
 import io.backstay.workflow.backup.SnapshotWorkflow;
 import io.backstay.workflow.backup.SnapshotWorkflowImpl;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
@@ -102,7 +102,8 @@ public record RunType(Class<? extends RunInput<?>> input, Class<?> workflow) {
           new RunType(CheckObjectsWorkflow.Input.class, CheckObjectsWorkflowImpl.class),
           new RunType(DeleteVolumeWorkflow.Input.class, DeleteVolumeWorkflowImpl.class),
           new RunType(CloseGapWorkflow.Input.class, CloseGapWorkflowImpl.class),
-          new RunType(CommonSnapshotWorkflow.Input.class, CommonSnapshotWorkflowImpl.class),
+          new RunType(
+              MultiVolumeSnapshotWorkflow.Input.class, MultiVolumeSnapshotWorkflowImpl.class),
           new RunType(DeletePointWorkflow.Input.class, DeletePointWorkflowImpl.class),
           new RunType(DrainWorkflow.Input.class, DrainWorkflowImpl.class),
           new RunType(DrainVolumeWorkflow.Input.class, DrainVolumeWorkflowImpl.class),

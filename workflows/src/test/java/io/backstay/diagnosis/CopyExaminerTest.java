@@ -65,7 +65,7 @@ class CopyExaminerTest {
       Optional<Point> newest,
       Optional<ReportedProblem.Kind> error,
       Optional<Reply.LogInfo> log,
-      Optional<Reply.ChainInfo> chain) {
+      Optional<Reply.DiffChainInfo> chain) {
     replies.put(
         server,
         new Reply.Volumes(
@@ -172,7 +172,7 @@ class CopyExaminerTest {
     Point point =
         new Point(7, ago(60), Optional.empty(), true, 4096, 10, Point.ConsistencyProof.FROZEN);
     var chain =
-        new Reply.ChainInfo(
+        new Reply.DiffChainInfo(
             Optional.of(1),
             List.of(),
             5,
@@ -212,7 +212,7 @@ class CopyExaminerTest {
   private VolumeDiagnoser diagnosis() {
     return new VolumeDiagnoser(
         evidence(),
-        new RemedyContext(
+        new RemedyHostFacts(
             "/restores", server -> List.of(new RemedyStep.StartServers(List.of(server)))));
   }
 

@@ -134,10 +134,11 @@ class LogPipelineDiagnoserTest {
 
   @Test
   void aProxyIsReportedWithTheArchiveThatItWaitsFor() {
-    Reply.DeliveryInfo late =
-        new Reply.DeliveryInfo("a1", 4, 4096, LONG_AGO, LONG_AGO, Optional.of("refused"));
-    Reply.DeliveryInfo fine =
-        new Reply.DeliveryInfo("a0", 0, 0, Optional.empty(), Optional.empty(), Optional.empty());
+    Reply.DiffDeliveryInfo late =
+        new Reply.DiffDeliveryInfo("a1", 4, 4096, LONG_AGO, LONG_AGO, Optional.of("refused"));
+    Reply.DiffDeliveryInfo fine =
+        new Reply.DiffDeliveryInfo(
+            "a0", 0, 0, Optional.empty(), Optional.empty(), Optional.empty());
     assertThat(spool(SOON, fine, late))
         .contains(
             "p0 will be full in 2 h 10 min because its diffs are waiting to be delivered to a1. Once it is full, the log will accumulate on the storage server; run: backstay up");
@@ -158,7 +159,7 @@ class LogPipelineDiagnoserTest {
 
   private List<String> delaysOfDiffs(Instant oldest) {
     var waiting =
-        new Reply.DeliveryInfo(
+        new Reply.DiffDeliveryInfo(
             "a0", 1, 4096, Optional.of(oldest), Optional.empty(), Optional.empty());
     var spool =
         new Reply.SpoolInfo(
@@ -189,7 +190,7 @@ class LogPipelineDiagnoserTest {
 
   private void archivedUntil(Instant time) {
     var chain =
-        new Reply.ChainInfo(
+        new Reply.DiffChainInfo(
             Optional.of(1),
             List.of(),
             0,
@@ -248,7 +249,7 @@ class LogPipelineDiagnoserTest {
         .toList();
   }
 
-  private Optional<String> spool(long seconds, Reply.DeliveryInfo... deliveries) {
+  private Optional<String> spool(long seconds, Reply.DiffDeliveryInfo... deliveries) {
     Reply.SpoolInfo spool =
         new Reply.SpoolInfo(
             4,

@@ -118,14 +118,14 @@ class PointFinderTest {
         .isEqualTo(
             "gid 1 at 2026-11-21T08:00:00Z, 1m40s before 2026-11-21T08:01:40Z, with no writes in between");
     assertThat(quiet.gap().orElseThrow().evidence())
-        .isEqualTo(ChosenPoint.GapEvidence.NOTHING_WRITTEN);
+        .isEqualTo(ChosenPoint.StillValidReason.NOTHING_WRITTEN);
     assertThat(error(CUTS, at(101, MAX_GAP)).found())
         .isEqualTo("before: gid 1 at 2026-11-21T08:00:00Z; after: gid 2 at 2026-11-21T08:03:20Z");
     ChosenPoint near = PointFinder.choose("vol0", CUTS, at(206, MAX_GAP));
     assertThat(near.description())
         .isEqualTo("gid 2 at 2026-11-21T08:03:20Z, 6s before 2026-11-21T08:03:26Z");
     assertThat(near.gap().orElseThrow().evidence())
-        .isEqualTo(ChosenPoint.GapEvidence.WITHIN_MAX_GAP);
+        .isEqualTo(ChosenPoint.StillValidReason.WITHIN_MAX_GAP);
     assertThat(PointFinder.choose("vol0", CUTS, at(300, Duration.ZERO)).point().gid()).isEqualTo(3);
   }
 
@@ -170,7 +170,7 @@ class PointFinderTest {
     ChosenPoint later = PointFinder.choose("vol0", points, at(3855, MAX_GAP));
     assertThat(later.point().gid()).isEqualTo(5);
     assertThat(later.gap().orElseThrow().evidence())
-        .isEqualTo(ChosenPoint.GapEvidence.NOTHING_WRITTEN);
+        .isEqualTo(ChosenPoint.StillValidReason.NOTHING_WRITTEN);
     assertThat(error(points, at(3801, MAX_GAP)).found()).contains("before: gid 4");
     List<Point> many = new ArrayList<>(points.subList(0, 2));
     for (int i = 2; i < 9; i++) many.add(doubtful(i, 3800 + i, 200 + i, 3800 + i));

@@ -72,7 +72,7 @@ class BusyScheduleTest {
             waited.accumulateAndGet(duration, Duration::plus);
           }
         };
-    schedules = new TemporalScheduleStore(new GroupNamespace(stubs, "namespace", "group"), env);
+    schedules = new TemporalScheduleStore(new TemporalNamespace(stubs, "namespace", "group"), env);
   }
 
   @AfterEach

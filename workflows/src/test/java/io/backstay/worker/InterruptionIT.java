@@ -176,7 +176,7 @@ class InterruptionIT {
         attempt.group.await(
             new StartResult(
                 new RunKey(new HashBackupWorkflow.Input("log0", null, null).workflowId(), ""),
-                StartResult.Mode.STARTED,
+                StartResult.StartedOrAttached.STARTED,
                 ""));
       return attempt.group.servers.calls();
     }

@@ -124,8 +124,9 @@ class LoggedRunsIT {
     StartResult first = group.startRun(snapshot(null, "r1"));
     group.until(() -> waitsForTheArchive(first));
     StartResult second = group.startRun(snapshot(null, "r2"));
-    assertThat(second.mode()).isEqualTo(StartResult.Mode.STARTED);
-    assertThat(group.startRun(snapshot(null, "r1")).mode()).isEqualTo(StartResult.Mode.ATTACHED);
+    assertThat(second.mode()).isEqualTo(StartResult.StartedOrAttached.STARTED);
+    assertThat(group.startRun(snapshot(null, "r1")).mode())
+        .isEqualTo(StartResult.StartedOrAttached.ATTACHED);
     group.until(() -> waitsForTheArchive(second));
     group.servers.restart("a0");
     assertThat(group.expectResult(first, SnapshotWorkflow.Result.class).gid()).isEqualTo(4);

@@ -12,8 +12,8 @@ import io.backstay.platform.Env;
 import io.backstay.platform.ForwardingEnv;
 import io.backstay.platform.WakeSignal;
 import io.backstay.wire.Command;
-import io.backstay.wire.ReplicaRepairInfo;
-import io.backstay.wire.ReplicaRepairInfo.Reason;
+import io.backstay.wire.ReplicaReplacementInfo;
+import io.backstay.wire.ReplicaReplacementInfo.DelayReason;
 import io.backstay.workflow.backup.HashBackupWorkflow;
 import io.backstay.workflow.placement.DrainWorkflow;
 import io.backstay.workflow.placement.NewCopiesWorkflow;
@@ -77,7 +77,7 @@ class NewCopyRunsIT {
                 .withRepairAfter(Optional.of(delay)));
   }
 
-  private ReplicaRepairInfo pollAfter(Duration duration) throws Exception {
+  private ReplicaReplacementInfo pollAfter(Duration duration) throws Exception {
     clock.advance(duration);
     repair.poll();
     return repair.progress().orElseThrow();
@@ -142,11 +142,13 @@ class NewCopyRunsIT {
     pollAfter(Duration.ZERO);
     group.servers.stop("a1");
 
-    ReplicaRepairInfo early = pollAfter(HOUR.minusSeconds(1));
-    assertThat(early.down()).extracting(ReplicaRepairInfo.DownServer::server).containsExactly("a1");
+    ReplicaReplacementInfo early = pollAfter(HOUR.minusSeconds(1));
+    assertThat(early.down())
+        .extracting(ReplicaReplacementInfo.DownServer::server)
+        .containsExactly("a1");
     assertThat(early.waiting())
-        .extracting(ReplicaRepairInfo.WaitingVolumes::reason)
-        .containsExactly(Reason.NO_POLICY, Reason.DELAY);
+        .extracting(ReplicaReplacementInfo.WaitingVolumes::reason)
+        .containsExactly(DelayReason.NO_POLICY, DelayReason.DELAY);
     assertThat(group.runs.findLatestEntry(AUTOMATIC)).isEmpty();
 
     assertThat(pollAfter(Duration.ofSeconds(1)).queued()).isOne();
@@ -166,7 +168,7 @@ class NewCopyRunsIT {
     pollAfter(Duration.ZERO);
     List.of("a1", "a2", "a3").forEach(group.servers::stop);
 
-    assertThat(pollAfter(HOUR).waitingCount(Reason.MAJORITY_UNREACHABLE)).isEqualTo(2);
+    assertThat(pollAfter(HOUR).waitingCount(DelayReason.MAJORITY_UNREACHABLE)).isEqualTo(2);
     assertThat(group.runs.findLatestEntry(AUTOMATIC)).isEmpty();
     assertThat(repairNow().copied()).hasSize(2);
   }
@@ -185,7 +187,7 @@ class NewCopyRunsIT {
     pollAfter(NewCopyPolicy.DOWN_AFTER);
     RunKey first = awaitAutomaticRun();
 
-    ReplicaRepairInfo paused = pollAfter(Duration.ZERO);
+    ReplicaReplacementInfo paused = pollAfter(Duration.ZERO);
     assertThat(paused.completed()).isOne();
     assertThat(paused.waiting().getFirst().message()).contains("it is stopped");
     assertThat(group.runs.requireLatestRun(AUTOMATIC)).isEqualTo(first);

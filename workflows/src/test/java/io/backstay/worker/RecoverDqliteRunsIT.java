@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.activity.DqliteDirectories;
 import io.backstay.model.ErrorCode;
-import io.backstay.wire.DqliteCommand;
+import io.backstay.wire.DqliteRecoveryCommand;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.dqlite.RecoverDqliteWorkflow;
 import io.backstay.workflow.recovery.RecoverWorkflow;
@@ -125,7 +125,8 @@ class RecoverDqliteRunsIT {
     Set<List<String>> seen = ConcurrentHashMap.newKeySet();
     group.servers.setCallHooks(
         (_, _, command) -> {
-          if (command instanceof DqliteCommand.InstallDqlite) seen.add(nodes.names());
+          if (command instanceof DqliteRecoveryCommand.InstallRecoveredDirectory)
+            seen.add(nodes.names());
         },
         (_, _, _) -> {});
     StartResult run = begin();
@@ -143,7 +144,7 @@ class RecoverDqliteRunsIT {
     Set<String> tries = ConcurrentHashMap.newKeySet();
     group.servers.setCallHooks(
         (call, _, command) -> {
-          if (!(command instanceof DqliteCommand.InstallDqlite)) return;
+          if (!(command instanceof DqliteRecoveryCommand.InstallRecoveredDirectory)) return;
           tries.add("" + call);
           try {
             if (tries.size() == 1) Files.createDirectory(early);

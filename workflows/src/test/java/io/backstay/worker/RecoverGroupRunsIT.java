@@ -9,7 +9,7 @@ import io.backstay.diagnosis.RemedyStep;
 import io.backstay.diagnosis.VolumeCopy;
 import io.backstay.planning.GroupRecoveryPlanner;
 import io.backstay.wire.Cbor;
-import io.backstay.workflow.recovery.OperatorActivities.RepairResult;
+import io.backstay.workflow.recovery.PrivilegedRepairActivities.RepairResult;
 import io.backstay.workflow.recovery.RecoverGroupWorkflow;
 import io.backstay.workflow.recovery.RecoverGroupWorkflow.Result;
 import io.backstay.workflow.recovery.RecoverWorkflow;
@@ -70,7 +70,7 @@ class RecoverGroupRunsIT {
   /** Starts the run as the command does. */
   private StartResult attend(String... commands) throws Exception {
     StartResult run = group.runs.start(ALL);
-    try (OperatorActivityTask task = group.runs.claimOperatorTask(run.run()).orElseThrow()) {
+    try (PrivilegedRepairTask task = group.runs.claimOperatorTask(run.run()).orElseThrow()) {
       task.complete(new RepairResult(List.of(commands), false, List.of()));
     }
     return run;
@@ -100,7 +100,9 @@ class RecoverGroupRunsIT {
     for (String volume : result.recovered()) {
       var child =
           new StartResult(
-              group.runs.requireLatestRun("recover/" + volume), StartResult.Mode.ATTACHED, "");
+              group.runs.requireLatestRun("recover/" + volume),
+              StartResult.StartedOrAttached.ATTACHED,
+              "");
       assertThat(result.lost())
           .contains(
               volume
@@ -207,7 +209,9 @@ class RecoverGroupRunsIT {
     assertThat(
             group.details(
                 new StartResult(
-                    group.runs.requireLatestRun("recover/log0"), StartResult.Mode.ATTACHED, "")))
+                    group.runs.requireLatestRun("recover/log0"),
+                    StartResult.StartedOrAttached.ATTACHED,
+                    "")))
         .contains("**Procedure:** log overflow, because s0 discarded");
   }
 

@@ -15,7 +15,7 @@ import io.backstay.model.Work;
 import io.backstay.wire.Command;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.core.RunStatus;
-import io.backstay.workflow.recovery.OperatorActivities;
+import io.backstay.workflow.recovery.PrivilegedRepairActivities;
 import io.backstay.workflow.recovery.RecoverWorkflow;
 import java.time.Duration;
 import java.time.Instant;
@@ -51,7 +51,7 @@ record ReplayCase(String name, List<Scenario> scenarios, Driver play) {
 
   /** The runs that start an operation at a server. */
   private static final List<Scenario> STARTING =
-      EACH.stream().filter(scenario -> !scenario.equals(Scenario.COMMON_SNAPSHOT)).toList();
+      EACH.stream().filter(scenario -> !scenario.equals(Scenario.MULTI_VOLUME_SNAPSHOT)).toList();
 
   static final List<ReplayCase> ALL =
       List.of(
@@ -89,7 +89,7 @@ record ReplayCase(String name, List<Scenario> scenarios, Driver play) {
               ReplayCase::superseded),
           new ReplayCase(
               "cancelled-waiting",
-              List.of(Scenario.SNAPSHOT, Scenario.COMMON_SNAPSHOT, Scenario.LOGGED_BACKUP),
+              List.of(Scenario.SNAPSHOT, Scenario.MULTI_VOLUME_SNAPSHOT, Scenario.LOGGED_BACKUP),
               ReplayCase::cancelledWaiting),
           new ReplayCase("not-awaited", List.of(Scenario.SNAPSHOT), ReplayCase::notAwaited),
           new ReplayCase("already-running", List.of(FULL_BACKUP), ReplayCase::alreadyRunning),
@@ -123,8 +123,9 @@ record ReplayCase(String name, List<Scenario> scenarios, Driver play) {
                     "discarded",
                     Remedy.lossless(RemedyKind.HASH_BACKUP)));
     StartResult started = group.startRun(scenario.input());
-    try (OperatorActivityTask task = group.runs.claimOperatorTask(started.run()).orElseThrow()) {
-      task.complete(new OperatorActivities.RepairResult(List.of("backstay up"), false, List.of()));
+    try (PrivilegedRepairTask task = group.runs.claimOperatorTask(started.run()).orElseThrow()) {
+      task.complete(
+          new PrivilegedRepairActivities.RepairResult(List.of("backstay up"), false, List.of()));
     }
     group.await(started);
   }

@@ -115,7 +115,7 @@ class RestoreTest {
             VerifyRestoreWorkflow.Result.class);
     assertThat(result.gid()).isEqualTo(1);
     assertThat(result.gapSeconds()).isEqualTo(20);
-    assertThat(result.gapEvidence()).isEqualTo(ChosenPoint.GapEvidence.NOTHING_WRITTEN);
+    assertThat(result.gapEvidence()).isEqualTo(ChosenPoint.StillValidReason.NOTHING_WRITTEN);
     ErrorInfo refused =
         group.expectError(
             new VerifyRestoreWorkflow.Input("log0", null, quiet.plusSeconds(30), null, null, null));
@@ -164,7 +164,7 @@ class RestoreTest {
     RestoreWorkflow.Result result = group.expectResult(input, RestoreWorkflow.Result.class);
     assertThat(result.gid()).isEqualTo(1);
     assertThat(result.gapSeconds()).isBetween(5000.0, 5400.0);
-    assertThat(result.gapEvidence()).isEqualTo(ChosenPoint.GapEvidence.WITHIN_MAX_GAP);
+    assertThat(result.gapEvidence()).isEqualTo(ChosenPoint.StillValidReason.WITHIN_MAX_GAP);
   }
 
   /** Rule M4: nothing was written between the point and the requested time. */
@@ -181,7 +181,7 @@ class RestoreTest {
     assertThat(result.gid()).isEqualTo(1);
     assertThat(result.time()).isEqualTo(second.time());
     assertThat(result.gapSeconds()).isEqualTo(30.0);
-    assertThat(result.gapEvidence()).isEqualTo(ChosenPoint.GapEvidence.NOTHING_WRITTEN);
+    assertThat(result.gapEvidence()).isEqualTo(ChosenPoint.StillValidReason.NOTHING_WRITTEN);
     RestoreWorkflow.Input later =
         new RestoreWorkflow.Input(
             "log0", null, quiet.plusMillis(1), null, null, "n0:/y", null, null, null, null);

@@ -9,9 +9,9 @@ import io.backstay.model.RetentionPolicy;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
-import io.backstay.workflow.backup.CommonSnapshotWorkflow;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.backup.MultiVolumeSnapshotWorkflow;
 import io.backstay.workflow.backup.SnapshotWorkflow;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import io.backstay.workflow.core.GrantCodec;
@@ -210,10 +210,10 @@ record Scenario(
           // A snapshot that was already taken may be in transit.
           servers -> servers.points("log0").size() == 4);
 
-  static final Scenario COMMON_SNAPSHOT =
+  static final Scenario MULTI_VOLUME_SNAPSHOT =
       new Scenario(
-          "common-snapshot",
-          new CommonSnapshotWorkflow.Input("log0", "before-upgrade", null, null),
+          "multi-volume-snapshot",
+          new MultiVolumeSnapshotWorkflow.Input("log0", "before-upgrade", null, null),
           SNAPSHOT.done(),
           SNAPSHOT.undone());
 
@@ -420,7 +420,7 @@ record Scenario(
           RESIZE,
           SET_VOLUME,
           SNAPSHOT,
-          COMMON_SNAPSHOT,
+          MULTI_VOLUME_SNAPSHOT,
           APPLY,
           MERGE,
           HASH_BACKUP,

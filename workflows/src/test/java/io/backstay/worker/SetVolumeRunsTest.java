@@ -11,7 +11,7 @@ import io.backstay.model.ShippingSettings;
 import io.backstay.model.VolumeRecord;
 import io.backstay.wire.Command;
 import io.backstay.workflow.volume.SetVolumeWorkflow;
-import io.backstay.workflow.volume.VolumeSettings.Change;
+import io.backstay.workflow.volume.VolumeLogSettings.Change;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
-import io.backstay.model.Standby;
+import io.backstay.model.StandbyServer;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.wire.Command;
@@ -92,7 +92,7 @@ class SwitchTargetRunsIT {
     SwitchTargetWorkflow.Result result = change("s1", false);
     assertThat(result.before()).isEqualTo("s0");
     assertThat(record("c0").storage()).isEqualTo("s1");
-    assertThat(record("c0").standbys()).extracting(Standby::storage).containsExactly("s0");
+    assertThat(record("c0").standbys()).extracting(StandbyServer::storage).containsExactly("s0");
     assertThat(record("s1")).isEqualTo(record("c0")).isEqualTo(record("a0"));
     assertThat(change("s1", false).gid()).as("again").isNull();
     assertThat(change("s0", false).target()).as("and back").isEqualTo("s0");
@@ -106,7 +106,7 @@ class SwitchTargetRunsIT {
     ErrorInfo error = group.expectError(new SwitchTargetWorkflow.Input("log0", "s1", null));
     assertThat(error.message()).isEqualTo("s0 and s1 have different data");
     assertThat(error.next()).contains("backstay volume standby promote log0 s1 --yes");
-    assertThat(record("c0").standbys()).noneMatch(Standby::successor);
+    assertThat(record("c0").standbys()).noneMatch(StandbyServer::successor);
     assertThat(change("s1", true).target()).isEqualTo("s1");
   }
 
@@ -129,7 +129,9 @@ class SwitchTargetRunsIT {
         ErrorInfo.of(ErrorCode.WRONG_STATE, "no proxy is set"));
     group.expectError(new SwitchTargetWorkflow.Input("log0", "s1", null));
     assertThat(record("c0").storage()).isEqualTo("s0");
-    assertThat(record("c0").standbys()).extracting(Standby::successor).isEqualTo(List.of(false));
+    assertThat(record("c0").standbys())
+        .extracting(StandbyServer::successor)
+        .isEqualTo(List.of(false));
     assertThat(group.servers.isSteady()).isTrue();
   }
 

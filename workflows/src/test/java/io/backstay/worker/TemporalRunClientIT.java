@@ -36,8 +36,8 @@ class TemporalRunClientIT {
     group.servers.pauseOperations();
     StartResult first = runs.start(INPUT);
     StartResult second = runs.start(INPUT);
-    assertThat(first.mode()).isEqualTo(StartResult.Mode.STARTED);
-    assertThat(second.mode()).isEqualTo(StartResult.Mode.ATTACHED);
+    assertThat(first.mode()).isEqualTo(StartResult.StartedOrAttached.STARTED);
+    assertThat(second.mode()).isEqualTo(StartResult.StartedOrAttached.ATTACHED);
     assertThat(second.run()).isEqualTo(first.run());
     group.servers.resumeOperations();
     assertThat(group.awaitOutcome(first)).isEqualTo(group.awaitOutcome(second));

@@ -11,7 +11,7 @@ import io.backstay.activity.RunLiveness;
 import io.backstay.activity.TemporalRunLiveness;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorInfo;
-import io.backstay.model.Standby;
+import io.backstay.model.StandbyServer;
 import io.backstay.model.WriteLogConfig;
 import io.backstay.planning.GroupDiagnoser;
 import io.backstay.platform.Env;
@@ -206,7 +206,7 @@ final class TestGroup implements AutoCloseable {
         .filter(record -> record.log().isPresent() && !record.storages().contains(change.to()))
         .ifPresent(record -> {
           WriteLogConfig log = record.log().get();
-          Standby standby = new Standby(change.to(), "/own/data", log, null, false);
+          StandbyServer standby = new StandbyServer(change.to(), "/own/data", log, null, false);
           servers.protect(record.withStandbys(List.of(standby)));
         });
   }
@@ -248,7 +248,8 @@ final class TestGroup implements AutoCloseable {
             .blockingStub()
             .startWorkflowExecution(request.build())
             .getRunId();
-    return new StartResult(new RunKey(workflowId, runId), StartResult.Mode.STARTED, "");
+    return new StartResult(
+        new RunKey(workflowId, runId), StartResult.StartedOrAttached.STARTED, "");
   }
 
   /** Starts a run that must be refused, and returns the reason. */
@@ -335,7 +336,9 @@ final class TestGroup implements AutoCloseable {
       return last.hasWorkflowExecutionCompletedEventAttributes()
           || last.hasWorkflowExecutionFailedEventAttributes();
     });
-    return await(new StartResult(runs.requireLatestRun(workflowId), StartResult.Mode.ATTACHED, ""));
+    return await(
+        new StartResult(
+            runs.requireLatestRun(workflowId), StartResult.StartedOrAttached.ATTACHED, ""));
   }
 
   /** How long a finished run took on Temporal's clock. */
@@ -450,8 +453,8 @@ final class TestGroup implements AutoCloseable {
           factory.newWorker(
               TemporalRunClient.TASK_QUEUE,
               BackstayWorker.workerOptions(WorkerSettings.TemporalKind.TEST_SERVER));
-      WorkerRegistrar.registerWorkflows(worker);
-      WorkerRegistrar.registerActivities(
+      WorkflowRegistrar.registerWorkflows(worker);
+      WorkflowRegistrar.registerActivities(
           worker,
           servers,
           holders.apply(stubs),

@@ -38,7 +38,7 @@ class WorkflowReplayTest {
     Worker worker =
         TEMPORAL.newWorker(
             "replay", BackstayWorker.workerOptions(WorkerSettings.TemporalKind.TEST_SERVER));
-    WorkerRegistrar.registerWorkflows(worker);
+    WorkflowRegistrar.registerWorkflows(worker);
     return worker;
   }
 

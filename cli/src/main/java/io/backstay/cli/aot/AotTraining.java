@@ -7,10 +7,10 @@ import io.backstay.cli.process.LogSetup;
 import io.backstay.cli.process.ServerRunner;
 import io.backstay.client.run.GrantIssuer;
 import io.backstay.host.connection.GroupConnection;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.GroupSetup;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.model.BackstayException;
 import io.backstay.model.PathPermission;
 import io.backstay.model.Role;
@@ -36,7 +36,7 @@ import org.slf4j.LoggerFactory;
 public final class AotTraining {
 
   /** Each kind has its own class cache, so that servers do not map the worker's classes. */
-  public enum Kind {
+  public enum ClassCacheKind {
     /** Catalog, storage, proxy and archive. */
     SERVERS,
     /** The worker, and all commands. */
@@ -51,12 +51,12 @@ public final class AotTraining {
     }
   }
 
-  private final Kind kind;
+  private final ClassCacheKind kind;
   private final CommandRunner commands;
   private final Env env = Env.system();
   private final List<Thread> servers = new ArrayList<>();
 
-  public AotTraining(Kind kind, CommandRunner commands) {
+  public AotTraining(ClassCacheKind kind, CommandRunner commands) {
     this.kind = kind;
     this.commands = commands;
   }
@@ -82,7 +82,8 @@ public final class AotTraining {
 
   private void trainServers(GroupLayout layout, Path source)
       throws IOException, InterruptedException, BackstayException {
-    GroupFile group = new GroupSetup(layout, env).createOrUpdateFiles(GroupOptions.DEFAULT);
+    GroupConfigFile group =
+        new GroupSetup(layout, env).createOrUpdateFiles(GroupStartOptions.DEFAULT);
     try (GroupConnection connection = new GroupConnection(layout, env)) {
       AotTrainingGroup servers = start(layout, group, connection);
       String place = PathPermission.formatHostPath(group.host(), source.toString());
@@ -97,9 +98,9 @@ public final class AotTraining {
   private void trainCommands(GroupLayout layout, Path source)
       throws IOException, InterruptedException, BackstayException {
     Files.write(source, new byte[1 << 20]);
-    try (var _ = TemporalTestServer.createGroup(layout, GroupOptions.DEFAULT, env);
+    try (var _ = TemporalTestServer.createGroup(layout, GroupStartOptions.DEFAULT, env);
         GroupConnection connection = new GroupConnection(layout, env)) {
-      start(layout, GroupFile.read(layout), connection);
+      start(layout, GroupConfigFile.read(layout), connection);
       ScratchGroup group = new ScratchGroup(commands, Map.of(), layout.directory(), env);
       group.runChecked("volume", "add", "v", "--kind", "plain", "--device", source.toString());
       group.run("backup", "full", "v");
@@ -109,7 +110,8 @@ public final class AotTraining {
     }
   }
 
-  private AotTrainingGroup start(GroupLayout layout, GroupFile group, GroupConnection connection)
+  private AotTrainingGroup start(
+      GroupLayout layout, GroupConfigFile group, GroupConnection connection)
       throws IOException, InterruptedException, BackstayException {
     for (Role role : kind.roles()) serve(layout, group.servers(role).getFirst().name());
     AotTrainingGroup started = new AotTrainingGroup(group, connection.serverRpc(group), env);

@@ -1,6 +1,6 @@
 package io.backstay.cli.aot;
 
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.model.BackstayException;
 import io.backstay.model.OperationKind;
 import io.backstay.model.OperationReport;
@@ -26,11 +26,11 @@ final class AotTrainingGroup {
   private static final Duration CALL_INTERVAL = Duration.ofMillis(20);
   private static final int CALLS_MAX = 1500;
 
-  private final GroupFile group;
+  private final GroupConfigFile group;
   private final ServerRpc servers;
   private final Env env;
 
-  AotTrainingGroup(GroupFile group, ServerRpc servers, Env env) {
+  AotTrainingGroup(GroupConfigFile group, ServerRpc servers, Env env) {
     this.group = group;
     this.servers = servers;
     this.env = env;
@@ -89,7 +89,7 @@ final class AotTrainingGroup {
     }
     long epoch = reserved.reservation().epoch();
     if (!(call(catalog(), new Command.WriteVolumeRecord(epoch, record))
-        instanceof Reply.SignedRecord signed)) {
+        instanceof Reply.SignedVolumeRecord signed)) {
       throw new IOException(
           "the record of %s was not signed in the training run".formatted(volume));
     }

@@ -1,9 +1,9 @@
 package io.backstay.cli.bucket;
 
+import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.ObjectStoreOptions;
 import io.backstay.cli.command.PassphraseOption;
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.connection.CommandError;
 import io.backstay.client.connection.PartialResult;
 import io.backstay.client.status.BucketStatus;
@@ -40,20 +40,20 @@ public final class BucketCommands {
 
   private BucketCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new BucketCommands())
-        .addSubcommand(new Add().withShell(shell))
-        .addSubcommand(new Status().withShell(shell))
-        .addSubcommand(new Check().withShell(shell))
-        .addSubcommand(new Resume().withShell(shell))
-        .addSubcommand(new Remove().withShell(shell))
-        .addSubcommand(new StandaloneBucketCommands.Points().withShell(shell))
-        .addSubcommand(new StandaloneBucketCommands.Restore().withShell(shell))
-        .addSubcommand(new StandaloneBucketCommands.Delete().withShell(shell));
+        .addSubcommand(new Add().bindContext(cliContext))
+        .addSubcommand(new Status().bindContext(cliContext))
+        .addSubcommand(new Check().bindContext(cliContext))
+        .addSubcommand(new Resume().bindContext(cliContext))
+        .addSubcommand(new Remove().bindContext(cliContext))
+        .addSubcommand(new StandaloneBucketCommands.Points().bindContext(cliContext))
+        .addSubcommand(new StandaloneBucketCommands.Restore().bindContext(cliContext))
+        .addSubcommand(new StandaloneBucketCommands.Delete().bindContext(cliContext));
   }
 
   /** A command that changes a bucket's settings. */
-  abstract static class SettingsChangeCommand extends ShellCommand {
+  abstract static class SettingsChangeCommand extends CliCommand {
     @Parameters(index = "0", paramLabel = "NAME", description = "Name of the bucket in this group.")
     String name;
 
@@ -64,7 +64,7 @@ public final class BucketCommands {
     int awaitKitUpload(Map<String, String> missed, String next)
         throws BackstayException, IOException, InterruptedException {
       PartialResult<List<BucketStatus>> checked =
-          shell.client().buckets().runDailyCheck(name, false);
+          cliContext.client().buckets().runDailyCheck(name, false);
       BucketStatus bucket = checked.value().getFirst();
       print(
           bucket,
@@ -76,7 +76,7 @@ public final class BucketCommands {
 
     int exitCode(Map<String, String> missed) {
       missed.forEach((archive, reason) ->
-          shell.printProgress(
+          cliContext.printProgress(
               "%s gets the new settings within an hour of its return: %s"
                   .formatted(archive, reason)));
       return missed.isEmpty() ? 0 : CommandError.EXIT_PARTIAL;
@@ -121,15 +121,15 @@ public final class BucketCommands {
     public Integer call() throws Exception {
       BucketAddress address = store.parseAddress(url);
       Optional<Duration> locked = Optional.ofNullable(lock).map(Add::parseLock);
-      BucketAdmin setup = shell.localGroup().bucketAdmin();
-      Optional<BucketCredentials> credentials = store.credentials(shell, address);
+      BucketAdmin setup = cliContext.localGroup().bucketAdmin();
+      Optional<BucketCredentials> credentials = store.credentials(cliContext, address);
       if (credentials.flatMap(BucketCredentials::sessionToken).isPresent())
         throw new IllegalArgumentException(
             "temporary credentials would expire; the archives need an access key without a session token");
       var addRequest = new BucketAdmin.AddRequest(name, address, credentials, locked, archives);
       return awaitKitUpload(
           setup.addOrUpdate(
-              addRequest, passphrase.unlockOrCreateKitKey(shell, "add the bucket " + name)),
+              addRequest, passphrase.unlockOrCreateKitKey(cliContext, "add the bucket " + name)),
           "backstay replicate VOLUME --to %1$s, or: backstay policy add --copy %1$s"
               .formatted(name));
     }
@@ -148,15 +148,15 @@ public final class BucketCommands {
       description =
           "Show what each bucket holds, and this month's requests and downloads. NEEDED: data of the points that retention keeps. EXPIRED: data that waits for its lock to end. Unknown data, such as the uploads of a lost archive, is never deleted automatically.",
       footer = {"  backstay bucket status", "  backstay bucket status cloud -o json"})
-  static final class Status extends ShellCommand {
+  static final class Status extends CliCommand {
     @Parameters(arity = "0..1", paramLabel = "NAME", description = "Show only this bucket.")
     private Optional<String> name = Optional.empty();
 
     @Override
     public Integer call() throws Exception {
-      PartialResult<List<BucketStatus>> found = shell.client().buckets().status(name);
-      shell.output().printList(found.value(), () -> BucketFormatter.format(found.value()));
-      return BucketFormatter.reportUnreachable(shell, found);
+      PartialResult<List<BucketStatus>> found = cliContext.client().buckets().status(name);
+      cliContext.output().printList(found.value(), () -> BucketFormatter.format(found.value()));
+      return BucketFormatter.reportUnreachable(cliContext, found);
     }
   }
 
@@ -165,7 +165,7 @@ public final class BucketCommands {
       description =
           "Do the daily check now: list the bucket, look for missing, hidden and cold objects, and extend the locks. Exit code 10: there are findings. To read a point's data, use 'backstay verify --archive NAME'.",
       footer = "  backstay bucket check cloud")
-  static final class Check extends ShellCommand {
+  static final class Check extends CliCommand {
     @Parameters(paramLabel = "NAME", description = "Name of the bucket.")
     private String name;
 
@@ -178,14 +178,14 @@ public final class BucketCommands {
     @Override
     public Integer call() throws Exception {
       PartialResult<List<BucketStatus>> checked =
-          shell.client().buckets().runDailyCheck(name, acknowledge);
-      List<Problem> problems = shell.client().buckets().problems(name);
+          cliContext.client().buckets().runDailyCheck(name, acknowledge);
+      List<Problem> problems = cliContext.client().buckets().problems(name);
       BucketStatus bucket = checked.value().getFirst();
       print(
           new CheckResult(bucket, problems.stream().map(Problem::summary).toList()),
           _ -> BucketFormatter.formatCheck(bucket, problems));
       return problems.isEmpty()
-          ? BucketFormatter.reportUnreachable(shell, checked)
+          ? BucketFormatter.reportUnreachable(cliContext, checked)
           : CommandError.EXIT_FINDINGS;
     }
   }
@@ -204,7 +204,7 @@ public final class BucketCommands {
     @Override
     public Integer call() throws Exception {
       return awaitKitUpload(
-          shell.localGroup().bucketAdmin().resumeWrites(name),
+          cliContext.localGroup().bucketAdmin().resumeWrites(name),
           "schedules upload again by themselves; to upload now: backstay replicate VOLUME --to "
               + name);
     }
@@ -218,7 +218,7 @@ public final class BucketCommands {
   static final class Remove extends SettingsChangeCommand {
     @Override
     public Integer call() throws Exception {
-      Map<String, String> missed = shell.localGroup().bucketAdmin().remove(name);
+      Map<String, String> missed = cliContext.localGroup().bucketAdmin().remove(name);
       print(
           new RemoveResult(name),
           _ ->

@@ -1,6 +1,6 @@
 package io.backstay.cli.bucket;
 
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.terminal.Table;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.connection.CommandError;
@@ -40,7 +40,7 @@ final class BucketFormatter {
   }
 
   private static List<String> summary(BucketStatus bucket) {
-    BucketInfo.Usage usage = bucket.usage();
+    BucketInfo.BillableUsage usage = bucket.usage();
     return new ArrayList<>(
         List.of(
             "%s: %s, %s, used by %s"
@@ -100,11 +100,12 @@ final class BucketFormatter {
   }
 
   /** Names the archives that did not answer, and returns the exit code. */
-  static int reportUnreachable(Shell shell, PartialResult<?> answer) {
+  static int reportUnreachable(CliContext cliContext, PartialResult<?> answer) {
     answer
         .missing()
         .forEach((archive, reason) ->
-            shell.printProgress("the buckets of %s are unknown: %s".formatted(archive, reason)));
+            cliContext.printProgress(
+                "the buckets of %s are unknown: %s".formatted(archive, reason)));
     return answer.missing().isEmpty() ? 0 : CommandError.EXIT_PARTIAL;
   }
 }

@@ -5,10 +5,10 @@ import io.backstay.bucket.PointIndex;
 import io.backstay.bucket.PointRecord;
 import io.backstay.bucket.PointUploads;
 import io.backstay.bucket.StoredPoint;
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.PassphraseOption;
 import io.backstay.cli.command.RateLimitOption;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.command.StandaloneBucketOptions;
 import io.backstay.cli.command.YesOption;
 import io.backstay.cli.convert.FileProgressPrinter;
@@ -45,7 +45,7 @@ final class StandaloneBucketCommands {
 
   private StandaloneBucketCommands() {}
 
-  abstract static class StandaloneCommand extends ShellCommand {
+  abstract static class StandaloneCommand extends CliCommand {
     @Parameters(index = "0", paramLabel = "URL", description = BucketCommands.URL)
     String url;
 
@@ -53,7 +53,7 @@ final class StandaloneBucketCommands {
     @Mixin private PassphraseOption passphrase;
 
     StandaloneBucket open() throws IOException, BackstayException {
-      return access.open(shell, url, passphrase);
+      return access.open(cliContext, url, passphrase);
     }
 
     /** One row for each point of a series, even if it was uploaded twice. */
@@ -69,11 +69,11 @@ final class StandaloneBucketCommands {
       listing.unusable().stream()
           .limit(WARNINGS_MAX)
           .forEach(unusable ->
-              shell.printProgress(
+              cliContext.printProgress(
                   "a point that was uploaded at %s is unusable: %s"
                       .formatted(UnitFormat.time(unusable.received()), unusable.reason())));
       int more = listing.unusable().size() - WARNINGS_MAX;
-      if (more > 0) shell.printProgress("%d more points are unusable".formatted(more));
+      if (more > 0) cliContext.printProgress("%d more points are unusable".formatted(more));
     }
   }
 
@@ -132,7 +132,7 @@ final class StandaloneBucketCommands {
       try (StandaloneBucket bucket = open()) {
         PointIndex.Listing listing = bucket.listPoints(volume);
         List<PointRow> rows = rows(listing);
-        shell.output().printList(rows, () -> table(rows));
+        cliContext.output().printList(rows, () -> table(rows));
         warn(listing);
         return listing.unusable().isEmpty() ? 0 : ErrorCode.CORRUPT.exitCode();
       }
@@ -202,12 +202,12 @@ final class StandaloneBucketCommands {
 
     @Override
     public Integer call() throws Exception {
-      PointSelector which = point.selector(shell);
+      PointSelector which = point.selector(cliContext);
       long rate = RateParser.parse(rateLimit.rate());
       requireNew();
-      long startedAt = shell.env().nanoTime();
+      long startedAt = cliContext.env().nanoTime();
       try (StandaloneBucket bucket = open();
-          FileProgressPrinter progress = new FileProgressPrinter(shell)) {
+          FileProgressPrinter progress = new FileProgressPrinter(cliContext)) {
         PointIndex.Listing listing = bucket.listPoints(Optional.of(volume));
         warn(listing);
         PointUploads uploads = choose(listing, which);
@@ -217,7 +217,7 @@ final class StandaloneBucketCommands {
               .ifPresent(this::warnOfLaterUpload);
         PointRow row = PointRow.of(uploads.first());
         uploads.downloadFirstUndamaged(upload -> {
-          shell.printProgress(
+          cliContext.printProgress(
               upload.object().equals(uploads.first().object())
                   ? "restoring gid %d of %s (%s), a download of %s"
                       .formatted(
@@ -234,7 +234,9 @@ final class StandaloneBucketCommands {
         });
         print(
             new RestoreResult(
-                row, file.toAbsolutePath().toString(), (shell.env().nanoTime() - startedAt) / 1e9),
+                row,
+                file.toAbsolutePath().toString(),
+                (cliContext.env().nanoTime() - startedAt) / 1e9),
             done ->
                 "%s: gid %d (%s) was restored to %s, %s, in %s"
                     .formatted(
@@ -249,7 +251,7 @@ final class StandaloneBucketCommands {
     }
 
     private void warnOfLaterUpload(Instant received) {
-      shell.printProgress(
+      cliContext.printProgress(
           "a later upload of %s, received at %s, cannot be restored: it did not finish, or its record was deleted"
               .formatted(volume, UnitFormat.time(received)));
     }
@@ -370,7 +372,7 @@ final class StandaloneBucketCommands {
         List<PointRow> all = rows(bucket.listPoints(Optional.of(volume)));
         long count = all.stream().filter(row -> row.series.equals(series)).count();
         if (!yes.isSet())
-          new ConfirmationPrompt(shell)
+          new ConfirmationPrompt(cliContext)
               .confirmDestruction(
                   volume,
                   "%d of the %d points of %s in the bucket".formatted(count, all.size(), volume));

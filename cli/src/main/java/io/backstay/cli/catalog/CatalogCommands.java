@@ -1,10 +1,10 @@
 package io.backstay.cli.catalog;
 
 import io.backstay.catalog.RaftFiles;
+import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.DryRunOption;
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.command.YesOption;
 import io.backstay.client.connection.CommandError;
 import io.backstay.client.status.CatalogStatus;
@@ -51,14 +51,14 @@ public final class CatalogCommands {
 
   private CatalogCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new CatalogCommands())
-        .addSubcommand(new Status().withShell(shell))
-        .addSubcommand(new Add().withShell(shell))
-        .addSubcommand(new Remove().withShell(shell))
-        .addSubcommand(new Export().withShell(shell))
-        .addSubcommand(new Inspect().withShell(shell))
-        .addSubcommand(new Recover().withShell(shell));
+        .addSubcommand(new Status().bindContext(cliContext))
+        .addSubcommand(new Add().bindContext(cliContext))
+        .addSubcommand(new Remove().bindContext(cliContext))
+        .addSubcommand(new Export().bindContext(cliContext))
+        .addSubcommand(new Inspect().bindContext(cliContext))
+        .addSubcommand(new Recover().bindContext(cliContext));
   }
 
   @Command(
@@ -67,11 +67,11 @@ public final class CatalogCommands {
           "Show the leader, the term and the committed index, and for each node its role, its state"
               + " and how far it is behind. Exit codes: 0 all nodes are fine, 3 some are not, 8 there is no leader.",
       footer = {"  backstay catalog status", "  backstay catalog status -o json"})
-  static final class Status extends ShellCommand {
+  static final class Status extends CliCommand {
     @Override
     public Integer call() throws Exception {
       CatalogStatus status =
-          print(shell.client().catalog().status(), CatalogFormatter::formatStatus);
+          print(cliContext.client().catalog().status(), CatalogFormatter::formatStatus);
       if (status.leader().isEmpty()) return ErrorCode.UNREACHABLE.exitCode();
       return status.isHealthy() ? 0 : CommandError.EXIT_PARTIAL;
     }
@@ -85,7 +85,7 @@ public final class CatalogCommands {
               + " replaces a voter that is unreachable for ten minutes. Whoever controls a node can read and stop all"
               + " backups. If the command is interrupted, run it again.",
       footer = {"  backstay catalog add h2 h3", "  backstay catalog add h4 --spare"})
-  static final class Add extends ShellCommand {
+  static final class Add extends CliCommand {
 
     @Parameters(
         arity = "1..*",
@@ -101,11 +101,12 @@ public final class CatalogCommands {
     @Override
     public Integer call() throws Exception {
       CatalogNodeAdmin changes =
-          new CatalogNodeAdmin(shell.localGroup(), shell.env(), shell::printProgress);
+          new CatalogNodeAdmin(
+              cliContext.localGroup(), cliContext.env(), cliContext::printProgress);
       print(
           changes.add(
               new TreeSet<>(hosts),
-              spare ? CatalogNodeAdmin.ReserveRole.SPARE : CatalogNodeAdmin.ReserveRole.STANDBY),
+              spare ? CatalogNodeAdmin.NonVoterRole.SPARE : CatalogNodeAdmin.NonVoterRole.STANDBY),
           status ->
               "%s%n%nnext: backstay doctor shows what the loss of one host would still stop"
                   .formatted(CatalogFormatter.formatStatus(status)));
@@ -119,7 +120,7 @@ public final class CatalogCommands {
           "Remove the catalog nodes of these hosts, even if they are lost. Their other servers stay in the group."
               + " One node, or at least three, must remain. If the command is interrupted, run it again.",
       footer = {"  backstay catalog remove h4", "  backstay catalog remove h2 h3"})
-  static final class Remove extends ShellCommand {
+  static final class Remove extends CliCommand {
 
     @Parameters(arity = "1..*", paramLabel = "HOST", description = "Hosts that have a node.")
     private List<String> hosts;
@@ -127,7 +128,7 @@ public final class CatalogCommands {
     @Override
     public Integer call() throws Exception {
       print(
-          new CatalogNodeAdmin(shell.localGroup(), shell.env(), shell::printProgress)
+          new CatalogNodeAdmin(cliContext.localGroup(), cliContext.env(), cliContext::printProgress)
               .remove(new TreeSet<>(hosts)),
           CatalogFormatter::formatStatus);
       return 0;
@@ -140,7 +141,7 @@ public final class CatalogCommands {
           "Write the catalog's signed records to a new file, for 'catalog recover --from'. It contains the"
               + " servers, volumes and schedules, but no keys and no backup data.",
       footer = "  backstay catalog export /media/usb/catalog.export")
-  static final class Export extends ShellCommand {
+  static final class Export extends CliCommand {
 
     @Parameters(paramLabel = "FILE", description = "The file to write.")
     private Path file;
@@ -154,10 +155,10 @@ public final class CatalogCommands {
             .exception("%s exists".formatted(file))
             .attempted("export the catalog")
             .next("choose a new file name");
-      Reply.CatalogRecords records = shell.client().catalog().fetchSignedRecords();
+      Reply.CatalogRecords records = cliContext.client().catalog().fetchSignedRecords();
       Files.write(
           file,
-          new CatalogCopy(shell.env().now(), records).encode(),
+          new CatalogCopy(cliContext.env().now(), records).encode(),
           StandardOpenOption.CREATE_NEW,
           StandardOpenOption.SYNC);
       print(
@@ -179,7 +180,7 @@ public final class CatalogCommands {
           "Show the last term, last index, voters and damage in the files of catalog nodes. The newest has"
               + " the highest term, then the highest index. Needs no running group, and changes nothing. Exit code 9: a directory is damaged.",
       footer = "  backstay catalog inspect /mnt/h1/servers/c0 /mnt/h2/servers/c1")
-  static final class Inspect extends ShellCommand {
+  static final class Inspect extends CliCommand {
 
     @Parameters(
         arity = "1..*",
@@ -202,7 +203,7 @@ public final class CatalogCommands {
                       inspection,
                       inspection.mark().isPresent() && order.compare(inspection, newest) == 0))
               .toList();
-      shell.output().printList(inspected, () -> CatalogFormatter.formatInspections(inspected));
+      cliContext.output().printList(inspected, () -> CatalogFormatter.formatInspections(inspected));
       return all.stream().anyMatch(inspection -> inspection.damage().isPresent())
           ? ErrorCode.CORRUPT.exitCode()
           : 0;
@@ -235,7 +236,7 @@ public final class CatalogCommands {
         "  backstay catalog recover --lost h2,h3",
         "  backstay catalog recover --without h2"
       })
-  static final class Recover extends ShellCommand {
+  static final class Recover extends CliCommand {
 
     @Option(
         names = "--lost",
@@ -270,7 +271,7 @@ public final class CatalogCommands {
     @Override
     public Integer call() throws Exception {
       CatalogRecovery recovery =
-          new CatalogRecovery(shell.localGroup(), shell.env(), shell::printProgress);
+          new CatalogRecovery(cliContext.localGroup(), cliContext.env(), cliContext::printProgress);
       var options = new CatalogRecovery.Options(Set.copyOf(lost), Set.copyOf(without), export);
       CatalogRecovery.Plan plan = recovery.plan(options);
       if (dryRun.isSet()) {
@@ -278,9 +279,9 @@ public final class CatalogCommands {
             new Result(plan, false, List.of()), shown -> CatalogFormatter.formatPlan(shown.plan()));
         return 0;
       }
-      shell.output().printMessage(CatalogFormatter.formatPlan(plan));
+      cliContext.output().printMessage(CatalogFormatter.formatPlan(plan));
       if (!yes.isSet()) {
-        new ConfirmationPrompt(shell)
+        new ConfirmationPrompt(cliContext)
             .confirmDestruction("catalog", "any changes to the catalog that this state lacks");
         // A leader may have been elected, or may have committed changes, while the question was
         // open.

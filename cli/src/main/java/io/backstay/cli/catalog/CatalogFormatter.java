@@ -30,7 +30,7 @@ public final class CatalogFormatter {
     StringBuilder problems = new StringBuilder();
     for (CatalogStatus.Node node : status.nodes()) {
       String since = node.since().map(time -> " since " + UnitFormat.time(time)).orElse("");
-      boolean isUnreachable = node.state() == CatalogStatus.NodeState.DOWN;
+      boolean isUnreachable = node.state() == CatalogStatus.NodeHealth.DOWN;
       table.addRow(
           node.name(),
           node.host(),

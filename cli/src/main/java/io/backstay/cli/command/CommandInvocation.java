@@ -3,7 +3,7 @@ package io.backstay.cli.command;
 import io.backstay.client.connection.CommandError;
 import io.backstay.host.LocalGroup;
 import io.backstay.host.group.FileAuditLog;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.supervisor.CatalogLossHandler;
 import io.backstay.model.AuditEntry;
 import io.backstay.model.BackstayException;
@@ -40,7 +40,7 @@ public final class CommandInvocation {
 
   private static final Pattern HOOK_OPTION = Pattern.compile("--(before|after)-cut");
 
-  private final Shell shell;
+  private final CliContext cliContext;
   private final String line;
   private final List<String> arguments;
 
@@ -48,15 +48,15 @@ public final class CommandInvocation {
    * @param line the command line without secrets
    * @param arguments the arguments as typed
    */
-  public CommandInvocation(Shell shell, String line, List<String> arguments) {
-    this.shell = shell;
+  public CommandInvocation(CliContext cliContext, String line, List<String> arguments) {
+    this.cliContext = cliContext;
     this.line = line;
     this.arguments = arguments;
   }
 
   public int run(IntSupplier command) {
     if (!isMutating()) return command.getAsInt();
-    Instant startedAt = shell.env().now();
+    Instant startedAt = cliContext.env().now();
     int exit;
     try (ShutdownHook _ =
         new ShutdownHook("log", () -> log(startedAt, CommandError.EXIT_DETACHED))) {
@@ -90,22 +90,22 @@ public final class CommandInvocation {
   }
 
   private void log(Instant startedAt, int exit) {
-    if (exit == CommandError.EXIT_USAGE || !shell.layout().exists()) return;
-    try (LocalGroup local = shell.openGroup()) {
-      GroupFile group = GroupFile.read(shell.layout());
+    if (exit == CommandError.EXIT_USAGE || !cliContext.layout().exists()) return;
+    try (LocalGroup local = cliContext.openGroup()) {
+      GroupConfigFile group = GroupConfigFile.read(cliContext.layout());
       AuditEntry entry =
-          new AuditEntry(startedAt, shell.user(), group.host(), redactedLine(), exit);
+          new AuditEntry(startedAt, cliContext.user(), group.host(), redactedLine(), exit);
       if (group.isOperatorHost()) local.client(group).servers().recordAuditEntry(entry);
       else {
-        new FileAuditLog(shell.layout()).add(entry);
+        new FileAuditLog(cliContext.layout()).add(entry);
         if (group.isFirstHost()
             && group.localCatalogNode().isPresent()
-            && new CatalogLossHandler(shell.layout(), group).usesRaft()
+            && new CatalogLossHandler(cliContext.layout(), group).usesRaft()
             && local.controller().isRunning(group))
           local.client(group).servers().recordAuditOnCatalogHosts(entry);
       }
     } catch (IOException | BackstayException e) {
-      shell.output().printMessage("backstay: this command was not logged: " + e.getMessage());
+      cliContext.output().printMessage("backstay: this command was not logged: " + e.getMessage());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

@@ -1,6 +1,6 @@
 package io.backstay.cli.command;
 
-import io.backstay.policy.RunQueue;
+import io.backstay.policy.PerServerRunLimiter;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import java.util.Optional;
 import picocli.CommandLine.Option;
@@ -14,7 +14,7 @@ public final class ConcurrencyOption {
           "Maximum number of volumes that each storage server processes at once. For runs"
               + " that do not involve a storage server, the limit applies to each archive. The"
               + " disks of a VM count as one volume. Waiting runs do not count. Default: "
-              + RunQueue.CONCURRENCY_DEFAULT
+              + PerServerRunLimiter.CONCURRENCY_DEFAULT
               + ".")
   private Integer limit;
 

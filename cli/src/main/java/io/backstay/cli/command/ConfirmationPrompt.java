@@ -13,10 +13,10 @@ import java.util.List;
 
 /** Asks a person to confirm a command that destroys data. */
 public final class ConfirmationPrompt {
-  private final Shell shell;
+  private final CliContext cliContext;
 
-  public ConfirmationPrompt(Shell shell) {
-    this.shell = shell;
+  public ConfirmationPrompt(CliContext cliContext) {
+    this.cliContext = cliContext;
   }
 
   /**
@@ -39,13 +39,13 @@ public final class ConfirmationPrompt {
    */
   public void confirmDestruction(String volume, String warning, ErrorInfo error)
       throws BackstayException, IOException {
-    if (!shell.isInteractive()) {
+    if (!cliContext.isInteractive()) {
       throw new BackstayException(
           error
               .found("no terminal available for the confirmation prompt")
               .next("add --yes to confirm"));
     }
-    requireTypedName(shell, "%s Type '%s' to continue: ".formatted(warning, volume), volume);
+    requireTypedName(cliContext, "%s Type '%s' to continue: ".formatted(warning, volume), volume);
   }
 
   /**
@@ -53,12 +53,12 @@ public final class ConfirmationPrompt {
    *
    * @throws BackstayException {@code cancelled} if a different name is typed
    */
-  public static void requireTypedName(Shell shell, String question, String name)
+  public static void requireTypedName(CliContext cliContext, String question, String name)
       throws BackstayException, IOException {
-    shell.err().print(TerminalEscaper.escapeText(question));
-    shell.err().flush();
+    cliContext.err().print(TerminalEscaper.escapeText(question));
+    cliContext.err().flush();
     BufferedReader reader =
-        new BufferedReader(new InputStreamReader(shell.in(), StandardCharsets.UTF_8));
+        new BufferedReader(new InputStreamReader(cliContext.in(), StandardCharsets.UTF_8));
     String typed = reader.readLine();
     if (typed != null && typed.strip().equals(name)) return;
     throw ErrorCode.CANCELLED
@@ -81,14 +81,14 @@ public final class ConfirmationPrompt {
       throws BackstayException, IOException {
     List<String> lines = used.lines();
     if (lines.isEmpty()) return;
-    if (!shell.isInteractive())
+    if (!cliContext.isInteractive())
       throw ErrorCode.IN_USE
           .exception("clients would lose access to their disks")
           .attempted(attempted)
           .found(String.join(System.lineSeparator(), lines))
           .next("disconnect the clients, or add --yes to proceed anyway");
-    lines.forEach(shell.output()::printMessage);
+    lines.forEach(cliContext.output()::printMessage);
     requireTypedName(
-        shell, "These clients will lose access to their disks. Type 'yes' to continue: ", YES);
+        cliContext, "These clients will lose access to their disks. Type 'yes' to continue: ", YES);
   }
 }

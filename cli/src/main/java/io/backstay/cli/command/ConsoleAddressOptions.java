@@ -1,6 +1,6 @@
 package io.backstay.cli.command;
 
-import io.backstay.host.group.ConsoleOptions;
+import io.backstay.host.group.WebConsoleOptions;
 import java.util.Optional;
 import picocli.CommandLine.Option;
 
@@ -33,7 +33,7 @@ public final class ConsoleAddressOptions {
       description = "Private key of --console-cert (PEM, RSA or EC, not encrypted).")
   private Optional<String> key = Optional.empty();
 
-  public ConsoleOptions options() {
-    return new ConsoleOptions(true, listen, url, certificate, key);
+  public WebConsoleOptions options() {
+    return new WebConsoleOptions(true, listen, url, certificate, key);
   }
 }

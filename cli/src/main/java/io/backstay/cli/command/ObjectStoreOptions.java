@@ -71,14 +71,16 @@ public final class ObjectStoreOptions {
   }
 
   /** Empty for a directory. */
-  public Optional<BucketCredentials> credentials(Shell shell, BucketAddress address)
+  public Optional<BucketCredentials> credentials(CliContext cliContext, BucketAddress address)
       throws IOException, BackstayException {
     if (address.isDirectory()) return Optional.empty();
     Map<String, String> given = credentials == null ? System.getenv() : lines();
     Optional<String> access = Optional.ofNullable(given.get("AWS_ACCESS_KEY_ID"));
     Optional<String> secret = Optional.ofNullable(given.get("AWS_SECRET_ACCESS_KEY"));
     Console console =
-        credentials == null && secret.isEmpty() && shell.isInteractive() ? System.console() : null;
+        credentials == null && secret.isEmpty() && cliContext.isInteractive()
+            ? System.console()
+            : null;
     if (console != null) {
       access = Optional.ofNullable(console.readLine("Access key: ")).map(String::strip);
       secret =

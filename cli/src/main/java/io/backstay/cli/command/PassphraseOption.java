@@ -27,14 +27,16 @@ public final class PassphraseOption {
   /**
    * @param attempted what the passphrase is needed for
    */
-  public char[] read(Shell shell, String attempted) throws IOException, BackstayException {
+  public char[] read(CliContext cliContext, String attempted)
+      throws IOException, BackstayException {
     if (file != null) return Files.readAllLines(file).stream().findFirst().orElse("").toCharArray();
-    return prompt(shell, "Recovery kit passphrase: ", attempted);
+    return prompt(cliContext, "Recovery kit passphrase: ", attempted);
   }
 
   /** Reads a passphrase that the user is choosing now, and refuses a weak one. */
-  private char[] readNew(Shell shell, String attempted) throws IOException, BackstayException {
-    char[] chosen = read(shell, attempted);
+  private char[] readNew(CliContext cliContext, String attempted)
+      throws IOException, BackstayException {
+    char[] chosen = read(cliContext, attempted);
     Optional<String> weakness = PassphraseValidator.findWeakness(chosen);
     if (weakness.isPresent())
       throw ErrorCode.BAD_INPUT
@@ -45,9 +47,11 @@ public final class PassphraseOption {
   }
 
   /** Reads a new passphrase, and refuses a weak one. A typed one must be repeated. */
-  public char[] readNewTwice(Shell shell, String attempted) throws IOException, BackstayException {
-    char[] chosen = readNew(shell, attempted);
-    if (file != null || Arrays.equals(chosen, prompt(shell, "Repeat the passphrase: ", attempted)))
+  public char[] readNewTwice(CliContext cliContext, String attempted)
+      throws IOException, BackstayException {
+    char[] chosen = readNew(cliContext, attempted);
+    if (file != null
+        || Arrays.equals(chosen, prompt(cliContext, "Repeat the passphrase: ", attempted)))
       return chosen;
     throw ErrorCode.BAD_INPUT.exception("the two passphrases differ").attempted(attempted);
   }
@@ -56,14 +60,14 @@ public final class PassphraseOption {
    * The key for the group's recovery kits. If a passphrase is set, the user must know it, so that a
    * typo cannot replace it. Otherwise, the user chooses one.
    */
-  public KitKey unlockOrCreateKitKey(Shell shell, String attempted)
+  public KitKey unlockOrCreateKitKey(CliContext cliContext, String attempted)
       throws IOException, BackstayException {
-    Optional<KitKey> stored = KitKey.read(shell.layout().directory());
+    Optional<KitKey> stored = KitKey.read(cliContext.layout().directory());
     List<byte[]> kits =
-        stored.isPresent() ? List.of() : KitCopyStore.readProtectedKits(shell.layout());
+        stored.isPresent() ? List.of() : KitCopyStore.readProtectedKits(cliContext.layout());
     if (stored.filter(KitKey::hasPassphrase).isEmpty() && kits.isEmpty())
-      return KitKey.of(readNewTwice(shell, attempted), shell.env().random());
-    char[] typed = read(shell, attempted);
+      return KitKey.of(readNewTwice(cliContext, attempted), cliContext.env().random());
+    char[] typed = read(cliContext, attempted);
     if (stored.isPresent() && stored.get().matchesPassphrase(typed)) return stored.get();
     // Without the stored key, only the kits show whether the passphrase is right.
     for (byte[] kit : kits) {
@@ -76,9 +80,9 @@ public final class PassphraseOption {
         .next("try again, or set a new passphrase: backstay kit passphrase");
   }
 
-  private static char[] prompt(Shell shell, String question, String attempted)
+  private static char[] prompt(CliContext cliContext, String question, String attempted)
       throws BackstayException {
-    Console console = shell.isInteractive() ? System.console() : null;
+    Console console = cliContext.isInteractive() ? System.console() : null;
     char[] typed = console == null ? null : console.readPassword(question);
     if (typed != null) return typed;
     throw ErrorCode.BAD_INPUT

@@ -12,9 +12,9 @@ import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.DurationFormatter;
 import io.backstay.policy.RestoreArchiveChoice;
 import io.backstay.workflow.backup.CloseGapWorkflow;
-import io.backstay.workflow.backup.CommonSnapshotWorkflow;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.backup.MultiVolumeSnapshotWorkflow;
 import io.backstay.workflow.backup.SnapshotWorkflow;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import io.backstay.workflow.dqlite.RecoverDqliteWorkflow;
@@ -76,8 +76,8 @@ public final class ResultFormatter {
                       r.pointsDestroyed(),
                       bytes(r.bytesFreed()),
                       seconds(r.seconds()));
-          case ChangeDiskWorkflow.Result r -> PoolFormatter.format(r);
-          case CheckObjectsWorkflow.Result r -> PoolFormatter.format(r);
+          case ChangeDiskWorkflow.Result r -> PoolResultFormatter.format(r);
+          case CheckObjectsWorkflow.Result r -> PoolResultFormatter.format(r);
           case ChangePrimaryWorkflow.Result r -> text(r);
           case ChangeStandbyWorkflow.Result r when r.removed() ->
               "%s: %s is no longer a standby%s"
@@ -199,7 +199,7 @@ public final class ResultFormatter {
                       "%s: %s %s, was %s"
                           .formatted(r.volume(), change.setting(), change.to(), change.from()))
                   .collect(Collectors.joining("\n"));
-          case CommonSnapshotWorkflow.Result r ->
+          case MultiVolumeSnapshotWorkflow.Result r ->
               r.snapshots().stream()
                       .map(snapshot -> format(snapshot).orElseThrow() + "\n")
                       .collect(Collectors.joining())
@@ -494,9 +494,9 @@ public final class ResultFormatter {
   }
 
   /** Shows the gap if the point is older than the requested time. */
-  private static String gap(Double seconds, ChosenPoint.GapEvidence evidence) {
+  private static String gap(Double seconds, ChosenPoint.StillValidReason evidence) {
     if (seconds == null || seconds == 0) return "";
-    boolean wasQuiet = evidence == ChosenPoint.GapEvidence.NOTHING_WRITTEN;
+    boolean wasQuiet = evidence == ChosenPoint.StillValidReason.NOTHING_WRITTEN;
     return String.format(
         Locale.ROOT,
         ", %.3f s before the requested time%s",

@@ -16,12 +16,14 @@ public final class RetentionPrinter {
   private RetentionPrinter() {}
 
   /** Prints one line per distinct retention policy; prints nothing with {@code -o json}. */
-  public static void print(Shell shell, Collection<String> volumes) throws InterruptedException {
-    if (shell.output().format().isMachineReadable()) return;
+  public static void print(CliContext cliContext, Collection<String> volumes)
+      throws InterruptedException {
+    if (cliContext.output().format().isMachineReadable()) return;
     try {
-      lines(shell.client().retention().listPolicies(volumes)).forEach(shell.output()::printMessage);
+      lines(cliContext.client().retention().listPolicies(volumes))
+          .forEach(cliContext.output()::printMessage);
     } catch (IOException | BackstayException e) {
-      shell
+      cliContext
           .output()
           .printMessage(
               "retention: unknown (%s); see 'backstay volume show'".formatted(e.getMessage()));

@@ -18,10 +18,10 @@ import java.io.IOException;
 
 /** Follows runs, shows their progress and prints their results. */
 public final class RunPrinter implements RunAwaiter {
-  private final Shell shell;
+  private final CliContext cliContext;
 
-  public RunPrinter(Shell shell) {
-    this.shell = shell;
+  public RunPrinter(CliContext cliContext) {
+    this.cliContext = cliContext;
   }
 
   /** Whether the command waits for the run to finish. */
@@ -43,7 +43,7 @@ public final class RunPrinter implements RunAwaiter {
       throws BackstayException, IOException, InterruptedException {
     if (waitMode == WaitMode.FOLLOW) return print(follow(run));
     RunKey key = run.key();
-    shell
+    cliContext
         .output()
         .printObject(
             new DetachedResult(key.workflowId(), key.runId(), "RUNNING", run.startMode().name()),
@@ -55,7 +55,7 @@ public final class RunPrinter implements RunAwaiter {
 
   /** Returns the exit code. */
   public int print(CompletedRun<?> run) {
-    shell
+    cliContext
         .output()
         .printObject(
             run,
@@ -86,7 +86,7 @@ public final class RunPrinter implements RunAwaiter {
   @Override
   public <R> CompletedRun<R> follow(RunHandle<R> run)
       throws BackstayException, IOException, InterruptedException {
-    shell.printProgress(announcement(run));
+    cliContext.printProgress(announcement(run));
     return await(run);
   }
 
@@ -102,12 +102,14 @@ public final class RunPrinter implements RunAwaiter {
   /** Like {@link #follow}, without announcing the run. */
   public <R> CompletedRun<R> await(RunHandle<R> run)
       throws BackstayException, IOException, InterruptedException {
-    boolean isWatched = shell.isStderrTerminal() && !shell.output().format().isMachineReadable();
+    boolean isWatched =
+        cliContext.isStderrTerminal() && !cliContext.output().format().isMachineReadable();
     ProgressPrinter bar =
         new ProgressPrinter(
-            shell.err(), isWatched ? ProgressPrinter.Mode.TERMINAL : ProgressPrinter.Mode.FILE);
-    try (ShutdownHook _ = DetachNotice.onInterrupt(shell.output(), run.key().workflowId())) {
-      return run.await(bar.pollInterval(), seen -> bar.show(seen, shell.env().nanoTime()));
+            cliContext.err(),
+            isWatched ? ProgressPrinter.DisplayMode.TERMINAL : ProgressPrinter.DisplayMode.FILE);
+    try (ShutdownHook _ = CtrlCNotice.onInterrupt(cliContext.output(), run.key().workflowId())) {
+      return run.await(bar.pollInterval(), seen -> bar.show(seen, cliContext.env().nanoTime()));
     } finally {
       bar.finish();
     }

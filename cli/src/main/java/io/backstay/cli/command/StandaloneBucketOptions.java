@@ -23,7 +23,7 @@ public final class StandaloneBucketOptions {
   private String before;
 
   /** Asks for the credentials and the passphrase, and opens the recovery kit in the bucket. */
-  public StandaloneBucket open(Shell shell, String url, PassphraseOption passphrase)
+  public StandaloneBucket open(CliContext cliContext, String url, PassphraseOption passphrase)
       throws IOException, BackstayException {
     if (!ObjectStoreOptions.isBucketUrl(url))
       throw ErrorCode.NOT_FOUND
@@ -33,9 +33,10 @@ public final class StandaloneBucketOptions {
     BucketAddress address = store.parseAddress(url);
     Optional<Instant> limit =
         Optional.ofNullable(before)
-            .map(text -> LocalTimeFormat.systemDefault().parse(text, shell.env().now()));
+            .map(text -> LocalTimeFormat.systemDefault().parse(text, cliContext.env().now()));
     var access =
-        new StandaloneBucket.AccessOptions(address, store.credentials(shell, address), limit);
-    return StandaloneBucket.open(access, passphrase.read(shell, "read " + address), shell.env());
+        new StandaloneBucket.AccessOptions(address, store.credentials(cliContext, address), limit);
+    return StandaloneBucket.open(
+        access, passphrase.read(cliContext, "read " + address), cliContext.env());
   }
 }

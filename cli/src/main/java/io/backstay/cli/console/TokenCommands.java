@@ -1,7 +1,7 @@
 package io.backstay.cli.console;
 
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.terminal.Table;
 import io.backstay.client.console.AccessTokenClient;
 import io.backstay.model.AccessToken;
@@ -21,11 +21,11 @@ import picocli.CommandLine.Parameters;
 public final class TokenCommands {
   private TokenCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new TokenCommands())
-        .addSubcommand(new Add().withShell(shell))
-        .addSubcommand(new ListAll().withShell(shell))
-        .addSubcommand(new Revoke().withShell(shell));
+        .addSubcommand(new Add().bindContext(cliContext))
+        .addSubcommand(new ListAll().bindContext(cliContext))
+        .addSubcommand(new Revoke().bindContext(cliContext));
   }
 
   @Command(
@@ -36,18 +36,18 @@ public final class TokenCommands {
         "  TOKEN=$(backstay group token add --name monitoring)",
         "  curl -H \"Authorization: Bearer $TOKEN\" URL/api/v1/status"
       })
-  static final class Add extends ShellCommand {
+  static final class Add extends CliCommand {
     @Mixin private TokenOptions options;
 
     @Override
     public Integer call() throws Exception {
       AccessTokenClient.IssuedToken token =
-          shell
+          cliContext
               .client()
               .accessTokens()
-              .issueToken(options.tokenRequest(shell, AccessToken.Kind.SCRIPT));
+              .issueToken(options.tokenRequest(cliContext, AccessToken.DeliveryMethod.SCRIPT));
       print(token, AccessTokenClient.IssuedToken::token);
-      shell.printProgress(TokenOptions.describe(token.claims()));
+      cliContext.printProgress(TokenOptions.describe(token.claims()));
       return 0;
     }
   }
@@ -57,10 +57,10 @@ public final class TokenCommands {
       description =
           "List the access tokens in use, including those of console links. A link is listed once it has been opened.",
       footer = "  backstay group token list")
-  static final class ListAll extends ShellCommand {
+  static final class ListAll extends CliCommand {
     @Override
     public Integer call() throws Exception {
-      List<AccessToken> tokens = shell.client().accessTokens().listTokens();
+      List<AccessToken> tokens = cliContext.client().accessTokens().listTokens();
       Table table = new Table("id", "name", "use", "volumes", "may");
       tokens.forEach(token ->
           table.addRow(
@@ -69,7 +69,7 @@ public final class TokenCommands {
               token.use().externalName(),
               token.volumes(),
               TokenOptions.rights(token)));
-      shell
+      cliContext
           .output()
           .printList(tokens, () -> tokens.isEmpty() ? "no tokens are in use" : table.toString());
       return 0;
@@ -80,7 +80,7 @@ public final class TokenCommands {
       name = "revoke",
       description = "Revoke access tokens within a minute.",
       footer = {"  backstay group token revoke bob", "  backstay group token revoke --all"})
-  static final class Revoke extends ShellCommand {
+  static final class Revoke extends CliCommand {
     @Parameters(
         paramLabel = "ID|NAME",
         arity = "0..1",
@@ -94,7 +94,7 @@ public final class TokenCommands {
     public Integer call() throws Exception {
       if (all == (idOrName != null))
         throw new IllegalArgumentException("specify either the id or name of a token, or --all");
-      AccessTokenClient console = shell.client().accessTokens();
+      AccessTokenClient console = cliContext.client().accessTokens();
       print(all ? console.revokeAll() : console.revoke(idOrName), this::text);
       return 0;
     }

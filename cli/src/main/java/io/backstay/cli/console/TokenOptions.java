@@ -1,6 +1,6 @@
 package io.backstay.cli.console;
 
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.console.AccessTokenClient;
 import io.backstay.model.AccessToken;
@@ -44,17 +44,19 @@ final class TokenOptions {
           "End the token after this time, such as 15m, 8h or 7d. Default: as long as allowed.")
   private String lifetime;
 
-  AccessTokenClient.TokenRequest tokenRequest(Shell shell, AccessToken.Kind kind) {
+  AccessTokenClient.TokenRequest tokenRequest(
+      CliContext cliContext, AccessToken.DeliveryMethod deliveryMethod) {
     Set<AccessToken.Right> wanted =
         !rights.isEmpty()
             ? rights.stream().map(TokenOptions::right).collect(Collectors.toSet())
-            : kind == AccessToken.Kind.LINK
+            : deliveryMethod == AccessToken.DeliveryMethod.LINK
                 ? EnumSet.allOf(AccessToken.Right.class)
                 : EnumSet.of(AccessToken.Right.SEE);
     // The console is useless without its overview.
-    if (kind == AccessToken.Kind.LINK && !wanted.contains(AccessToken.Right.SEE))
+    if (deliveryMethod == AccessToken.DeliveryMethod.LINK
+        && !wanted.contains(AccessToken.Right.SEE))
       throw new IllegalArgumentException("a link needs the right 'see'; add it to --may");
-    String user = shell.user().replaceAll("[^A-Za-z0-9_-]", "-").replaceFirst("^[_-]+", "");
+    String user = cliContext.user().replaceAll("[^A-Za-z0-9_-]", "-").replaceFirst("^[_-]+", "");
     return new AccessTokenClient.TokenRequest(
         name != null ? name : user,
         wanted,

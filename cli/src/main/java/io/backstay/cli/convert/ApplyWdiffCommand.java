@@ -1,6 +1,6 @@
 package io.backstay.cli.convert;
 
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.device.LinuxDeviceProvider;
 import io.backstay.host.group.SharedHostPaths;
@@ -20,7 +20,7 @@ import picocli.CommandLine.Parameters;
         "Write wdiff files to an existing image file or block device. All checksums are verified"
             + " before the first byte is written. If the command is interrupted, repeat it.",
     footer = "  backstay tool apply-wdiff vol0.img monday.wdiff tuesday.wdiff")
-public final class ApplyWdiffCommand extends ShellCommand {
+public final class ApplyWdiffCommand extends CliCommand {
   @Parameters(
       index = "0",
       paramLabel = "IMAGE",
@@ -44,13 +44,13 @@ public final class ApplyWdiffCommand extends ShellCommand {
           .next(
               "create the image first, with the same size as the volume: truncate -s SIZE "
                   + image);
-    DeviceProvider devices = new LinuxDeviceProvider(shell.env());
+    DeviceProvider devices = new LinuxDeviceProvider(cliContext.env());
     SharedHostPaths.requireUnused(path, devices);
     try (BlockDevice device = devices.openExclusive(path, DeviceProvider.CacheMode.CACHED);
-        FileProgressPrinter progress = new FileProgressPrinter(shell)) {
+        FileProgressPrinter progress = new FileProgressPrinter(cliContext)) {
       WdiffApplier.Result result = WdiffApplier.apply(image.toString(), device, wdiffs, progress);
       progress.close();
-      shell.output().printObject(result, () -> text(result));
+      cliContext.output().printObject(result, () -> text(result));
       return 0;
     }
   }

@@ -1,6 +1,6 @@
 package io.backstay.cli.convert;
 
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.CliContext;
 import io.backstay.model.Compression;
 import io.backstay.wdiff.DiffHeader.Format;
 import picocli.CommandLine.Option;
@@ -22,8 +22,8 @@ final class DiffFormatOptions {
               + "from 0 to 9, such as zstd:3. Default: ${DEFAULT-VALUE}.")
   private String compression;
 
-  DiffEncoder toEncoder(Shell shell) {
+  DiffEncoder toEncoder(CliContext cliContext) {
     return new DiffEncoder(
-        indexed ? Format.INDEXED : Format.SORTED, Compression.parse(compression), shell.env());
+        indexed ? Format.INDEXED : Format.SORTED, Compression.parse(compression), cliContext.env());
   }
 }

@@ -1,6 +1,6 @@
 package io.backstay.cli.convert;
 
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.terminal.Output;
 import io.backstay.cli.terminal.ProgressPrinter;
 import io.backstay.cli.terminal.TerminalLine;
@@ -18,24 +18,24 @@ import java.util.Optional;
 public final class FileProgressPrinter implements ProgressListener, AutoCloseable {
   private static final Duration BAR_INTERVAL = Duration.ofMillis(500);
 
-  private final Shell shell;
+  private final CliContext cliContext;
   private final PrintStream err;
   private final boolean isTerminal;
   private final ThroughputMeter meter = new ThroughputMeter();
   private final TerminalLine terminal;
   private long lastNanos;
 
-  public FileProgressPrinter(Shell shell) {
-    this.shell = shell;
-    this.err = shell.err();
+  public FileProgressPrinter(CliContext cliContext) {
+    this.cliContext = cliContext;
+    this.err = cliContext.err();
     this.terminal = new TerminalLine(err);
-    this.isTerminal = shell.isStderrTerminal();
-    this.lastNanos = shell.env().nanoTime();
+    this.isTerminal = cliContext.isStderrTerminal();
+    this.lastNanos = cliContext.env().nanoTime();
   }
 
   @Override
   public void onProgress(String step, long bytesDone, long bytesTotal) {
-    long nanos = shell.env().nanoTime();
+    long nanos = cliContext.env().nanoTime();
     Duration every = isTerminal ? BAR_INTERVAL : ProgressPrinter.LINE_INTERVAL;
     if (nanos - lastNanos < every.toNanos()) return;
     lastNanos = nanos;
@@ -43,7 +43,7 @@ public final class FileProgressPrinter implements ProgressListener, AutoCloseabl
     if (isTerminal) terminal.draw(bar(step, bytesDone, bytesTotal));
     else
       err.println(
-          Output.compactJson(new ProgressPrinter.Report(line(step, bytesDone, bytesTotal))));
+          Output.compactJson(new ProgressPrinter.JsonEnvelope(line(step, bytesDone, bytesTotal))));
   }
 
   private ProgressPrinter.JsonLine line(String step, long bytesDone, long bytesTotal) {

@@ -1,6 +1,6 @@
 package io.backstay.cli.convert;
 
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.terminal.UnitFormat;
 import java.nio.file.Path;
 import java.util.List;
@@ -16,7 +16,7 @@ import picocli.CommandLine.Parameters;
         "Merge several wdiff files into one. The newest data for each sector wins. An"
             + " existing file is never replaced. Unchanged data is not recompressed.",
     footer = "  backstay tool merge-wdiff --to day.wdiff night.wdiff morning.wdiff evening.wdiff")
-public final class MergeWdiffCommand extends ShellCommand {
+public final class MergeWdiffCommand extends CliCommand {
   @Option(names = "--to", required = true, paramLabel = "OUT", description = "The new wdiff file.")
   private Path to;
 
@@ -27,11 +27,11 @@ public final class MergeWdiffCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    try (FileProgressPrinter progress = new FileProgressPrinter(shell)) {
+    try (FileProgressPrinter progress = new FileProgressPrinter(cliContext)) {
       WdiffMerger.Result result =
-          WdiffMerger.merge(wdiffs, to, encoding.toEncoder(shell), progress);
+          WdiffMerger.merge(wdiffs, to, encoding.toEncoder(cliContext), progress);
       progress.close();
-      shell.output().printObject(result, () -> text(result));
+      cliContext.output().printObject(result, () -> text(result));
       return 0;
     }
   }

@@ -1,8 +1,8 @@
 package io.backstay.cli.convert;
 
-import io.backstay.diff.DiffInput;
+import io.backstay.diff.BufferedDiffInput;
+import io.backstay.diff.DiffExtentReader;
 import io.backstay.diff.DiffOutput;
-import io.backstay.diff.DiffSource;
 import io.backstay.diff.MergingDiffReader;
 import io.backstay.diff.SortedDiffReader;
 import io.backstay.diff.SortedDiffWriter;
@@ -88,10 +88,11 @@ final class TieredMerger implements Closeable {
   }
 
   private MergingDiffReader merge(List<SortedRun> oldestFirst) throws IOException {
-    List<DiffSource> sources = new ArrayList<>();
+    List<DiffExtentReader> sources = new ArrayList<>();
     for (SortedRun run : oldestFirst)
       sources.add(
-          new SortedDiffReader(DiffInput.of("a temporary merge file", run.file.position(0))));
+          new SortedDiffReader(
+              BufferedDiffInput.of("a temporary merge file", run.file.position(0))));
     return new MergingDiffReader(sources);
   }
 

@@ -1,6 +1,6 @@
 package io.backstay.cli.convert;
 
-import io.backstay.diff.DiffSource;
+import io.backstay.diff.DiffExtentReader;
 import io.backstay.diff.MergingDiffReader;
 import io.backstay.model.BackstayException;
 import io.backstay.wlog.SessionUuid;
@@ -59,7 +59,7 @@ public final class WdiffMerger {
   }
 
   private static SessionUuid uuidOf(Path file) throws IOException, BackstayException {
-    try (DiffSource source = WdiffOpener.open(file)) {
+    try (DiffExtentReader source = WdiffOpener.open(file)) {
       return source.sessionUuid();
     }
   }
@@ -78,11 +78,11 @@ public final class WdiffMerger {
   }
 
   static MergingDiffReader open(List<Path> oldestFirst) throws IOException, BackstayException {
-    List<DiffSource> sources = new ArrayList<>();
+    List<DiffExtentReader> sources = new ArrayList<>();
     try {
       for (Path file : oldestFirst) sources.add(WdiffOpener.open(file));
     } catch (IOException | BackstayException e) {
-      for (DiffSource source : sources) source.close();
+      for (DiffExtentReader source : sources) source.close();
       throw e;
     }
     return new MergingDiffReader(sources);

@@ -1,7 +1,7 @@
 package io.backstay.cli.convert;
 
-import io.backstay.diff.DiffInput;
-import io.backstay.diff.DiffSource;
+import io.backstay.diff.BufferedDiffInput;
+import io.backstay.diff.DiffExtentReader;
 import io.backstay.diff.IndexedDiffReader;
 import io.backstay.diff.SortedDiffReader;
 import io.backstay.model.BackstayException;
@@ -25,10 +25,10 @@ public final class WdiffOpener {
    * @throws BackstayException {@code not-found}
    * @throws MalformedDiffException if the file is not a wdiff
    */
-  public static DiffSource open(Path file) throws IOException, BackstayException {
+  public static DiffExtentReader open(Path file) throws IOException, BackstayException {
     requireExists(file, "wdiff");
     return switch (format(file)) {
-      case SORTED -> new SortedDiffReader(DiffInput.of(file.toString(), channel(file)));
+      case SORTED -> new SortedDiffReader(BufferedDiffInput.of(file.toString(), channel(file)));
       case INDEXED -> new IndexedDiffReader(file.toString(), channel(file));
     };
   }

@@ -1,6 +1,6 @@
 package io.backstay.cli.convert;
 
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.terminal.UnitFormat;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
@@ -23,7 +23,7 @@ import picocli.CommandLine.Parameters;
       "  backstay tool wlog-to-wdiff vol0.wlog vol0.wdiff --compression zstd:3",
       "  walb-tool ... | backstay tool wlog-to-wdiff - vol0.wdiff --indexed"
     })
-public final class WlogToWdiffCommand extends ShellCommand {
+public final class WlogToWdiffCommand extends CliCommand {
   @Parameters(index = "0", paramLabel = "WLOG", description = "The wlog file, or - for stdin.")
   private Path wlog;
 
@@ -34,19 +34,19 @@ public final class WlogToWdiffCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    DiffEncoder wanted = form.toEncoder(shell);
+    DiffEncoder wanted = form.toEncoder(cliContext);
     boolean stdin = wlog.toString().equals("-");
     if (!stdin) WdiffOpener.requireExists(wlog, "wlog");
     try (ReadableByteChannel in =
             stdin
-                ? Channels.newChannel(shell.in())
+                ? Channels.newChannel(cliContext.in())
                 : FileChannel.open(wlog, StandardOpenOption.READ);
-        FileProgressPrinter progress = new FileProgressPrinter(shell)) {
+        FileProgressPrinter progress = new FileProgressPrinter(cliContext)) {
       long bytes = stdin ? 0 : Files.size(wlog);
       WlogToWdiffConverter.Result result =
           WlogToWdiffConverter.convert(wlog.toString(), in, bytes, wdiff, wanted, progress);
       progress.close();
-      shell.output().printObject(result, () -> text(result));
+      cliContext.output().printObject(result, () -> text(result));
       return 0;
     }
   }

@@ -5,7 +5,7 @@ import io.backstay.diff.MergingDiffReader;
 import io.backstay.model.BackstayException;
 import io.backstay.wlog.LogRecord;
 import io.backstay.wlog.MalformedLogException;
-import io.backstay.wlog.PackHeaderReader.PaddingMode;
+import io.backstay.wlog.PackHeaderReader.EmptyPaddingPolicy;
 import io.backstay.wlog.SessionUuid;
 import io.backstay.wlog.WlogFault;
 import io.backstay.wlog.WlogItem;
@@ -114,7 +114,8 @@ public final class WlogToWdiffConverter {
 
   private long readAll(ReadableByteChannel wlog, AtomicOutputFile file, DiffEncoder encoder)
       throws IOException, BackstayException {
-    WlogReader reader = new WlogReader(wlog, PaddingMode.MAY_BE_EMPTY, WlogFault.Sink.failFast());
+    WlogReader reader =
+        new WlogReader(wlog, EmptyPaddingPolicy.MAY_BE_EMPTY, WlogFault.Sink.failFast());
     long end = 0;
     for (Optional<WlogItem> next = reader.next(); next.isPresent(); next = reader.next()) {
       switch (next.get()) {

@@ -38,7 +38,7 @@ final class ContinuousBackupDemo {
   /** Saves the disk as it was before the deletion to {@code intactCopy}. */
   Result run(Path intactCopy) throws IOException, InterruptedException, BackstayException {
     DemoPrinter demoPrinter = demo.demoPrinter();
-    ImageMirror mirror = protect();
+    ImageToVolumeCopier mirror = protect();
 
     Map<String, byte[]> written = DemoFileStore.generateFileContents();
     demoPrinter.printStep(
@@ -66,7 +66,7 @@ final class ContinuousBackupDemo {
     return new Result(VOLUME, written.size(), before, gid);
   }
 
-  private ImageMirror protect() throws IOException, BackstayException {
+  private ImageToVolumeCopier protect() throws IOException, BackstayException {
     demo.runCommand(
         "volume",
         "add",
@@ -80,7 +80,7 @@ final class ContinuousBackupDemo {
         "--cut-interval",
         "1s");
     demo.demoPrinter().printDetail("copying the disk to this volume, over NBD");
-    ImageMirror mirror = new ImageMirror(disk, status().path("nbdUri").asText());
+    ImageToVolumeCopier mirror = new ImageToVolumeCopier(disk, status().path("nbdUri").asText());
     mirror.sync();
     demo.runCommand("backup", "full", VOLUME);
     demo.demoPrinter().printDetail("from now on, every write is backed up");

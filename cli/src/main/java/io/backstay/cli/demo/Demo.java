@@ -1,16 +1,16 @@
 package io.backstay.cli.demo;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.CommandRunner;
-import io.backstay.cli.command.Shell;
 import io.backstay.cli.harness.ScratchGroup;
 import io.backstay.cli.harness.TemporalTestServer;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.device.ProgramRunner;
 import io.backstay.host.connection.GroupConnection;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.host.group.TemporalServerSetup;
 import io.backstay.host.supervisor.GroupController;
 import io.backstay.model.BackstayException;
@@ -25,7 +25,7 @@ import java.util.Optional;
 final class Demo {
   private static final long DISK_BYTES = 128L << 20;
 
-  private final Shell shell;
+  private final CliContext cliContext;
   private final CommandRunner commands;
   private final DemoDirectory demoDirectory;
   private final DemoPrinter demoPrinter;
@@ -51,14 +51,18 @@ final class Demo {
       LostArchiveDemo.Result lostArchive,
       double seconds) {}
 
-  Demo(Shell shell, CommandRunner commands, DemoDirectory demoDirectory, DemoPrinter demoPrinter) {
-    this.shell = shell;
+  Demo(
+      CliContext cliContext,
+      CommandRunner commands,
+      DemoDirectory demoDirectory,
+      DemoPrinter demoPrinter) {
+    this.cliContext = cliContext;
     this.commands = commands;
     this.demoDirectory = demoDirectory;
     this.demoPrinter = demoPrinter;
     this.layout = demoDirectory.layout();
-    this.group = new GroupController(layout, shell.launcher(), shell.env());
-    this.programRunner = new ProgramRunner(shell.searchPath());
+    this.group = new GroupController(layout, cliContext.launcher(), cliContext.env());
+    this.programRunner = new ProgramRunner(cliContext.searchPath());
   }
 
   /** Runs on a copy of {@code source}, or else on a new disk. */
@@ -67,15 +71,16 @@ final class Demo {
     DiskImage disk = new DiskImage(demoDirectory.resolve("live.img"));
     DiskImage intact = new DiskImage(demoDirectory.resolve("disk.img"));
     DemoFileStore files = prepareDisk(source, disk);
-    GroupOptions options =
+    GroupStartOptions options =
         (demoDirectory.isRetained()
-                ? GroupOptions.DEFAULT.with(Role.GATEWAY, 1)
-                : GroupOptions.ownedByThisProcess())
+                ? GroupStartOptions.DEFAULT.with(Role.GATEWAY, 1)
+                : GroupStartOptions.ownedByThisProcess())
             .with(Role.ARCHIVE, 2);
     try (var _ = startTestServerIfNeeded(options);
-        GroupConnection connection = new GroupConnection(layout, shell.env())) {
-      GroupFile file = start(connection, options);
-      ScratchGroup scratch = new ScratchGroup(commands, Map.of(), layout.directory(), shell.env());
+        GroupConnection connection = new GroupConnection(layout, cliContext.env())) {
+      GroupConfigFile file = start(connection, options);
+      ScratchGroup scratch =
+          new ScratchGroup(commands, Map.of(), layout.directory(), cliContext.env());
       DemoGroup demo = new DemoGroup(scratch, demoDirectory, demoPrinter, connection.client(file));
 
       demoPrinter.printHeading("1. Continuous backup: go back to the second before a mistake");
@@ -106,7 +111,7 @@ final class Demo {
   private DemoFileStore prepareDisk(Optional<DiskImage> source, DiskImage disk)
       throws IOException, InterruptedException {
     // This directory is unpacked on the host, so an image must not be able to predict its name.
-    String directory = "demo-" + HexFormat.of().toHexDigits(shell.env().random().nextLong());
+    String directory = "demo-" + HexFormat.of().toHexDigits(cliContext.env().random().nextLong());
     ExtFileStore ext = new ExtFileStore(programRunner, demoDirectory.directory(), directory);
     boolean hasPrograms = programRunner.missingPrograms(ExtFileStore.PROGRAMS).isEmpty();
     if (source.isPresent()) {
@@ -129,21 +134,21 @@ final class Demo {
   }
 
   /** Building the real server takes minutes, which is worthwhile only for a group that is kept. */
-  private Closeable startTestServerIfNeeded(GroupOptions options)
+  private Closeable startTestServerIfNeeded(GroupStartOptions options)
       throws IOException, InterruptedException, BackstayException {
     if (demoDirectory.isRetained()
-        || new TemporalServerSetup(layout, shell.launcher()).isInstalled()) return () -> {};
+        || new TemporalServerSetup(layout, cliContext.launcher()).isInstalled()) return () -> {};
     demoPrinter.printStep(
         "the Temporal server is not built yet, so the demo uses the SDK's test server");
     demoPrinter.printDetail(
         "it has no web UI and keeps workflows only in memory; 'backstay up' builds the real one");
-    return TemporalTestServer.createGroup(layout, options, shell.env());
+    return TemporalTestServer.createGroup(layout, options, cliContext.env());
   }
 
-  private GroupFile start(GroupConnection connection, GroupOptions options)
+  private GroupConfigFile start(GroupConnection connection, GroupStartOptions options)
       throws IOException, InterruptedException, BackstayException {
     demoPrinter.printStep("starting a group in " + demoDirectory.directory());
-    GroupFile file = group.up(options, connection, demoPrinter::printDetail);
+    GroupConfigFile file = group.up(options, connection, demoPrinter::printDetail);
     String uiUrl = file.temporal().uiUrl();
     if (!uiUrl.isEmpty()) demoPrinter.printDetail("Temporal web UI: " + uiUrl);
     return file;

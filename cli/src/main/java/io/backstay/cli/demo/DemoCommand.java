@@ -1,7 +1,7 @@
 package io.backstay.cli.demo;
 
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.CommandRunner;
-import io.backstay.cli.command.Shell;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import java.io.IOException;
@@ -28,7 +28,7 @@ public final class DemoCommand implements Callable<Integer> {
   /** Two local images, the logged volume, two volumes on each of two archives, and a restore. */
   private static final int COPIES = 8;
 
-  private final Shell shell;
+  private final CliContext cliContext;
   private final CommandRunner commands;
 
   @Option(
@@ -45,26 +45,26 @@ public final class DemoCommand implements Callable<Integer> {
               + " times the data in the image.")
   private Optional<Path> image = Optional.empty();
 
-  public DemoCommand(Shell shell, CommandRunner commands) {
-    this.shell = shell;
+  public DemoCommand(CliContext cliContext, CommandRunner commands) {
+    this.cliContext = cliContext;
     this.commands = commands;
   }
 
   @Override
   public Integer call() throws Exception {
-    DemoPrinter demoPrinter = new DemoPrinter(shell);
-    Optional<Path> wanted = shell.directoryOption();
+    DemoPrinter demoPrinter = new DemoPrinter(cliContext);
+    Optional<Path> wanted = cliContext.directoryOption();
     Optional<DiskImage> source = source();
     long dataBytes =
         source.isPresent() ? (long) source.get().dataOffsets().size() * DiskImage.CHUNK_BYTES : 0;
     DemoDirectory place =
-        DemoDirectory.prepare(shell, wanted, keep, COPIES * dataBytes, demoPrinter::printStep);
+        DemoDirectory.prepare(cliContext, wanted, keep, COPIES * dataBytes, demoPrinter::printStep);
     Demo.Result result;
     try (place) {
-      result = new Demo(shell, commands, place, demoPrinter).run(source);
+      result = new Demo(cliContext, commands, place, demoPrinter).run(source);
     }
     demoPrinter.printSummary(result, place.layout());
-    shell.output().printObject(result, () -> "");
+    cliContext.output().printObject(result, () -> "");
     return 0;
   }
 

@@ -1,6 +1,6 @@
 package io.backstay.cli.demo;
 
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.ShutdownHook;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.host.group.GroupLayout;
@@ -40,12 +40,12 @@ public final class DemoDirectory implements Closeable {
   private static final long BYTES_NEEDED = 2500L << 20;
 
   private final Path directory;
-  private final Shell shell;
+  private final CliContext cliContext;
   private final boolean keep;
   private final ShutdownHook interrupted;
 
-  private DemoDirectory(Shell shell, Path directory, boolean keep) {
-    this.shell = shell;
+  private DemoDirectory(CliContext cliContext, Path directory, boolean keep) {
+    this.cliContext = cliContext;
     this.directory = directory;
     this.keep = keep;
     this.interrupted = new ShutdownHook("end of the demo", this::clear);
@@ -57,18 +57,18 @@ public final class DemoDirectory implements Closeable {
    * @param extraBytes free space that is required in addition to that for a small group
    */
   public static DemoDirectory prepare(
-      Shell shell,
+      CliContext cliContext,
       Optional<Path> wanted,
       boolean keep,
       long extraBytes,
       Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
-    removeLeftovers(shell, onProgress);
-    Path parent = wanted.isPresent() ? claim(shell, wanted.get(), onProgress) : tempRoot();
+    removeLeftovers(cliContext, onProgress);
+    Path parent = wanted.isPresent() ? claim(cliContext, wanted.get(), onProgress) : tempRoot();
     requireSpace(parent, BYTES_NEEDED + extraBytes);
     Path directory = wanted.isPresent() ? parent : createTemporary();
     Files.writeString(directory.resolve(MARKER_FILE), Long.toString(ProcessHandle.current().pid()));
-    return new DemoDirectory(shell, directory, keep);
+    return new DemoDirectory(cliContext, directory, keep);
   }
 
   /** Whether {@link #prepare} could delete the file with this real path. */
@@ -110,7 +110,7 @@ public final class DemoDirectory implements Closeable {
     }
   }
 
-  private static Path claim(Shell shell, Path wanted, Consumer<String> onProgress)
+  private static Path claim(CliContext cliContext, Path wanted, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     Path directory = wanted.toAbsolutePath().normalize();
     if (Files.exists(directory.resolve(MARKER_FILE))) {
@@ -121,7 +121,7 @@ public final class DemoDirectory implements Closeable {
             .found("a demo that is running, was kept, or belongs to another user")
             .next("choose a new or empty directory");
       onProgress.accept("removing the files left by an interrupted demo in " + directory);
-      remove(shell, directory);
+      remove(cliContext, directory);
     }
     Files.createDirectories(directory);
     try (Stream<Path> inside = Files.list(directory)) {
@@ -146,13 +146,13 @@ public final class DemoDirectory implements Closeable {
   }
 
   /** Removes directories left by this user's finished demos, except those marked "kept". */
-  private static void removeLeftovers(Shell shell, Consumer<String> onProgress)
+  private static void removeLeftovers(CliContext cliContext, Consumer<String> onProgress)
       throws IOException, InterruptedException {
     try (DirectoryStream<Path> demos = Files.newDirectoryStream(tempRoot(), PREFIX + "*")) {
       for (Path demo : demos) {
         if (!isLeftoverDemo(demo)) continue;
         onProgress.accept("removing the files left by an interrupted demo in " + demo);
-        remove(shell, demo);
+        remove(cliContext, demo);
       }
     }
   }
@@ -171,10 +171,12 @@ public final class DemoDirectory implements Closeable {
     }
   }
 
-  private static void remove(Shell shell, Path demo) throws IOException, InterruptedException {
+  private static void remove(CliContext cliContext, Path demo)
+      throws IOException, InterruptedException {
     try (DirectoryStream<Path> hosts = Files.newDirectoryStream(demo, GROUP + "*")) {
       for (Path host : hosts)
-        new GroupController(new GroupLayout(host), shell.launcher(), shell.env()).killProcess();
+        new GroupController(new GroupLayout(host), cliContext.launcher(), cliContext.env())
+            .killProcess();
     }
     deleteTree(demo);
   }
@@ -191,9 +193,9 @@ public final class DemoDirectory implements Closeable {
   private synchronized void clear() {
     if (!Files.exists(directory)) return; // Both the interrupted demo and the exit hook get here.
     try {
-      remove(shell, directory);
+      remove(cliContext, directory);
     } catch (IOException e) {
-      shell.err().println("backstay: %s could not be removed: %s".formatted(directory, e));
+      cliContext.err().println("backstay: %s could not be removed: %s".formatted(directory, e));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

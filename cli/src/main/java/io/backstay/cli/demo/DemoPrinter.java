@@ -1,6 +1,6 @@
 package io.backstay.cli.demo;
 
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.terminal.ProgressPrinter;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.run.RunProgress;
@@ -26,9 +26,10 @@ final class DemoPrinter {
       new AtomicReference<>(Optional.empty());
 
   /** Prints to stdout, unless stdout is used for JSON. */
-  DemoPrinter(Shell shell) {
-    this.out = shell.output().format().isMachineReadable() ? shell.err() : shell.out();
-    this.env = shell.env();
+  DemoPrinter(CliContext cliContext) {
+    this.out =
+        cliContext.output().format().isMachineReadable() ? cliContext.err() : cliContext.out();
+    this.env = cliContext.env();
     this.begun = env.nanoTime();
     this.lastProgress = new AtomicLong(begun);
   }

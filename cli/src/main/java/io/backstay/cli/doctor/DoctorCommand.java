@@ -1,7 +1,7 @@
 package io.backstay.cli.doctor;
 
 import io.backstay.archive.guestfs.GuestFileSystemProvider;
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
 import io.backstay.client.connection.CommandError;
 import io.backstay.client.status.DoctorReport;
 import io.backstay.device.ProgramRunner;
@@ -22,7 +22,7 @@ import picocli.CommandLine.Parameters;
           + " run this command again after each fix."
     },
     footer = {"  backstay doctor", "  backstay doctor vol0"})
-public final class DoctorCommand extends ShellCommand {
+public final class DoctorCommand extends CliCommand {
   @Parameters(
       paramLabel = "NAME",
       arity = "0..1",
@@ -31,14 +31,15 @@ public final class DoctorCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    DoctorReport shown = shell.localGroup().diagnose(volume).toReport(shell.directoryOption());
-    shell.output().printObject(shown, () -> DiagnosisFormatter.format(shown));
+    DoctorReport shown =
+        cliContext.localGroup().diagnose(volume).toReport(cliContext.directoryOption());
+    cliContext.output().printObject(shown, () -> DiagnosisFormatter.format(shown));
     // Only a note: backups and whole restores work without these programs.
     if (shown.findings().isEmpty()
-        && shell.requireRunningGroup().servers().stream()
+        && cliContext.requireRunningGroup().servers().stream()
             .anyMatch(server -> server.role() == Role.ARCHIVE))
-      GuestFileSystemProvider.unavailableReason(new ProgramRunner(shell.searchPath()))
-          .ifPresent(shell::printProgress);
+      GuestFileSystemProvider.unavailableReason(new ProgramRunner(cliContext.searchPath()))
+          .ifPresent(cliContext::printProgress);
     return shown.findings().isEmpty() ? 0 : CommandError.EXIT_FINDINGS;
   }
 }

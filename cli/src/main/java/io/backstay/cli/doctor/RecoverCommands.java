@@ -1,7 +1,7 @@
 package io.backstay.cli.doctor;
 
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.connection.CommandError;
 import io.backstay.client.recovery.RecoveryPreview;
@@ -20,10 +20,10 @@ import picocli.CommandLine.Parameters;
 public final class RecoverCommands {
   private RecoverCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new RecoverCommands())
-        .addSubcommand(new Plan().withShell(shell))
-        .addSubcommand(new RunRecoveryCommand().withShell(shell));
+        .addSubcommand(new Plan().bindContext(cliContext))
+        .addSubcommand(new RunRecoveryCommand().bindContext(cliContext));
   }
 
   @Command(
@@ -34,7 +34,7 @@ public final class RecoverCommands {
         "Exit codes: 0 nothing to do, 10 recovery steps are needed."
       },
       footer = {"  backstay recover plan", "  backstay recover plan vol0"})
-  static final class Plan extends ShellCommand {
+  static final class Plan extends CliCommand {
     @Parameters(
         paramLabel = "NAME",
         arity = "0..1",
@@ -44,8 +44,9 @@ public final class RecoverCommands {
     @Override
     public Integer call() throws Exception {
       RecoveryPreview outline =
-          RecoveryPreview.of(shell.localGroup().diagnose(volume).toReport(shell.directoryOption()));
-      shell.output().printObject(outline, () -> text(outline.steps()));
+          RecoveryPreview.of(
+              cliContext.localGroup().diagnose(volume).toReport(cliContext.directoryOption()));
+      cliContext.output().printObject(outline, () -> text(outline.steps()));
       return outline.steps().isEmpty() ? 0 : CommandError.EXIT_FINDINGS;
     }
 

@@ -1,12 +1,12 @@
 package io.backstay.cli.doctor;
 
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.ConfirmationPrompt;
-import io.backstay.cli.command.DownloadNotice;
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.DownloadSizeNotice;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.run.RunHandle;
-import io.backstay.client.status.BucketClient;
 import io.backstay.client.status.BucketStatus;
+import io.backstay.client.status.BucketStatusClient;
 import io.backstay.client.status.Diagnosis;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.RemedyStep;
@@ -15,7 +15,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.planning.GroupRecoveryPlanner;
 import io.backstay.workflow.pool.ChangeDiskWorkflow;
 import io.backstay.workflow.recovery.GroupRecoveryPlan;
-import io.backstay.workflow.recovery.OperatorActivities.RepairResult;
+import io.backstay.workflow.recovery.PrivilegedRepairActivities.RepairResult;
 import io.backstay.workflow.recovery.RecoverGroupWorkflow;
 import io.backstay.workflow.recovery.RecoverGroupWorkflow.Result;
 import io.backstay.workflow.recovery.RecoverWorkflow;
@@ -42,11 +42,11 @@ final class RecoverySession implements AutoCloseable {
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
-  private final Shell shell;
+  private final CliContext cliContext;
   private final Optional<String> volume;
   private final boolean acceptsAllLoss;
   private final boolean isDetached;
-  private final ServerRemedyRunner servers;
+  private final ServerRestartRunner servers;
 
   /** The run has a connection of its own, because starting servers closes the shell's. */
   private final LocalGroup group;
@@ -57,14 +57,15 @@ final class RecoverySession implements AutoCloseable {
   private Set<RemedyStep> pending;
   private boolean hasReplacedProxy;
 
-  RecoverySession(Shell shell, Optional<String> volume, boolean acceptsAllLoss, boolean isDetached)
+  RecoverySession(
+      CliContext cliContext, Optional<String> volume, boolean acceptsAllLoss, boolean isDetached)
       throws BackstayException, IOException {
-    this.shell = shell;
+    this.cliContext = cliContext;
     this.volume = volume;
     this.acceptsAllLoss = acceptsAllLoss;
     this.isDetached = isDetached;
-    this.servers = new ServerRemedyRunner(shell, acceptsAllLoss);
-    this.group = LocalGroup.of(shell.layout().directory());
+    this.servers = new ServerRestartRunner(cliContext, acceptsAllLoss);
+    this.group = LocalGroup.of(cliContext.layout().directory());
   }
 
   /**
@@ -73,7 +74,7 @@ final class RecoverySession implements AutoCloseable {
    */
   Optional<RunHandle<Result>> start(RecoverGroupWorkflow.Input input)
       throws BackstayException, IOException, InterruptedException {
-    diagnosis = shell.localGroup().diagnose(volume);
+    diagnosis = cliContext.localGroup().diagnose(volume);
     pending = servers.plan(diagnosis);
     if (pending.isEmpty()
         || diagnosis.problems().stream().anyMatch(problem -> problem.kind().blocksWorkflows()))
@@ -126,8 +127,8 @@ final class RecoverySession implements AutoCloseable {
     commands.addAll(servers.run(pending));
     pending = Set.of();
     // A replaced archive may have to fetch points, so it needs its buckets before anything else.
-    if (shell.localGroup().distributeBucketSettings() || hasSteps)
-      diagnosis = shell.localGroup().diagnose(volume);
+    if (cliContext.localGroup().distributeBucketSettings() || hasSteps)
+      diagnosis = cliContext.localGroup().diagnose(volume);
   }
 
   /**
@@ -137,17 +138,17 @@ final class RecoverySession implements AutoCloseable {
   private void awaitBucketChecks() throws BackstayException, IOException, InterruptedException {
     List<String> sources = GroupRecoveryPlanner.plan(diagnosis.problems()).fetchSources();
     if (sources.isEmpty()) return;
-    BucketClient buckets = group.client().buckets();
+    BucketStatusClient buckets = group.client().buckets();
     List<BucketStatus> all = buckets.status(Optional.empty()).value();
     if (all.size() < 2 || all.stream().map(BucketStatus::name).noneMatch(sources::contains)) return;
     for (BucketStatus bucket : all) {
       if (bucket.checked().isPresent()) continue;
-      shell.printProgress("looking for points in " + bucket.name());
+      cliContext.printProgress("looking for points in " + bucket.name());
       for (String reason : buckets.runDailyCheck(bucket.name(), false).value().getFirst().errors())
-        shell.printProgress(
+        cliContext.printProgress(
             "any newer points in %s cannot be used: %s".formatted(bucket.name(), reason));
     }
-    diagnosis = shell.localGroup().diagnose(volume);
+    diagnosis = cliContext.localGroup().diagnose(volume);
   }
 
   /** Asks now about each loss that the run will ask about, so that it need not wait. */
@@ -161,21 +162,21 @@ final class RecoverySession implements AutoCloseable {
       if (acceptsAllLoss) approvals.put(name, _ -> true);
       if (!problem.remedy().needsApproval() || approvals.containsKey(name)) {
         if (!loses.isEmpty())
-          shell
+          cliContext
               .output()
               .printMessage("%s loses %s".formatted(name, UnitFormat.localizeTimes(loses)));
-      } else if (!shell.isInteractive() || isDetached) {
+      } else if (!cliContext.isInteractive() || isDetached) {
         waiting.add(name);
       } else {
-        shell
+        cliContext
             .output()
             .printMessage(UnitFormat.localizeTimes(String.join("; ", problem.evidence())));
-        new ConfirmationPrompt(shell).confirmDestruction(name, loses);
+        new ConfirmationPrompt(cliContext).confirmDestruction(name, loses);
         approvals.put(name, approvalRequest -> approvalRequest.loses().equals(loses));
       }
     }
     for (String name : waiting)
-      shell
+      cliContext
           .output()
           .printMessage(
               "the recovery will wait for your approval: backstay run approve recover/" + name);
@@ -185,10 +186,10 @@ final class RecoverySession implements AutoCloseable {
   private void printDownloadEstimates(Problem problem) throws IOException, InterruptedException {
     for (ReplicateWorkflow.Input copy : GroupRecoveryPlanner.replicationsInRemedy(problem)) {
       try {
-        new DownloadNotice(shell)
+        new DownloadSizeNotice(cliContext)
             .printEstimate(copy.volume(), copy.archive(), copy.pointSelector());
       } catch (BackstayException e) {
-        shell.printProgress("%s: %s".formatted(copy.volume(), e.getMessage()));
+        cliContext.printProgress("%s: %s".formatted(copy.volume(), e.getMessage()));
       }
     }
   }
@@ -239,16 +240,17 @@ final class RecoverySession implements AutoCloseable {
         .filter(problem ->
             problem.isFixedByVolumeRecovery() && !recovered.contains(problem.subjectName()))
         .forEach(left::add);
-    Instant deadline = shell.env().now().plus(recovered.isEmpty() ? Duration.ZERO : SETTLE_MAX);
+    Instant deadline =
+        cliContext.env().now().plus(recovered.isEmpty() ? Duration.ZERO : SETTLE_MAX);
     while (!left.isEmpty()) {
-      List<Problem> now = shell.localGroup().diagnose(volume).problems();
+      List<Problem> now = cliContext.localGroup().diagnose(volume).problems();
       left.removeIf(problem ->
           now.stream()
               .noneMatch(other ->
                   other.kind() == problem.kind()
                       && other.subjectName().equals(problem.subjectName())));
-      if (left.isEmpty() || !shell.env().now().isBefore(deadline)) break;
-      shell.env().sleep(POLL_INTERVAL);
+      if (left.isEmpty() || !cliContext.env().now().isBefore(deadline)) break;
+      cliContext.env().sleep(POLL_INTERVAL);
     }
     return result.withRemainingProblems(
         left.stream().map(GroupRecoveryPlanner::describeUnrepaired).toList());

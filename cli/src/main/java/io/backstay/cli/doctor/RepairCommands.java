@@ -1,19 +1,19 @@
 package io.backstay.cli.doctor;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.DetachOption;
 import io.backstay.cli.command.ResultFormatter;
 import io.backstay.cli.command.RunPrinter;
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.PartialResultWarning;
 import io.backstay.client.connection.CommandError;
 import io.backstay.client.connection.PartialResult;
-import io.backstay.client.recovery.HealSelector;
+import io.backstay.client.recovery.CopiesToHealSelector;
 import io.backstay.client.run.CompletedRun;
 import io.backstay.client.server.PoolClient;
 import io.backstay.client.status.PoolStatus;
-import io.backstay.client.status.RepairStatus;
+import io.backstay.client.status.RedundancyRepairStatus;
 import io.backstay.diagnosis.Problem;
 import io.backstay.model.BackstayException;
 import io.backstay.workflow.placement.NewCopiesWorkflow;
@@ -40,10 +40,10 @@ import picocli.CommandLine.Parameters;
 public final class RepairCommands {
   private RepairCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new RepairCommands())
-        .addSubcommand(new Status().withShell(shell))
-        .addSubcommand(new Start().withShell(shell));
+        .addSubcommand(new Status().bindContext(cliContext))
+        .addSubcommand(new Start().bindContext(cliContext));
   }
 
   @Command(
@@ -51,12 +51,14 @@ public final class RepairCommands {
       description =
           "Show the queue, the work in flight, the completed work and the remaining time, for new copies and for each pool of disks, and say why something waits. The figures for new copies are up to 10 s old. Exit code 3: no worker can tell.",
       footer = {"  backstay repair status", "  backstay repair status -o json"})
-  static final class Status extends ShellCommand {
+  static final class Status extends CliCommand {
     @Override
     public Integer call() throws Exception {
-      PartialResult<RepairStatus> status = shell.client().status().fetchRepairStatus();
+      PartialResult<RedundancyRepairStatus> status =
+          cliContext.client().status().fetchRepairStatus();
       print(status.value(), RepairFormatter::format);
-      return PartialResultWarning.reportFailedServers(shell.output(), status, "show the repairs");
+      return PartialResultWarning.reportFailedServers(
+          cliContext.output(), status, "show the repairs");
     }
   }
 
@@ -78,7 +80,7 @@ public final class RepairCommands {
         "  backstay repair start vol0 --archive a0 --from a1",
         "  backstay repair start --pool a0"
       })
-  static final class Start extends ShellCommand {
+  static final class Start extends CliCommand {
     @Parameters(
         paramLabel = "VOLUME",
         description = "Repair only these volumes. Default: all volumes.")
@@ -122,16 +124,17 @@ public final class RepairCommands {
     private int repairPool() throws BackstayException, IOException, InterruptedException {
       if (!volumes.isEmpty())
         throw new IllegalArgumentException("--pool repairs a whole pool: do not name volumes");
-      PoolClient pools = shell.client().pools();
+      PoolClient pools = cliContext.client().pools();
       pools.expediteRepair(pool);
       print(
-          new RepairStatus(Optional.empty(), List.of(new PoolStatus(pool, pools.info(pool)))),
+          new RedundancyRepairStatus(
+              Optional.empty(), List.of(new PoolStatus(pool, pools.info(pool)))),
           _ -> repairStartedText(pool));
       return 0;
     }
 
     private int repairAll() throws BackstayException, IOException, InterruptedException {
-      PoolClient pools = shell.client().pools();
+      PoolClient pools = cliContext.client().pools();
       pools.requireOperatorKey();
       var input = new NewCopiesWorkflow.Input(volumes, false);
       int exit = 0;
@@ -140,7 +143,7 @@ public final class RepairCommands {
       List<HealWorkflow.Result> healed = new ArrayList<>();
       for (HealWorkflow.Input heal : selectHeals()) exit = Math.max(exit, heal(heal, healed::add));
       if (detach.isSet()) return Math.max(exit, run(input, RunPrinter.WaitMode.DETACH));
-      var copies = new RunPrinter(shell).follow(shell.client().runs().start(input));
+      var copies = new RunPrinter(cliContext).follow(cliContext.client().runs().start(input));
       print(new RepairStartResult(copies, healed), RepairStartResult::text);
       return Math.max(exit, RunPrinter.exitCode(copies));
     }
@@ -148,12 +151,12 @@ public final class RepairCommands {
     private List<HealWorkflow.Input> selectHeals()
         throws BackstayException, IOException, InterruptedException {
       if (volumes.isEmpty()) return List.of();
-      List<Problem> problems = shell.client().status().diagnose(Optional.empty()).problems();
+      List<Problem> problems = cliContext.client().status().diagnose(Optional.empty()).problems();
       List<HealWorkflow.Input> heals = new ArrayList<>();
       for (String volume : volumes)
         heals.addAll(
-            HealSelector.selectCopiesToHeal(
-                shell.client().volumes().catalogRecord(volume), problems));
+            CopiesToHealSelector.selectCopiesToHeal(
+                cliContext.client().volumes().catalogRecord(volume), problems));
       return heals;
     }
 
@@ -161,14 +164,15 @@ public final class RepairCommands {
     private int heal(HealWorkflow.Input input, Consumer<HealWorkflow.Result> results)
         throws IOException, InterruptedException {
       try {
-        var run = shell.client().runs().start(input);
+        var run = cliContext.client().runs().start(input);
         if (detach.isSet())
-          shell.printProgress("to follow the healing: backstay run wait " + input.workflowId());
-        else results.accept(new RunPrinter(shell).follow(run).result());
+          cliContext.printProgress(
+              "to follow the healing: backstay run wait " + input.workflowId());
+        else results.accept(new RunPrinter(cliContext).follow(run).result());
         return 0;
       } catch (BackstayException e) {
         CommandError commandError = CommandError.of(e, input.summary());
-        shell.output().printError(commandError);
+        cliContext.output().printError(commandError);
         return commandError.exit();
       }
     }
@@ -177,10 +181,10 @@ public final class RepairCommands {
     private boolean repairNow(PoolClient pools, String server) throws InterruptedException {
       try {
         pools.expediteRepair(server);
-        shell.printProgress(repairStartedText(server));
+        cliContext.printProgress(repairStartedText(server));
         return true;
       } catch (BackstayException | IOException e) {
-        shell.printProgress(
+        cliContext.printProgress(
             "the pool of %s cannot be repaired now: %s".formatted(server, e.getMessage()));
         return false;
       }

@@ -2,12 +2,12 @@ package io.backstay.cli.doctor;
 
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.status.PoolStatus;
-import io.backstay.client.status.RepairStatus;
+import io.backstay.client.status.RedundancyRepairStatus;
 import io.backstay.diagnosis.NewCopyDiagnoser;
 import io.backstay.model.Role;
 import io.backstay.policy.DurationFormatter;
 import io.backstay.wire.PoolInfo;
-import io.backstay.wire.ReplicaRepairInfo;
+import io.backstay.wire.ReplicaReplacementInfo;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -16,14 +16,14 @@ import java.util.Optional;
 final class RepairFormatter {
   private RepairFormatter() {}
 
-  static String format(RepairStatus status) {
+  static String format(RedundancyRepairStatus status) {
     List<String> parts = new ArrayList<>();
     parts.add(status.newCopies().map(RepairFormatter::copies).orElse("new copies: unknown"));
     status.pools().forEach(pool -> parts.add(pool(pool)));
     return String.join("\n\n", parts);
   }
 
-  private static String copies(ReplicaRepairInfo info) {
+  private static String copies(ReplicaReplacementInfo info) {
     List<String> down =
         info.down().stream()
             .filter(server -> server.role() == Role.ARCHIVE)

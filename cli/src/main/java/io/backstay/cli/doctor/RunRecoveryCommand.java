@@ -1,9 +1,9 @@
 package io.backstay.cli.doctor;
 
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.DetachOption;
 import io.backstay.cli.command.ResultFormatter;
 import io.backstay.cli.command.RunPrinter;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.connection.CommandError;
 import io.backstay.client.run.CompletedRun;
@@ -31,7 +31,7 @@ import picocli.CommandLine.Parameters;
       "Exit code 10: manual steps remain; see 'backstay doctor'."
     },
     footer = {"  backstay recover run", "  backstay recover run vol0 --max-wait 0s"})
-public final class RunRecoveryCommand extends ShellCommand {
+public final class RunRecoveryCommand extends CliCommand {
 
   @Parameters(
       paramLabel = "NAME",
@@ -55,7 +55,7 @@ public final class RunRecoveryCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    try (RecoverySession session = new RecoverySession(shell, volume, yes, detach.isSet())) {
+    try (RecoverySession session = new RecoverySession(cliContext, volume, yes, detach.isSet())) {
       return recover(session);
     }
   }
@@ -65,8 +65,8 @@ public final class RunRecoveryCommand extends ShellCommand {
         session.start(new RecoverGroupWorkflow.Input(volume.orElse(null), timeout));
     List<String> remaining = session.untreatedFindings();
     remaining.forEach(finding ->
-        shell.output().printMessage("not repaired: " + UnitFormat.localizeTimes(finding)));
-    RunPrinter printer = new RunPrinter(shell);
+        cliContext.output().printMessage("not repaired: " + UnitFormat.localizeTimes(finding)));
+    RunPrinter printer = new RunPrinter(cliContext);
     if (run.isEmpty()) {
       Result result =
           print(session.resultWithoutRun(), done -> ResultFormatter.format(done).orElseThrow());

@@ -57,7 +57,7 @@ final class DqliteReportFormatter {
     return String.join(System.lineSeparator(), lines);
   }
 
-  private static String state(InspectReport.ClusterState state) {
+  private static String state(InspectReport.NewestRecoverableState state) {
     String where =
         state.directories().isEmpty()
             ? "Newest data: combined from several copies, because no single copy has all of" + " it"
@@ -66,7 +66,7 @@ final class DqliteReportFormatter {
         .formatted(where, state.term(), state.index(), acknowledged(state));
   }
 
-  private static String acknowledged(InspectReport.ClusterState state) {
+  private static String acknowledged(InspectReport.NewestRecoverableState state) {
     long voters = state.members().stream().filter(node -> node.role() == NodeRole.VOTER).count();
     String counted =
         "%d of %d voters have a complete copy; %d are needed to rule out data loss"

@@ -1,8 +1,8 @@
 package io.backstay.cli.dqlite;
 
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.RunPrinter;
-import io.backstay.cli.command.Shell;
 import io.backstay.client.GroupClient;
 import io.backstay.client.recovery.RecoveryClient;
 import io.backstay.client.run.RunHandle;
@@ -18,30 +18,30 @@ import java.util.Optional;
  * request. If the command is interrupted, run it again to resume.
  */
 public final class InPlaceRecovery {
-  private final Shell shell;
+  private final CliContext cliContext;
 
-  public InPlaceRecovery(Shell shell) {
-    this.shell = shell;
+  public InPlaceRecovery(CliContext cliContext) {
+    this.cliContext = cliContext;
   }
 
   int run(String cluster, List<String> nodes, boolean agreed)
       throws BackstayException, IOException, InterruptedException {
     RecoverDqliteWorkflow.Input input = new RecoverDqliteWorkflow.Input(cluster, nodes);
-    GroupClient client = shell.client();
+    GroupClient client = cliContext.client();
     RunHandle<RecoverDqliteWorkflow.Result> run = client.runs().start(input);
     Optional<RecoverWorkflow.ApprovalRequest> question =
-        client.recoveries().awaitApprovalRequest(run, cluster, shell.output()::printMessage);
+        client.recoveries().awaitApprovalRequest(run, cluster, cliContext.output()::printMessage);
     if (question.isPresent()) respondToApproval(question.get(), client.recoveries(), agreed);
-    RunPrinter printer = new RunPrinter(shell);
+    RunPrinter printer = new RunPrinter(cliContext);
     return printer.print(printer.await(run));
   }
 
   private void respondToApproval(
       RecoverWorkflow.ApprovalRequest approvalRequest, RecoveryClient recoveries, boolean agreed)
       throws BackstayException, IOException, InterruptedException {
-    shell.output().printMessage(approvalRequest.finding());
-    if (!agreed && !shell.isInteractive()) {
-      shell
+    cliContext.output().printMessage(approvalRequest.finding());
+    if (!agreed && !cliContext.isInteractive()) {
+      cliContext
           .output()
           .printMessage(
               "the recovery is waiting for your approval: backstay run approve recover/"
@@ -50,7 +50,7 @@ public final class InPlaceRecovery {
     }
     try {
       if (!agreed)
-        new ConfirmationPrompt(shell)
+        new ConfirmationPrompt(cliContext)
             .confirmDestruction(approvalRequest.volume(), approvalRequest.loses());
     } catch (BackstayException e) {
       recoveries.reject(approvalRequest);

@@ -7,7 +7,7 @@ import io.backstay.dqlite.NodeRole;
 import io.backstay.dqlite.RaftPosition;
 import io.backstay.dqlite.RecoverableState;
 import io.backstay.dqlite.RecoverableState.Completeness;
-import io.backstay.dqlite.SplitCluster;
+import io.backstay.dqlite.SplitBrainEvidence;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param newest the newest state that can be built by combining all copies; null if there is none
  */
-record InspectReport(@Nullable ClusterState newest, List<NodeCopyInfo> copies) {
+record InspectReport(@Nullable NewestRecoverableState newest, List<NodeCopyInfo> copies) {
 
   /**
    * @param directories directories of the copies that contain this state
@@ -26,7 +26,7 @@ record InspectReport(@Nullable ClusterState newest, List<NodeCopyInfo> copies) {
    *     is missing
    * @param split null if all copies belong to the same cluster
    */
-  record ClusterState(
+  record NewestRecoverableState(
       long term,
       long index,
       List<String> directories,
@@ -35,8 +35,8 @@ record InspectReport(@Nullable ClusterState newest, List<NodeCopyInfo> copies) {
       int votersNeeded,
       List<String> wholeVoters,
       @Nullable Divergence split) {
-    static ClusterState of(RecoverableState recoverableState) {
-      return new ClusterState(
+    static NewestRecoverableState of(RecoverableState recoverableState) {
+      return new NewestRecoverableState(
           recoverableState.endPosition().term(),
           recoverableState.endPosition().index(),
           recoverableState.newestCopies().stream()
@@ -58,7 +58,7 @@ record InspectReport(@Nullable ClusterState newest, List<NodeCopyInfo> copies) {
    * @param old directories of old nodes that continued separately
    */
   record Divergence(long index, List<String> recovered, List<String> old) {
-    static Divergence of(SplitCluster split) {
+    static Divergence of(SplitBrainEvidence split) {
       return new Divergence(split.index(), names(split.recovered()), names(split.old()));
     }
 
@@ -109,7 +109,7 @@ record InspectReport(@Nullable ClusterState newest, List<NodeCopyInfo> copies) {
 
   static InspectReport of(List<NodeDirectoryCopy> copies, Optional<RecoverableState> newest) {
     return new InspectReport(
-        newest.map(ClusterState::of).orElse(null),
+        newest.map(NewestRecoverableState::of).orElse(null),
         newest.map(RecoverableState::copies).orElse(copies).stream()
             .map(NodeCopyInfo::of)
             .toList());

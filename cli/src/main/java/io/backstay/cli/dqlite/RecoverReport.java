@@ -13,7 +13,7 @@ import java.util.List;
  * @param index the last index in their log
  */
 record RecoverReport(
-    InspectReport.ClusterState newest, long term, long index, List<RecoveredNode> made) {
+    InspectReport.NewestRecoverableState newest, long term, long index, List<RecoveredNode> made) {
 
   /**
    * @param otherFiles files carried over from this node's copy, such as certificates
@@ -34,7 +34,7 @@ record RecoverReport(
       RecoverableState recoverableState, List<ClusterRebuilder.RebuiltNode> made) {
     RaftPosition end = ClusterRebuilder.endPosition(recoverableState);
     return new RecoverReport(
-        InspectReport.ClusterState.of(recoverableState),
+        InspectReport.NewestRecoverableState.of(recoverableState),
         end.term(),
         end.index(),
         made.stream().map(RecoveredNode::of).toList());

@@ -2,10 +2,10 @@ package io.backstay.cli.drill;
 
 import com.fasterxml.jackson.core.type.TypeReference;
 import io.backstay.cli.command.ArchiveOrBucketOption;
+import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.CommandRunner;
-import io.backstay.cli.command.DownloadNotice;
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.DownloadSizeNotice;
 import io.backstay.cli.demo.DemoDirectory;
 import io.backstay.cli.harness.ScratchGroup;
 import io.backstay.cli.terminal.PartialResultWarning;
@@ -60,13 +60,13 @@ import picocli.CommandLine.Spec;
 public final class DrillCommands {
   private DrillCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell, CommandRunner commands) {
+  public static CommandLine createCommandLine(CliContext cliContext, CommandRunner commands) {
     CommandLine line =
         new CommandLine(new DrillCommands())
-            .addSubcommand(new Run(commands).withShell(shell))
-            .addSubcommand(new Restore().withShell(shell))
-            .addSubcommand(new Report().withShell(shell));
-    SimulatedFailureCommands.addTo(line, shell);
+            .addSubcommand(new Run(commands).bindContext(cliContext))
+            .addSubcommand(new Restore().bindContext(cliContext))
+            .addSubcommand(new Report().bindContext(cliContext));
+    SimulatedFailureCommands.addTo(line, cliContext);
     return line;
   }
 
@@ -85,7 +85,7 @@ public final class DrillCommands {
                 + " It runs about 15 processes, so 'all' does not include it."
       },
       footer = {"  backstay drill run archive-lost", "  backstay drill run all"})
-  static final class Run extends ShellCommand {
+  static final class Run extends CliCommand {
     private final CommandRunner commands;
 
     @Spec private CommandSpec spec;
@@ -110,24 +110,24 @@ public final class DrillCommands {
 
     @Override
     public Integer call() throws Exception {
-      List<Drill.Result> results =
+      List<FailureDrill.Result> results =
           kind.equals(LeaderDrill.KIND) ? List.of(rehearseLostLeader()) : rehearseLostFiles();
-      shell.output().printList(results, () -> text(results));
+      cliContext.output().printList(results, () -> text(results));
       return 0;
     }
 
-    private List<Drill.Result> rehearseLostFiles() throws Exception {
+    private List<FailureDrill.Result> rehearseLostFiles() throws Exception {
       Optional<DrillKind> selected = DrillKind.of(kind);
       if (selected.isEmpty() && !kind.equals("all"))
         throw new ParameterException(
             spec.commandLine(),
             "'%s' is not one of %s, %s, all"
                 .formatted(kind, String.join(", ", DrillKind.externalNames()), LeaderDrill.KIND));
-      List<Drill.Result> results = new ArrayList<>();
+      List<FailureDrill.Result> results = new ArrayList<>();
       for (DrillKind kind : selected.map(List::of).orElse(List.of(DrillKind.values())))
         try (DemoDirectory place = place()) {
-          Drill.Result result =
-              new Drill(group(place), sizeBytes, shell.output()::printMessage)
+          FailureDrill.Result result =
+              new FailureDrill(group(place), sizeBytes, cliContext.output()::printMessage)
                   .run(kind, Version.fullVersion());
           write(result);
           results.add(result);
@@ -135,10 +135,10 @@ public final class DrillCommands {
       return results;
     }
 
-    private Drill.Result rehearseLostLeader() throws Exception {
+    private FailureDrill.Result rehearseLostLeader() throws Exception {
       try (DemoDirectory place = place()) {
-        Drill.Result result =
-            new LeaderDrill(group(place), sizeBytes, shell.output()::printMessage)
+        FailureDrill.Result result =
+            new LeaderDrill(group(place), sizeBytes, cliContext.output()::printMessage)
                 .run(Version.fullVersion());
         write(result);
         return result;
@@ -146,18 +146,19 @@ public final class DrillCommands {
     }
 
     private ScratchGroup group(DemoDirectory place) {
-      return new ScratchGroup(commands, Map.of(), place.layout().directory(), shell.env());
+      return new ScratchGroup(commands, Map.of(), place.layout().directory(), cliContext.env());
     }
 
     private DemoDirectory place() throws Exception {
-      return DemoDirectory.prepare(shell, Optional.empty(), keep, 0, shell.output()::printMessage);
+      return DemoDirectory.prepare(
+          cliContext, Optional.empty(), keep, 0, cliContext.output()::printMessage);
     }
 
     /** Records the result in the group's directory, if that directory exists. */
-    private void write(Drill.Result result) throws IOException {
-      if (!Files.isDirectory(reportFile(shell).getParent())) return;
+    private void write(FailureDrill.Result result) throws IOException {
+      if (!Files.isDirectory(reportFile(cliContext).getParent())) return;
       Files.writeString(
-          reportFile(shell),
+          reportFile(cliContext),
           Cbor.jsonMapper().writeValueAsString(result) + "\n",
           StandardOpenOption.CREATE,
           StandardOpenOption.APPEND);
@@ -176,7 +177,7 @@ public final class DrillCommands {
             + " and exits with 3. 'vm list' shows the last result."
       },
       footer = {"  backstay drill restore --volume vol0", "  backstay drill restore --vm web"})
-  static final class Restore extends ShellCommand {
+  static final class Restore extends CliCommand {
     @Option(names = "--volume", paramLabel = "NAME", description = "The volume to restore.")
     private String volume;
 
@@ -219,7 +220,7 @@ public final class DrillCommands {
         if (volume != null || archive.name() != null)
           throw new IllegalArgumentException("--vm cannot be combined with --volume or --archive");
         return run(
-            shell
+            cliContext
                 .client()
                 .vms()
                 .drillInput(vm.name, Optional.ofNullable(vm.host), vm.directory, vm.timeout));
@@ -227,7 +228,8 @@ public final class DrillCommands {
       if (volume == null)
         throw new IllegalArgumentException("'drill restore' requires --volume NAME or --vm VM");
       var input = new RestoreDrillWorkflow.Input(volume, archive.name());
-      new DownloadNotice(shell).printEstimate(volume, archive.name(), PointSelector.NEWEST);
+      new DownloadSizeNotice(cliContext)
+          .printEstimate(volume, archive.name(), PointSelector.NEWEST);
       return run(input);
     }
   }
@@ -236,23 +238,23 @@ public final class DrillCommands {
       name = "report",
       description = "Show the results of all drills.",
       footer = "  backstay drill report")
-  static final class Report extends ShellCommand {
+  static final class Report extends CliCommand {
     /**
      * Restore drills are listed only while the group is running, because archives store the
      * results.
      */
     @Override
     public Integer call() throws Exception {
-      List<Drill.Result> failures = read();
-      LocalGroup group = shell.localGroup();
+      List<FailureDrill.Result> failures = read();
+      LocalGroup group = cliContext.localGroup();
       boolean isUp =
-          Files.exists(shell.layout().groupFile()) && !group.isStopped(group.readGroupFile());
+          Files.exists(cliContext.layout().groupFile()) && !group.isStopped(group.readGroupFile());
       PartialResult<List<PointClient.DrillResult>> answers =
           isUp ? group.client().points().drillResults() : new PartialResult<>(List.of(), Map.of());
       List<PointClient.DrillResult> restores = answers.value();
       List<Object> all = new ArrayList<>(failures);
       all.addAll(restores);
-      shell
+      cliContext
           .output()
           .printList(
               all,
@@ -263,29 +265,29 @@ public final class DrillCommands {
                       .filter(part -> !part.isEmpty())
                       .collect(Collectors.joining("\n\n")));
       return PartialResultWarning.reportFailedServers(
-          shell.output(), answers, "list the restore drills");
+          cliContext.output(), answers, "list the restore drills");
     }
 
-    private List<Drill.Result> read() throws IOException {
-      if (!Files.exists(reportFile(shell))) return List.of();
-      List<Drill.Result> results = new ArrayList<>();
-      for (String line : Files.readAllLines(reportFile(shell)))
-        results.add(Cbor.jsonMapper().readValue(line, new TypeReference<Drill.Result>() {}));
+    private List<FailureDrill.Result> read() throws IOException {
+      if (!Files.exists(reportFile(cliContext))) return List.of();
+      List<FailureDrill.Result> results = new ArrayList<>();
+      for (String line : Files.readAllLines(reportFile(cliContext)))
+        results.add(Cbor.jsonMapper().readValue(line, new TypeReference<FailureDrill.Result>() {}));
       return results;
     }
   }
 
-  private static Path reportFile(Shell shell) {
-    return shell.layout().directory().resolve("drills.jsonl");
+  private static Path reportFile(CliContext cliContext) {
+    return cliContext.layout().directory().resolve("drills.jsonl");
   }
 
-  private static String text(List<Drill.Result> results) {
+  private static String text(List<FailureDrill.Result> results) {
     if (results.isEmpty())
       return "no drills yet; to run one: backstay drill restore --volume NAME, or backstay"
           + " drill run all";
     Table table =
         new Table("failure", "time", "found after", "recovered after", "longest wait", "compared");
-    for (Drill.Result result : results)
+    for (FailureDrill.Result result : results)
       table.addRow(
           result.kind(),
           UnitFormat.time(result.time()),

@@ -33,26 +33,27 @@ final class LeaderDrill {
     this.onProgress = onProgress;
   }
 
-  Drill.Result run(String release) throws IOException, InterruptedException, BackstayException {
+  FailureDrill.Result run(String release)
+      throws IOException, InterruptedException, BackstayException {
     ThreeHostGroup hosts = ThreeHostGroup.start(group, onProgress);
     try (WorkloadVolume volume =
-        new WorkloadVolume(group, Drill.VOLUME, sizeBytes, group.env().random())) {
+        new WorkloadVolume(group, FailureDrill.VOLUME, sizeBytes, group.env().random())) {
       String size = Long.toString(sizeBytes);
       volume.addToGroup("--size", size, "--archive", "a0", "--cut-interval", "1s");
       onProgress.accept(
           "making a full backup of a %d MiB volume; then a client starts writing"
               .formatted(sizeBytes >> 20));
-      group.runChecked("backup", "full", Drill.VOLUME);
+      group.runChecked("backup", "full", FailureDrill.VOLUME);
       return run(hosts, volume, release);
     }
   }
 
-  private Drill.Result run(ThreeHostGroup hosts, WorkloadVolume volume, String release)
+  private FailureDrill.Result run(ThreeHostGroup hosts, WorkloadVolume volume, String release)
       throws IOException, InterruptedException, BackstayException {
     ContinuousWriter<?> client = volume.writer().client();
     Instant startedAt = group.env().now();
     client.start();
-    client.awaitMoreWrites(Drill.WRITES);
+    client.awaitMoreWrites(FailureDrill.WRITES);
 
     String leader = hosts.awaitHealthyLeader();
     onProgress.accept("%s: killing the leader, %s".formatted(KIND, leader));
@@ -67,14 +68,14 @@ final class LeaderDrill {
     onProgress.accept(
         "doctor found %s; taking a snapshot and restoring it without %s"
             .formatted(FINDING, leader));
-    client.awaitMoreWrites(Drill.WRITES);
+    client.awaitMoreWrites(FailureDrill.WRITES);
     volume.restoreAndCompareArchives(onProgress);
 
     onProgress.accept("starting %s again, and waiting for it to catch up".formatted(leader));
     long revived = group.env().nanoTime();
     hosts.restartKilled();
     hosts.awaitHealthyLeader();
-    return new Drill.Result(
+    return new FailureDrill.Result(
         KIND,
         startedAt,
         FINDING,

@@ -1,11 +1,11 @@
 package io.backstay.cli.drill;
 
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.status.SimulatedFailure;
 import io.backstay.host.failure.SimulatedFailureStore;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ServerRecord;
@@ -33,13 +33,13 @@ final class SimulatedFailureCommands {
 
   private SimulatedFailureCommands() {}
 
-  static void addTo(CommandLine drill, Shell shell) {
+  static void addTo(CommandLine drill, CliContext cliContext) {
     drill
-        .addSubcommand(new FailServer(shell))
-        .addSubcommand(new FailDisk(shell))
-        .addSubcommand(new Partition().withShell(shell))
-        .addSubcommand(new ListFailures().withShell(shell))
-        .addSubcommand(new End().withShell(shell));
+        .addSubcommand(new FailServer(cliContext))
+        .addSubcommand(new FailDisk(cliContext))
+        .addSubcommand(new Partition().bindContext(cliContext))
+        .addSubcommand(new ListFailures().bindContext(cliContext))
+        .addSubcommand(new End().bindContext(cliContext));
   }
 
   /**
@@ -47,10 +47,11 @@ final class SimulatedFailureCommands {
    * (docs/reference/schemas/drill-list.json).
    */
   record ActiveFailures(List<SimulatedFailure> simulated) {
-    static int print(Shell shell) throws IOException {
+    static int print(CliContext cliContext) throws IOException {
       ActiveFailures now =
-          new ActiveFailures(shell.layout().simulatedFailureStore().activeAt(shell.env().now()));
-      shell.output().printObject(now, now::text);
+          new ActiveFailures(
+              cliContext.layout().simulatedFailureStore().activeAt(cliContext.env().now()));
+      cliContext.output().printObject(now, now::text);
       return 0;
     }
 
@@ -74,7 +75,10 @@ final class SimulatedFailureCommands {
     private String duration;
 
     int injectFailure(
-        Shell shell, SimulatedFailure.Kind kind, List<String> targets, Optional<String> disk)
+        CliContext cliContext,
+        SimulatedFailure.Kind kind,
+        List<String> targets,
+        Optional<String> disk)
         throws IOException, InterruptedException, BackstayException {
       Duration length = DurationParser.parse(duration);
       String attempted =
@@ -85,23 +89,24 @@ final class SimulatedFailureCommands {
             .attempted(attempted)
             .found("--duration " + duration)
             .next("specify a duration such as 5m");
-      requireTestGroup(shell.requireRunningGroup(), attempted);
+      requireTestGroup(cliContext.requireRunningGroup(), attempted);
       List<String> servers = new ArrayList<>();
       for (String target : targets)
-        servers.add(target.equals(LEADER) ? leader(shell, attempted) : target);
-      requireServers(shell, servers, attempted);
-      if (disk.isPresent()) requireDisk(shell, servers.getFirst(), disk.get(), attempted);
-      Instant now = shell.env().now().truncatedTo(ChronoUnit.SECONDS);
-      SimulatedFailureStore failures = shell.layout().simulatedFailureStore();
+        servers.add(target.equals(LEADER) ? leader(cliContext, attempted) : target);
+      requireServers(cliContext, servers, attempted);
+      if (disk.isPresent()) requireDisk(cliContext, servers.getFirst(), disk.get(), attempted);
+      Instant now = cliContext.env().now().truncatedTo(ChronoUnit.SECONDS);
+      SimulatedFailureStore failures = cliContext.layout().simulatedFailureStore();
       failures.add(new SimulatedFailure(kind, servers, now, now.plus(length).plusSeconds(1), disk));
-      awaitApplied(shell);
-      return ActiveFailures.print(shell);
+      awaitApplied(cliContext);
+      return ActiveFailures.print(cliContext);
     }
 
-    private static void requireDisk(Shell shell, String archive, String path, String attempted)
+    private static void requireDisk(
+        CliContext cliContext, String archive, String path, String attempted)
         throws IOException, InterruptedException, BackstayException {
       List<String> disks =
-          shell.client().status().report().servers().stream()
+          cliContext.client().status().report().servers().stream()
               .filter(server -> server.name().equals(archive))
               .flatMap(server -> server.pool().stream())
               .flatMap(pool -> pool.disks().stream().map(PoolInfo.Disk::path))
@@ -117,7 +122,7 @@ final class SimulatedFailureCommands {
             .next("specify a disk from 'backstay disk status', or leave out the path");
     }
 
-    private static void requireTestGroup(GroupFile group, String attempted)
+    private static void requireTestGroup(GroupConfigFile group, String attempted)
         throws BackstayException {
       if (!group.test())
         throw ErrorCode.WRONG_STATE
@@ -127,9 +132,9 @@ final class SimulatedFailureCommands {
             .next("to create a test group: backstay up --test --dir NEW_DIRECTORY");
     }
 
-    private static String leader(Shell shell, String attempted)
+    private static String leader(CliContext cliContext, String attempted)
         throws IOException, InterruptedException, BackstayException {
-      Optional<String> leader = shell.client().catalog().status().leader();
+      Optional<String> leader = cliContext.client().catalog().status().leader();
       return leader.orElseThrow(() ->
           ErrorCode.UNREACHABLE
               .exception("the catalog has no leader")
@@ -138,13 +143,14 @@ final class SimulatedFailureCommands {
     }
 
     /** Only this host's servers see the failure. For a partition, one side is enough. */
-    private static void requireServers(Shell shell, List<String> servers, String attempted)
+    private static void requireServers(
+        CliContext cliContext, List<String> servers, String attempted)
         throws IOException, InterruptedException, BackstayException {
       if (Set.copyOf(servers).size() < servers.size()) throw twoServersRequiredError(servers);
-      GroupFile group = shell.requireRunningGroup();
+      GroupConfigFile group = cliContext.requireRunningGroup();
       if (servers.stream().allMatch(group::hasLocalServer)) return;
       List<ServerRecord> all =
-          group.hosts().isEmpty() ? group.servers() : shell.client().servers().list();
+          group.hosts().isEmpty() ? group.servers() : cliContext.client().servers().list();
       List<String> names = all.stream().map(ServerRecord::name).toList();
       for (String server : servers)
         if (!names.contains(server))
@@ -171,12 +177,12 @@ final class SimulatedFailureCommands {
   }
 
   /** Waits long enough for the servers to notice the change. */
-  private static void awaitApplied(Shell shell) throws InterruptedException {
-    shell.env().sleep(SimulatedFailureStore.POLL_INTERVAL.multipliedBy(2));
+  private static void awaitApplied(CliContext cliContext) throws InterruptedException {
+    cliContext.env().sleep(SimulatedFailureStore.POLL_INTERVAL.multipliedBy(2));
   }
 
   abstract static class ServerFailureCommand implements Callable<Integer> {
-    private final Shell shell;
+    private final CliContext cliContext;
     private final SimulatedFailure.Kind kind;
 
     @Parameters(index = "0", paramLabel = "SERVER", description = "Name of the server.")
@@ -184,14 +190,14 @@ final class SimulatedFailureCommands {
 
     @CommandLine.Mixin private FailureOptions options;
 
-    ServerFailureCommand(Shell shell, SimulatedFailure.Kind kind) {
-      this.shell = shell;
+    ServerFailureCommand(CliContext cliContext, SimulatedFailure.Kind kind) {
+      this.cliContext = cliContext;
       this.kind = kind;
     }
 
     @Override
     public Integer call() throws Exception {
-      return options.injectFailure(shell, kind, List.of(server), disk());
+      return options.injectFailure(cliContext, kind, List.of(server), disk());
     }
 
     Optional<String> disk() {
@@ -204,8 +210,8 @@ final class SimulatedFailureCommands {
       description = "Kill a server, and restart it after the specified duration.",
       footer = "  backstay drill fail-server a0 --duration 5m")
   static final class FailServer extends ServerFailureCommand {
-    FailServer(Shell shell) {
-      super(shell, SimulatedFailure.Kind.SERVER);
+    FailServer(CliContext cliContext) {
+      super(cliContext, SimulatedFailure.Kind.SERVER);
     }
   }
 
@@ -230,8 +236,8 @@ final class SimulatedFailureCommands {
       return path.map(given -> given.toAbsolutePath().normalize().toString());
     }
 
-    FailDisk(Shell shell) {
-      super(shell, SimulatedFailure.Kind.DISK);
+    FailDisk(CliContext cliContext) {
+      super(cliContext, SimulatedFailure.Kind.DISK);
     }
   }
 
@@ -239,7 +245,7 @@ final class SimulatedFailureCommands {
       name = "partition",
       description = "Close all connections between two servers, and block new ones.",
       footer = "  backstay drill partition s0 p0 --duration 1m")
-  static final class Partition extends ShellCommand {
+  static final class Partition extends CliCommand {
     @Parameters(arity = "2", paramLabel = "SERVER", description = "Names of the two servers.")
     private List<String> servers;
 
@@ -250,7 +256,7 @@ final class SimulatedFailureCommands {
       if (servers.size() != 2 || servers.getFirst().equals(servers.getLast()))
         throw twoServersRequiredError(servers);
       return options.injectFailure(
-          shell, SimulatedFailure.Kind.PARTITION, servers, Optional.empty());
+          cliContext, SimulatedFailure.Kind.PARTITION, servers, Optional.empty());
     }
   }
 
@@ -258,11 +264,11 @@ final class SimulatedFailureCommands {
       name = "list",
       description = "Show which failures are currently being simulated.",
       footer = "  backstay drill list")
-  static final class ListFailures extends ShellCommand {
+  static final class ListFailures extends CliCommand {
     @Override
     public Integer call() throws Exception {
-      shell.localGroup().readGroupFile();
-      return ActiveFailures.print(shell);
+      cliContext.localGroup().readGroupFile();
+      return ActiveFailures.print(cliContext);
     }
   }
 
@@ -270,12 +276,12 @@ final class SimulatedFailureCommands {
       name = "end",
       description = "End all simulated failures now.",
       footer = "  backstay drill end")
-  static final class End extends ShellCommand {
+  static final class End extends CliCommand {
     @Override
     public Integer call() throws Exception {
-      shell.localGroup().readGroupFile();
-      shell.localGroup().endSimulatedFailures();
-      return ActiveFailures.print(shell);
+      cliContext.localGroup().readGroupFile();
+      cliContext.localGroup().endSimulatedFailures();
+      return ActiveFailures.print(cliContext);
     }
   }
 }

@@ -2,8 +2,8 @@ package io.backstay.cli.file;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.cli.command.ArchiveOption;
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.point.PointOptions;
 import io.backstay.cli.terminal.Table;
 import io.backstay.cli.terminal.UnitFormat;
@@ -41,10 +41,10 @@ import picocli.CommandLine.Parameters;
 public final class FileCommands {
   private FileCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new FileCommands())
-        .addSubcommand(new ListFiles().withShell(shell))
-        .addSubcommand(new Get().withShell(shell));
+        .addSubcommand(new ListFiles().bindContext(cliContext))
+        .addSubcommand(new Get().bindContext(cliContext));
   }
 
   static final class SourceOptions {
@@ -63,10 +63,10 @@ public final class FileCommands {
 
     @Mixin private ArchiveOption archive;
 
-    LocatedPoint resolvePoint(Shell shell)
+    LocatedPoint resolvePoint(CliContext cliContext)
         throws BackstayException, IOException, InterruptedException {
       return point.resolvePoint(
-          shell, volume, shell.localGroup().prepareArchiveAccess(volume, archive.name()));
+          cliContext, volume, cliContext.localGroup().prepareArchiveAccess(volume, archive.name()));
     }
   }
 
@@ -82,7 +82,7 @@ public final class FileCommands {
         "  backstay file list vol0",
         "  backstay file list vol0 /home/anna --at '2026-11-21 08:00'"
       })
-  static final class ListFiles extends ShellCommand {
+  static final class ListFiles extends CliCommand {
     @Mixin private SourceOptions source;
 
     @Parameters(
@@ -109,9 +109,9 @@ public final class FileCommands {
     @Override
     public Integer call() throws Exception {
       String wanted = GuestPaths.normalize(path);
-      LocatedPoint point = source.resolvePoint(shell);
+      LocatedPoint point = source.resolvePoint(cliContext);
       FileClient.Listing found =
-          shell.client().files().list(point, source.partition, path, ENTRIES_MAX);
+          cliContext.client().files().list(point, source.partition, path, ENTRIES_MAX);
       Result result =
           new Result(
               source.volume,
@@ -121,7 +121,7 @@ public final class FileCommands {
               found.partition(),
               "/" + wanted,
               found.entries());
-      shell
+      cliContext
           .output()
           .printObject(
               result, () -> found.partition().isEmpty() ? partitions(result) : entries(result));
@@ -164,7 +164,7 @@ public final class FileCommands {
         "  backstay file get vol0 /etc/fstab --to /srv/found",
         "  backstay file get vol0 /home/anna --at '2026-11-21 08:00' --to ."
       })
-  static final class Get extends ShellCommand {
+  static final class Get extends CliCommand {
     @Mixin private SourceOptions source;
 
     @Parameters(index = "1", paramLabel = "PATH", description = "File or directory in the volume.")
@@ -202,12 +202,12 @@ public final class FileCommands {
           directory
               + "/"
               + (wanted.isEmpty() ? source.volume : wanted.substring(wanted.lastIndexOf('/') + 1));
-      SharedHostPaths.requireUnused(copy, new LinuxDeviceProvider(shell.env()));
-      LocatedPoint point = source.resolvePoint(shell);
+      SharedHostPaths.requireUnused(copy, new LinuxDeviceProvider(cliContext.env()));
+      LocatedPoint point = source.resolvePoint(cliContext);
       FileClient.ExtractResult found =
-          shell.client().files().extract(point, source.partition, path, directory);
+          cliContext.client().files().extract(point, source.partition, path, directory);
       if (found.repaired())
-        shell
+        cliContext
             .output()
             .printMessage(
                 "warning: the file system is damaged and had to be repaired before it"
@@ -224,7 +224,7 @@ public final class FileCommands {
               copyResult.files(),
               copyResult.bytes(),
               copyResult.problem());
-      shell.output().printObject(result, () -> text(result, point.chosen()));
+      cliContext.output().printObject(result, () -> text(result, point.chosen()));
       return result.problem().isPresent() ? CommandError.EXIT_PARTIAL : 0;
     }
 

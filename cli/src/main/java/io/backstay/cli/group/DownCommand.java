@@ -1,12 +1,12 @@
 package io.backstay.cli.group;
 
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.ConfirmationPrompt;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.Output;
 import io.backstay.client.connection.CommandError;
 import io.backstay.client.server.NbdOutageImpact;
 import io.backstay.host.attach.AttachmentRegistry;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.supervisor.GroupController;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ServerRecord;
@@ -25,7 +25,7 @@ import picocli.CommandLine.Option;
             + " because those clients will lose access to their disks. The requests of attached volumes wait until the next 'up', for a day at most. Servers are never killed: if"
             + " one does not stop, it is reported, and the exit code is 3.",
     footer = "  backstay down")
-public final class DownCommand extends ShellCommand {
+public final class DownCommand extends CliCommand {
   /** Leaves enough of the systemd unit's five minutes for stopping the servers. */
   private static final Duration UNMOUNT_TIMEOUT = Duration.ofMinutes(2);
 
@@ -45,25 +45,25 @@ public final class DownCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    GroupFile file = shell.localGroup().readGroupFile();
-    Output output = shell.output();
-    GroupController group = shell.localGroup().controller();
+    GroupConfigFile file = cliContext.localGroup().readGroupFile();
+    Output output = cliContext.output();
+    GroupController group = cliContext.localGroup().controller();
     if (ifStopped) {
       // No server will come back, so unmounting would wait for a day.
-      if (!group.isRunning(file) && shell.attachments().isHostShuttingDown())
-        shell.attachments().destroyAllDevices();
+      if (!group.isRunning(file) && cliContext.attachments().isHostShuttingDown())
+        cliContext.attachments().destroyAllDevices();
       return 0;
     }
     if (!yes)
-      new ConfirmationPrompt(shell)
+      new ConfirmationPrompt(cliContext)
           .confirmClientDisconnect(
-              usedDisks(group, file), "stop the group in " + shell.layout().directory());
-    AttachmentRegistry attachments = shell.attachments();
+              usedDisks(group, file), "stop the group in " + cliContext.layout().directory());
+    AttachmentRegistry attachments = cliContext.attachments();
     boolean isShutdown = attachments.isHostShuttingDown();
     if (isShutdown) attachments.unmountAll(UNMOUNT_TIMEOUT);
-    List<String> left = group.down(shell::printProgress);
+    List<String> left = group.down(cliContext::printProgress);
     if (isShutdown) attachments.destroyAllDevices();
-    String directory = shell.layout().directory().toString();
+    String directory = cliContext.layout().directory().toString();
     output.printObject(
         new Result(directory, left), () -> left.isEmpty() ? "down: " + directory : "");
     if (left.isEmpty()) return 0;
@@ -79,13 +79,13 @@ public final class DownCommand extends ShellCommand {
   }
 
   /** A server that is not running has no clients. */
-  private NbdOutageImpact usedDisks(GroupController group, GroupFile file)
+  private NbdOutageImpact usedDisks(GroupController group, GroupConfigFile file)
       throws IOException, InterruptedException {
     List<ServerRecord> running =
         file.servers().stream()
             .filter(server -> group.findProcess(server.name()).isPresent())
             .toList();
-    return shell
+    return cliContext
         .localGroup()
         .client(file)
         .servers()

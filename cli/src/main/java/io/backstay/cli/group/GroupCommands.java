@@ -1,6 +1,6 @@
 package io.backstay.cli.group;
 
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.console.TokenCommands;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -17,10 +17,10 @@ import picocli.CommandLine.Command;
 public final class GroupCommands {
   private GroupCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new GroupCommands())
-        .addSubcommand(new LogCommand().withShell(shell))
-        .addSubcommand(OperatorCommands.createCommandLine(shell))
-        .addSubcommand(TokenCommands.createCommandLine(shell));
+        .addSubcommand(new AuditLogCommand().bindContext(cliContext))
+        .addSubcommand(OperatorCommands.createCommandLine(cliContext))
+        .addSubcommand(TokenCommands.createCommandLine(cliContext));
   }
 }

@@ -1,13 +1,13 @@
 package io.backstay.cli.group;
 
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.terminal.PartialResultWarning;
 import io.backstay.cli.terminal.Table;
 import io.backstay.device.AtomicFiles;
 import io.backstay.device.FileDirectory;
 import io.backstay.host.group.CatalogCopyFinder;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.HostNetworkConfig;
 import io.backstay.host.group.OperatorCredentials;
@@ -44,11 +44,11 @@ import picocli.CommandLine.Parameters;
 public final class OperatorCommands {
   private OperatorCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new OperatorCommands())
-        .addSubcommand(new Add().withShell(shell))
-        .addSubcommand(new ListAll().withShell(shell))
-        .addSubcommand(new Remove().withShell(shell));
+        .addSubcommand(new Add().bindContext(cliContext))
+        .addSubcommand(new ListAll().bindContext(cliContext))
+        .addSubcommand(new Remove().bindContext(cliContext));
   }
 
   /**
@@ -64,9 +64,9 @@ public final class OperatorCommands {
   record OperatorInfo(String operator, List<String> keys) {}
 
   /** Refuses unless this is the first host, which holds the CA and the operator list. */
-  private static GroupFile requireFirstHost(Shell shell, String attempted)
+  private static GroupConfigFile requireFirstHost(CliContext cliContext, String attempted)
       throws BackstayException, IOException {
-    GroupFile group = shell.requireRunningGroup();
+    GroupConfigFile group = cliContext.requireRunningGroup();
     if (group.isFirstHost()) return group;
     throw ErrorCode.WRONG_STATE
         .exception("this command must be run on the catalog's host")
@@ -77,14 +77,15 @@ public final class OperatorCommands {
   }
 
   /** Sends the updated list to all servers. Unreachable servers get it within an hour. */
-  private static int change(Shell shell, GroupFile group, OperatorList next, Runnable print)
+  private static int change(
+      CliContext cliContext, GroupConfigFile group, OperatorList next, Runnable print)
       throws IOException, InterruptedException, BackstayException {
-    SignedContent signed = new OperatorStore(shell.layout()).signAndWrite(next);
+    SignedContent signed = new OperatorStore(cliContext.layout()).signAndWrite(next);
     Map<String, String> missing =
-        shell.localGroup().client(group).servers().broadcastOperatorList(signed);
+        cliContext.localGroup().client(group).servers().broadcastOperatorList(signed);
     print.run();
     return PartialResultWarning.reportFailedServers(
-        shell.output(), missing, "notify all servers immediately");
+        cliContext.output(), missing, "notify all servers immediately");
   }
 
   @Command(
@@ -96,7 +97,7 @@ public final class OperatorCommands {
               + " operator again before they expire. Exit code 3: a server did not answer; that"
               + " server will pick up the change within an hour of coming back.",
       footer = "  backstay group operator add alice --to /media/usb/alice")
-  static final class Add extends ShellCommand {
+  static final class Add extends CliCommand {
     @Parameters(paramLabel = "NAME", description = "Name of the operator.")
     private String name;
 
@@ -111,7 +112,7 @@ public final class OperatorCommands {
     public Integer call() throws Exception {
       Names.requireValidUnquarantined("operator", name);
       String attempted = "add operator " + name;
-      GroupFile group = requireFirstHost(shell, attempted);
+      GroupConfigFile group = requireFirstHost(cliContext, attempted);
       if (name.equals(OperatorCredentials.NAME) || name.equals(ProcessSpec.TEMPORAL))
         throw new IllegalArgumentException(
             "the name '%s' is reserved for this host".formatted(name));
@@ -123,16 +124,16 @@ public final class OperatorCommands {
             .next("choose a path that does not exist");
       OperatorCredentials files = write(group);
       OperatorList next =
-          new OperatorStore(shell.layout())
+          new OperatorStore(cliContext.layout())
               .list(group.group())
               .withOperator(name, OperatorStore.readKeyHashes(files));
       AddResult addResult = new AddResult(name, to.toAbsolutePath().normalize().toString());
       return change(
-          shell,
+          cliContext,
           group,
           next,
           () ->
-              shell
+              cliContext
                   .output()
                   .printObject(addResult, () -> text(addResult, group.hosts().isPresent())));
     }
@@ -150,14 +151,14 @@ public final class OperatorCommands {
     }
 
     /** Writes the operator's files: a group directory without servers. */
-    private OperatorCredentials write(GroupFile group) throws IOException, BackstayException {
-      GroupLayout here = shell.layout();
+    private OperatorCredentials write(GroupConfigFile group) throws IOException, BackstayException {
+      GroupLayout here = cliContext.layout();
       GroupLayout theirs = new GroupLayout(to);
       theirs.createDirectories();
       for (Path directory : List.of(theirs.operatorDirectory(), theirs.caDirectory()))
         Files.createDirectories(directory);
       CertificateAuthority authority =
-          CertificateAuthority.open(here.caDirectory(), group.group(), shell.env());
+          CertificateAuthority.open(here.caDirectory(), group.group(), cliContext.env());
       OperatorCredentials files = OperatorCredentials.ofFirstHostOperator(theirs);
       CertificateFiles tls = authority.issue(name, Role.OPERATOR, theirs.operatorDirectory());
       Files.move(tls.certificate(), files.certificate());
@@ -170,10 +171,10 @@ public final class OperatorCommands {
       if (Files.exists(here.temporalClusterCaFile()))
         AtomicFiles.replace(
             theirs.temporalClusterCaFile(), Files.readAllBytes(here.temporalClusterCaFile()));
-      GroupFile.forJoiningHost(
+      GroupConfigFile.forJoiningHost(
               group.group(),
               name,
-              shell.env().now(),
+              cliContext.env().now(),
               group.temporal().forRemoteHost(),
               group.test(),
               HostNetworkConfig.forJoiningHost(
@@ -193,16 +194,16 @@ public final class OperatorCommands {
           "List the operators with the SHA-256 fingerprints of their public keys. The"
               + " operator named 'operator' belongs to the first host.",
       footer = {"  backstay group operator list", "  backstay group operator list -o json"})
-  static final class ListAll extends ShellCommand {
+  static final class ListAll extends CliCommand {
     @Override
     public Integer call() throws Exception {
-      GroupFile group = requireFirstHost(shell, "list the operators");
+      GroupConfigFile group = requireFirstHost(cliContext, "list the operators");
       List<OperatorInfo> all =
-          new OperatorStore(shell.layout())
+          new OperatorStore(cliContext.layout())
               .list(group.group()).operators().entrySet().stream()
                   .map(entry -> new OperatorInfo(entry.getKey(), entry.getValue()))
                   .toList();
-      shell.output().printList(all, () -> text(all));
+      cliContext.output().printList(all, () -> text(all));
       return 0;
     }
 
@@ -226,15 +227,15 @@ public final class OperatorCommands {
               + " code 3: a server did not answer; that server will pick up the change within an"
               + " hour of coming back.",
       footer = "  backstay group operator remove alice")
-  static final class Remove extends ShellCommand {
+  static final class Remove extends CliCommand {
     @Parameters(paramLabel = "NAME", description = "Name of the operator.")
     private String name;
 
     @Override
     public Integer call() throws Exception {
       String attempted = "remove operator " + name;
-      GroupFile group = requireFirstHost(shell, attempted);
-      OperatorList list = new OperatorStore(shell.layout()).list(group.group());
+      GroupConfigFile group = requireFirstHost(cliContext, attempted);
+      OperatorList list = new OperatorStore(cliContext.layout()).list(group.group());
       if (name.equals(OperatorCredentials.NAME) || !list.contains(name))
         throw new BackstayException(
             ErrorInfo.of(
@@ -248,7 +249,7 @@ public final class OperatorCommands {
                 .next("backstay group operator list"));
       RemoveResult removed = new RemoveResult(name);
       return change(
-          shell,
+          cliContext,
           group,
           list.withoutOperator(name),
           () -> print(removed, _ -> "%s is no longer an operator".formatted(removed.operator())));

@@ -1,13 +1,13 @@
 package io.backstay.cli.group;
 
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.ConsoleAddressOptions;
 import io.backstay.cli.command.PoolOptions;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.server.RestartServerCommand;
 import io.backstay.client.status.StatusReport;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.host.group.HostNetworkConfig;
 import io.backstay.model.Role;
 import java.util.EnumMap;
@@ -32,7 +32,7 @@ import picocli.CommandLine.Option;
       "  backstay up --disks /mnt/d1,/mnt/d2,/mnt/d3,/mnt/d4,/mnt/d5,/mnt/d6",
       "  backstay up --console-url https://backup.example.org"
     })
-public final class UpCommand extends ShellCommand {
+public final class UpCommand extends CliCommand {
   @Option(
       names = "--temporal",
       paramLabel = "HOST:PORT",
@@ -124,12 +124,12 @@ public final class UpCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    GroupLayout layout = shell.layout();
+    GroupLayout layout = cliContext.layout();
 
-    long startedAt = shell.env().nanoTime();
+    long startedAt = cliContext.env().nanoTime();
 
-    GroupOptions options =
-        new GroupOptions(
+    GroupStartOptions options =
+        new GroupStartOptions(
             Optional.ofNullable(temporal),
             Optional.ofNullable(namespace),
             Optional.ofNullable(ownerPid),
@@ -140,13 +140,13 @@ public final class UpCommand extends ShellCommand {
             listen,
             console.options(),
             pool.options());
-    GroupFile file = shell.localGroup().up(options, replaced, shell::printProgress);
-    shell.attachments().registerForShutdown();
-    StatusReport report = shell.localGroup().client(file).status().report();
-    double seconds = (shell.env().nanoTime() - startedAt) / 1e9;
+    GroupConfigFile file = cliContext.localGroup().up(options, replaced, cliContext::printProgress);
+    cliContext.attachments().registerForShutdown();
+    StatusReport report = cliContext.localGroup().client(file).status().report();
+    double seconds = (cliContext.env().nanoTime() - startedAt) / 1e9;
     List<String> outdated = RestartServerCommand.outdatedLocalServers(report, file);
     if (!outdated.isEmpty())
-      shell.printProgress(
+      cliContext.printProgress(
           "still running a different version: %s; to restart these servers one at a time: backstay server restart"
               .formatted(String.join(", ", outdated)));
     print(
@@ -162,7 +162,7 @@ public final class UpCommand extends ShellCommand {
     return 0;
   }
 
-  private static String administration(GroupFile group, StatusReport report) {
+  private static String administration(GroupConfigFile group, StatusReport report) {
     StatusReport.Temporal temporal = report.temporal();
     if (!group.isFirstHost())
       return "the group is administered from host " + group.firstHostCatalogNode().addressHost();
@@ -171,7 +171,7 @@ public final class UpCommand extends ShellCommand {
         : "Temporal web UI: %s (namespace %s)".formatted(temporal.uiUrl(), temporal.namespace());
   }
 
-  private static String console(GroupFile group, StatusReport report) {
+  private static String console(GroupConfigFile group, StatusReport report) {
     return group.consoles().keySet().stream()
         .filter(gateway -> !report.unreachableProcesses().containsKey(gateway))
         .map(group.consoles()::get)

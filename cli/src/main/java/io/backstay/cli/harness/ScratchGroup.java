@@ -1,8 +1,8 @@
 package io.backstay.cli.harness;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.CommandRunner;
-import io.backstay.cli.command.Shell;
 import io.backstay.client.connection.CommandError;
 import io.backstay.diagnosis.Problem;
 import io.backstay.host.group.CrashLog;
@@ -102,9 +102,9 @@ public class ScratchGroup {
   public CliResult run(String... line) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     ByteArrayOutputStream err = new ByteArrayOutputStream();
-    Shell shell =
-        new Shell(InputStream.nullInputStream(), printer(out), printer(err), environment, env);
-    int exit = commands.run(shell, line);
+    CliContext cliContext =
+        new CliContext(InputStream.nullInputStream(), printer(out), printer(err), environment, env);
+    int exit = commands.run(cliContext, line);
     return new CliResult(
         String.join(" ", line),
         exit,

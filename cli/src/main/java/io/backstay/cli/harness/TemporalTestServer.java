@@ -1,8 +1,8 @@
 package io.backstay.cli.harness;
 
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.GroupSetup;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.model.BackstayException;
 import io.backstay.platform.Env;
 import io.backstay.worker.TemporalClientConfig;
@@ -29,7 +29,8 @@ public final class TemporalTestServer implements Closeable {
   }
 
   /** Creates the files of a new group that uses a test server, and starts only that server. */
-  public static TemporalTestServer createGroup(GroupLayout layout, GroupOptions options, Env env)
+  public static TemporalTestServer createGroup(
+      GroupLayout layout, GroupStartOptions options, Env env)
       throws IOException, BackstayException {
     try (GroupSetup setup = new GroupSetup(layout, env)) {
       return setup.createWithTemporal(options, TemporalTestServer::start);

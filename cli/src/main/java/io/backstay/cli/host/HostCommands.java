@@ -1,6 +1,6 @@
 package io.backstay.cli.host;
 
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.CliContext;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
@@ -18,12 +18,12 @@ import picocli.CommandLine.Command;
 public final class HostCommands {
   private HostCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new HostCommands())
-        .addSubcommand(new ListHostsCommand().withShell(shell))
-        .addSubcommand(new InviteHostCommand().withShell(shell))
-        .addSubcommand(new SetHostCommand().withShell(shell))
-        .addSubcommand(new UpgradeHostCommand().withShell(shell))
-        .addSubcommand(new RemoveHostCommand().withShell(shell));
+        .addSubcommand(new ListHostsCommand().bindContext(cliContext))
+        .addSubcommand(new InviteHostCommand().bindContext(cliContext))
+        .addSubcommand(new SetHostAddressCommand().bindContext(cliContext))
+        .addSubcommand(new UpgradeHostCommand().bindContext(cliContext))
+        .addSubcommand(new RemoveHostCommand().bindContext(cliContext));
   }
 }

@@ -1,7 +1,7 @@
 package io.backstay.cli.host;
 
-import io.backstay.cli.command.ShellCommand;
-import io.backstay.host.group.GroupFile;
+import io.backstay.cli.command.CliCommand;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.HostNetworkConfig;
 import io.backstay.host.group.InvitationMisuseStore;
@@ -40,7 +40,7 @@ import picocli.CommandLine.Parameters;
       "  backstay host invite h2",
       "  backstay host invite h2 --archives 1 --location rack=r2 --address 10.0.0.2"
     })
-public final class InviteHostCommand extends ShellCommand {
+public final class InviteHostCommand extends CliCommand {
 
   private static final int SERVERS_MAX = 9;
 
@@ -106,24 +106,25 @@ public final class InviteHostCommand extends ShellCommand {
   public Integer call() throws Exception {
     Names.requireValidUnquarantined("host", host);
     HostNetworkConfig.requireValidName(address.orElse(host));
-    GroupFile group = shell.requireRunningGroup();
+    GroupConfigFile group = cliContext.requireRunningGroup();
     requireReady(group);
-    GroupLayout layout = shell.layout();
+    GroupLayout layout = cliContext.layout();
     Map<String, Role> servers = existingServers(group);
     boolean hasNumbers = archives != null || workers != null || proxies + storages + gateways > 0;
     if (servers.isEmpty() || hasNumbers) servers.putAll(missingServers(layout, servers));
     new InvitationMisuseStore(layout).remove(host);
     String line =
-        Invitation.issue(layout, group, host, address.orElse(host), servers, labels, shell.env());
+        Invitation.issue(
+            layout, group, host, address.orElse(host), servers, labels, cliContext.env());
     Instant until = Invitation.find(layout, host).orElseThrow().until();
-    shell.printProgress(
+    cliContext.printProgress(
         "%s has one hour to join, and will run %s. On that host, type 'backstay join -' and paste this line:"
             .formatted(host, Invitation.describeServers(servers)));
     print(new Result(host, List.copyOf(servers.keySet()), until, line), Result::line);
     return 0;
   }
 
-  private void requireReady(GroupFile group) throws BackstayException, IOException {
+  private void requireReady(GroupConfigFile group) throws BackstayException, IOException {
     ErrorInfo error =
         ErrorInfo.of(ErrorCode.WRONG_STATE, "other hosts cannot join yet")
             .attempted("invite " + host);
@@ -147,7 +148,7 @@ public final class InviteHostCommand extends ShellCommand {
       throw new BackstayException(
           error.found("%s is the name of this host".formatted(host)).next("give another name"));
     boolean hasKit =
-        KitKey.read(shell.layout().directory()).filter(KitKey::hasPassphrase).isPresent();
+        KitKey.read(cliContext.layout().directory()).filter(KitKey::hasPassphrase).isPresent();
     if (!hasKit)
       throw new BackstayException(
           error
@@ -157,11 +158,11 @@ public final class InviteHostCommand extends ShellCommand {
               .next("backstay kit write FILE; then run this command again"));
   }
 
-  private Map<String, Role> existingServers(GroupFile group)
+  private Map<String, Role> existingServers(GroupConfigFile group)
       throws IOException, InterruptedException {
 
     Map<String, Role> present = new TreeMap<>();
-    Membership known = shell.localGroup().client(group).servers().membership();
+    Membership known = cliContext.localGroup().client(group).servers().membership();
     for (ServerRecord server : known.servers())
       if (server.host().equals(host) && !known.isRetiredNode(server.name()))
         present.put(server.name(), server.role());
@@ -200,13 +201,16 @@ public final class InviteHostCommand extends ShellCommand {
                                 + Collections.frequency(present.values(), role.getKey())));
     return unused.isPresent()
         ? unused.get().servers()
-        : shell.localGroup().controller().allocateServerNames(requested, shell::printProgress);
+        : cliContext
+            .localGroup()
+            .controller()
+            .allocateServerNames(requested, cliContext::printProgress);
   }
 
   /** The group needs workers on only two hosts. */
   private boolean hasOtherWorker() throws IOException, InterruptedException, BackstayException {
-    GroupFile group = shell.requireRunningGroup();
-    return shell.client().servers().list().stream()
+    GroupConfigFile group = cliContext.requireRunningGroup();
+    return cliContext.client().servers().list().stream()
         .anyMatch(server ->
             server.role() == Role.WORKER
                 && !server.host().equals(group.host())

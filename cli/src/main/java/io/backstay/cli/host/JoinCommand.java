@@ -2,17 +2,17 @@ package io.backstay.cli.host;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.authority.Pem;
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.ConsoleAddressOptions;
 import io.backstay.cli.command.PoolOptions;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.connection.CommandError;
 import io.backstay.device.FileDirectory;
 import io.backstay.device.LinuxPoolMounts;
 import io.backstay.device.ProgramRunner;
 import io.backstay.host.connection.GroupConnection;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.host.group.HostNetworkConfig;
 import io.backstay.host.group.KitCopyStore;
 import io.backstay.host.group.PoolCreator;
@@ -73,7 +73,7 @@ import picocli.CommandLine.Parameters;
             + " each other. Exit code 3: some connections do not work. Afterwards, 'backstay up'"
             + " and 'backstay down' start and stop this host's servers.",
     footer = {"  backstay join bk2.eyJob3N0Ijoi", "  backstay join - < invitation"})
-public final class JoinCommand extends ShellCommand {
+public final class JoinCommand extends CliCommand {
   private static final Duration LISTENING_MAX = Duration.ofSeconds(15);
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
@@ -117,16 +117,16 @@ public final class JoinCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    GroupLayout layout = shell.layout();
+    GroupLayout layout = cliContext.layout();
     if (offered) {
-      GroupFile own = GroupFile.read(layout);
+      GroupConfigFile own = GroupConfigFile.read(layout);
       line = ReceivedInvitationFile.consume(layout, own);
       listen = own.hosts().orElseThrow().listen();
     }
     if (line == null)
       throw new IllegalArgumentException("specify the invitation, or '-' to read it from stdin");
     InvitationCode invitation = InvitationCode.parse(line.equals("-") ? firstLine() : line);
-    Optional<GroupFile> present = existingGroup(layout);
+    Optional<GroupConfigFile> present = existingGroup(layout);
     if (present.isPresent()) requireMatchingInvitation(present.get(), invitation, layout);
     PoolDiskOptions disks = pool.options();
     // Check the disks before the first request, which binds the invitation to this host.
@@ -136,23 +136,24 @@ public final class JoinCommand extends ShellCommand {
             ServerNameAllocator.namesOfRole(Role.ARCHIVE, invitation.servers()),
             disks,
             new LinuxPoolMounts(new ProgramRunner("")));
-    if (present.isPresent()) pools.create(present.get(), shell.env());
+    if (present.isPresent()) pools.create(present.get(), cliContext.env());
     layout.createDirectories();
     JoinRequest request = request(invitation, layout, present);
     JoinResponse.HostBootstrap hostBootstrap =
         sendRequest(invitation, request).welcome().orElseThrow();
-    GroupFile joined = write(hostBootstrap, invitation, layout, present);
+    GroupConfigFile joined = write(hostBootstrap, invitation, layout, present);
     console
         .options()
         .requireUsable(
             joined.servers(Role.GATEWAY).size(),
             List.copyOf(joined.consoles().values()),
-            shell.env().now());
-    GroupController group = shell.localGroup().controller();
-    group.prepareJoin(joined, shell::printProgress);
-    try (GroupConnection connection = new GroupConnection(layout, shell.env())) {
-      GroupOptions options = new GroupOptions(Optional.empty(), Optional.empty(), ownerPid);
-      group.up(options.with(console.options()).with(disks), connection, shell::printProgress);
+            cliContext.env().now());
+    GroupController group = cliContext.localGroup().controller();
+    group.prepareJoin(joined, cliContext::printProgress);
+    try (GroupConnection connection = new GroupConnection(layout, cliContext.env())) {
+      GroupStartOptions options =
+          new GroupStartOptions(Optional.empty(), Optional.empty(), ownerPid);
+      group.up(options.with(console.options()).with(disks), connection, cliContext::printProgress);
       byte[] kit = Base64.getDecoder().decode(hostBootstrap.kit());
       for (ServerRecord server : hostBootstrap.own())
         if (server.role() == Role.ARCHIVE) KitCopyStore.store(layout, server.name(), kit);
@@ -169,25 +170,25 @@ public final class JoinCommand extends ShellCommand {
           .fetchCatalog(); // cache the catalog, so that 'status' works if the first host becomes
       // unreachable
       Result response = new Result(joined.group(), joined.host(), hostBootstrap.own(), unreached);
-      shell
+      cliContext
           .output()
           .printObject(response, () -> text(response, hostBootstrap.catalog().addressHost()));
       if (unreached.isEmpty()) return 0;
-      shell.output().printError(failure(unreached));
+      cliContext.output().printError(failure(unreached));
       return CommandError.EXIT_PARTIAL;
     }
   }
 
   private String firstLine() throws IOException {
     BufferedReader in =
-        new BufferedReader(new InputStreamReader(shell.in(), StandardCharsets.UTF_8));
+        new BufferedReader(new InputStreamReader(cliContext.in(), StandardCharsets.UTF_8));
     return Optional.ofNullable(in.readLine()).orElse("");
   }
 
-  private static Optional<GroupFile> existingGroup(GroupLayout layout)
+  private static Optional<GroupConfigFile> existingGroup(GroupLayout layout)
       throws IOException, BackstayException {
     if (!layout.exists()) return Optional.empty();
-    GroupFile group = GroupFile.read(layout);
+    GroupConfigFile group = GroupConfigFile.read(layout);
     if (!group.isFirstHost()) return Optional.of(group);
     throw ErrorCode.NOT_EMPTY
         .exception("this host already has a group of its own")
@@ -198,7 +199,7 @@ public final class JoinCommand extends ShellCommand {
 
   /** Must run before the first request, because that request binds the invitation to this host. */
   private static void requireMatchingInvitation(
-      GroupFile present, InvitationCode invitation, GroupLayout layout)
+      GroupConfigFile present, InvitationCode invitation, GroupLayout layout)
       throws IOException, BackstayException, CertificateException {
     Path authority = layout.caDirectory().resolve("ca.crt");
     String attempted = "join as " + invitation.host();
@@ -220,13 +221,13 @@ public final class JoinCommand extends ShellCommand {
 
   /** The servers' keys are created here and never leave this host. */
   private static JoinRequest request(
-      InvitationCode invitation, GroupLayout layout, Optional<GroupFile> present)
+      InvitationCode invitation, GroupLayout layout, Optional<GroupConfigFile> present)
       throws IOException {
     Map<String, ServerRecord> known =
         present.stream()
             .flatMap(group -> group.servers().stream())
             .collect(Collectors.toMap(ServerRecord::name, server -> server));
-    Set<Integer> taken = new HashSet<>(present.map(GroupFile::ports).orElse(Set.of()));
+    Set<Integer> taken = new HashSet<>(present.map(GroupConfigFile::ports).orElse(Set.of()));
     Deque<Integer> free =
         new ArrayDeque<>(HostNetworkConfig.findFreePorts(2 * invitation.servers().size(), taken));
     SortedMap<String, JoinRequest.JoiningServer> servers = new TreeMap<>();
@@ -235,7 +236,7 @@ public final class JoinCommand extends ShellCommand {
       boolean isNode = !ServerNameAllocator.namesOfRole(Role.CATALOG, List.of(name)).isEmpty();
       Optional<Integer> port =
           existing
-              .map(server -> GroupFile.parsePort(server.address()))
+              .map(server -> GroupConfigFile.parsePort(server.address()))
               .or(() -> present.filter(_ -> isNode).flatMap(JoinCommand::catalogPort));
       Optional<JoinRequest.NodeCertificateRequests> keys = Optional.empty();
       if (isNode)
@@ -254,7 +255,7 @@ public final class JoinCommand extends ShellCommand {
               base64(CertificateRequest.create(name, layout.certificatesDirectory())),
               port.orElseGet(free::removeFirst),
               existing
-                  .map(server -> GroupFile.parsePort(server.metricsAddress()))
+                  .map(server -> GroupConfigFile.parsePort(server.metricsAddress()))
                   .orElseGet(free::removeFirst),
               keys));
     }
@@ -265,8 +266,8 @@ public final class JoinCommand extends ShellCommand {
    * A node uses the first host's port if it can. A host whose copy of the catalog predates the node
    * then still finds it, by trying that port on every host.
    */
-  private static Optional<Integer> catalogPort(GroupFile group) {
-    return Optional.of(GroupFile.parsePort(group.firstHostCatalogNode().address()))
+  private static Optional<Integer> catalogPort(GroupConfigFile group) {
+    return Optional.of(GroupConfigFile.parsePort(group.firstHostCatalogNode().address()))
         .filter(group.hosts().orElseThrow()::isPortFree);
   }
 
@@ -294,22 +295,22 @@ public final class JoinCommand extends ShellCommand {
   /** The first host may not be ready until a few seconds after it prints the invitation. */
   private JoinResponse callWithRetry(InvitationCode invitation, JoinRequest request)
       throws IOException, InterruptedException {
-    long end = shell.env().nanoTime() + LISTENING_MAX.toNanos();
+    long end = cliContext.env().nanoTime() + LISTENING_MAX.toNanos();
     while (true) {
       try {
         return JoinChannel.call(invitation, request);
       } catch (ConnectException e) {
-        if (shell.env().nanoTime() - end > 0) throw e;
-        shell.env().sleep(POLL_INTERVAL);
+        if (cliContext.env().nanoTime() - end > 0) throw e;
+        cliContext.env().sleep(POLL_INTERVAL);
       }
     }
   }
 
-  private GroupFile write(
+  private GroupConfigFile write(
       JoinResponse.HostBootstrap hostBootstrap,
       InvitationCode invitation,
       GroupLayout layout,
-      Optional<GroupFile> present)
+      Optional<GroupConfigFile> present)
       throws IOException {
     for (Path directory : List.of(layout.caDirectory(), layout.operatorDirectory()))
       Files.createDirectories(directory);
@@ -341,22 +342,22 @@ public final class JoinCommand extends ShellCommand {
     servers.removeIf(server -> server.role() == Role.CATALOG);
     servers.addAll(hostBootstrap.own());
     boolean hasNode = servers.stream().anyMatch(server -> server.role() == Role.CATALOG);
-    GroupFile.TemporalEndpoint temporal =
+    GroupConfigFile.TemporalEndpoint temporal =
         present
-            .map(GroupFile::temporal)
+            .map(GroupConfigFile::temporal)
             .filter(
                 own -> own.embedded() && hasNode && hostBootstrap.temporal().usesGroupCertificate())
             .orElse(hostBootstrap.temporal());
     String address = HostPort.parse(hostBootstrap.own().getFirst().address()).host();
-    return GroupFile.forJoiningHost(
+    return GroupConfigFile.forJoiningHost(
             hostBootstrap.group(),
             invitation.host(),
-            shell.env().now(),
+            cliContext.env().now(),
             temporal,
             hostBootstrap.test(),
             HostNetworkConfig.forJoiningHost(address, listen, hostBootstrap.catalog()))
         .with(servers)
-        .withConsoles(present.map(GroupFile::consoles).orElse(Map.of()));
+        .withConsoles(present.map(GroupConfigFile::consoles).orElse(Map.of()));
   }
 
   private static byte[] bytes(String pem) {
@@ -364,7 +365,7 @@ public final class JoinCommand extends ShellCommand {
   }
 
   private static SortedMap<String, String> unreachableServers(
-      GroupConnection connection, GroupFile group, List<ServerRecord> others)
+      GroupConnection connection, GroupConfigFile group, List<ServerRecord> others)
       throws InterruptedException {
     SortedMap<String, String> unreached = new TreeMap<>();
     for (ServerRecord server : others) {

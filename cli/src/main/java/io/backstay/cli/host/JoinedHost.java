@@ -1,7 +1,7 @@
 package io.backstay.cli.host;
 
-import io.backstay.cli.command.Shell;
-import io.backstay.host.group.GroupFile;
+import io.backstay.cli.command.CliContext;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ServerRecord;
@@ -14,9 +14,9 @@ record JoinedHost(String name, List<ServerRecord> servers) {
    * @param attempted "remove h2 from the group"
    * @throws BackstayException if this is not the first host, or if the group has no such other host
    */
-  static JoinedHost require(Shell shell, String name, String attempted)
+  static JoinedHost require(CliContext cliContext, String name, String attempted)
       throws BackstayException, IOException, InterruptedException {
-    GroupFile group = shell.requireRunningGroup();
+    GroupConfigFile group = cliContext.requireRunningGroup();
     if (!group.isFirstHost())
       throw ErrorCode.WRONG_STATE
           .exception("this command must be run on the first host")
@@ -25,7 +25,7 @@ record JoinedHost(String name, List<ServerRecord> servers) {
               "to list the hosts from there: ssh %s backstay host list"
                   .formatted(group.firstHostCatalogNode().addressHost()));
     List<ServerRecord> servers =
-        shell.client().servers().list().stream()
+        cliContext.client().servers().list().stream()
             .filter(server -> server.host().equals(name))
             .toList();
     if (servers.isEmpty() || name.equals(group.host()))

@@ -1,6 +1,6 @@
 package io.backstay.cli.host;
 
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.terminal.Table;
 import io.backstay.client.status.StatusClient;
 import java.util.List;
@@ -13,12 +13,12 @@ import picocli.CommandLine.Command;
         "List the hosts of the group with their addresses and servers, and the earliest"
             + " certificate expiry on each. Certificates are renewed six months before they expire.",
     footer = {"  backstay host list", "  backstay host list -o json"})
-final class ListHostsCommand extends ShellCommand {
+final class ListHostsCommand extends CliCommand {
 
   @Override
   public Integer call() throws Exception {
-    List<StatusClient.HostSummary> hosts = shell.client().status().summarizeHosts();
-    shell.output().printList(hosts, () -> text(hosts));
+    List<StatusClient.HostSummary> hosts = cliContext.client().status().summarizeHosts();
+    cliContext.output().printList(hosts, () -> text(hosts));
     return 0;
   }
 

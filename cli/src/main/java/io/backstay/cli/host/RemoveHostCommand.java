@@ -1,8 +1,8 @@
 package io.backstay.cli.host;
 
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
 import io.backstay.client.server.ServerClient;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.InvitationMisuseStore;
 import io.backstay.host.join.Invitation;
 import io.backstay.model.BackstayException;
@@ -23,7 +23,7 @@ import picocli.CommandLine.Parameters;
             + " first. Within a minute, the other hosts close their connections to the removed host"
             + " and reject new ones. The host's data remains on its disks.",
     footer = {"  backstay host remove h2", "  backstay host remove h2 --lost"})
-final class RemoveHostCommand extends ShellCommand {
+final class RemoveHostCommand extends CliCommand {
   @Parameters(paramLabel = "HOST", description = "Name of the host in the group.")
   private String host;
 
@@ -36,19 +36,19 @@ final class RemoveHostCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    GroupFile group = shell.requireRunningGroup();
+    GroupConfigFile group = cliContext.requireRunningGroup();
     String attempted = "remove %s from the group".formatted(host);
-    ServerClient servers = shell.client().servers();
-    JoinedHost other = JoinedHost.require(shell, host, attempted);
+    ServerClient servers = cliContext.client().servers();
+    JoinedHost other = JoinedHost.require(cliContext, host, attempted);
     for (ServerRecord server : other.servers()) {
       requireLostOptionMatches(group, server, attempted);
       if (!lost) servers.requireUnused(server.name());
     }
     servers.removeHost(host);
-    Invitation.revoke(shell.layout(), host);
-    new InvitationMisuseStore(shell.layout()).remove(host);
+    Invitation.revoke(cliContext.layout(), host);
+    new InvitationMisuseStore(cliContext.layout()).remove(host);
     Result result = new Result(host, other.servers().stream().map(ServerRecord::name).toList());
-    shell.output().printObject(result, () -> text(result));
+    cliContext.output().printObject(result, () -> text(result));
     return 0;
   }
 
@@ -56,10 +56,11 @@ final class RemoveHostCommand extends ShellCommand {
    * Checks that --lost is given if and only if the host is unreachable. An unreachable host may
    * still have clients, and a host that responds is not lost.
    */
-  private void requireLostOptionMatches(GroupFile group, ServerRecord server, String attempted)
+  private void requireLostOptionMatches(
+      GroupConfigFile group, ServerRecord server, String attempted)
       throws BackstayException, InterruptedException {
     try {
-      shell.localGroup().connection().requireReachable(group, server);
+      cliContext.localGroup().connection().requireReachable(group, server);
       if (!lost) return;
       throw ErrorCode.WRONG_STATE
           .exception("%s is not lost".formatted(host))

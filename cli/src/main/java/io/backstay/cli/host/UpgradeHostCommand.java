@@ -1,16 +1,16 @@
 package io.backstay.cli.host;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.DryRunOption;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.GroupClient;
 import io.backstay.client.server.NbdOutageImpact;
 import io.backstay.client.status.CatalogStatus;
 import io.backstay.client.status.StatusReport;
 import io.backstay.host.LocalGroup;
-import io.backstay.host.group.GroupFile;
-import io.backstay.host.group.GroupOptions;
+import io.backstay.host.group.GroupConfigFile;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.host.group.Version;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
@@ -39,7 +39,7 @@ import picocli.CommandLine.Option;
       "  backstay host upgrade",
       "  backstay host upgrade --finish"
     })
-final class UpgradeHostCommand extends ShellCommand {
+final class UpgradeHostCommand extends CliCommand {
 
   @Mixin private DryRunOption dryRun;
 
@@ -70,8 +70,8 @@ final class UpgradeHostCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    LocalGroup local = shell.localGroup();
-    GroupFile group = local.requireRunning();
+    LocalGroup local = cliContext.localGroup();
+    GroupConfigFile group = local.requireRunning();
     GroupClient client = local.client(group);
     StatusReport report = client.status().report();
     List<StatusReport.Server> all = report.servers();
@@ -95,13 +95,13 @@ final class UpgradeHostCommand extends ShellCommand {
         client.servers().nbdOutageImpact(outdated, NbdOutageImpact.OutageKind.RESTART);
     if (!dryRun.isSet()) {
       if (!yes)
-        new ConfirmationPrompt(shell).confirmClientDisconnect(used, "upgrade " + group.host());
+        new ConfirmationPrompt(cliContext).confirmClientDisconnect(used, "upgrade " + group.host());
       local.up(
-          GroupOptions.DEFAULT,
+          GroupStartOptions.DEFAULT,
           List.of(),
-          shell::printProgress); // Replaces the supervisor; clients are unaffected.
+          cliContext::printProgress); // Replaces the supervisor; clients are unaffected.
       if (!names.isEmpty())
-        local.controller().restartServers(names, local.connection(), shell::printProgress);
+        local.controller().restartServers(names, local.connection(), cliContext::printProgress);
     }
     print(
         new Result(
@@ -134,7 +134,7 @@ final class UpgradeHostCommand extends ShellCommand {
     return server.software().filter(version -> !version.equals(Version.fullVersion())).isPresent();
   }
 
-  private static List<String> otherHosts(GroupFile group, List<StatusReport.Server> all) {
+  private static List<String> otherHosts(GroupConfigFile group, List<StatusReport.Server> all) {
     return all.stream()
         .filter(server -> !server.host().equals(group.host()) && isOutdated(server))
         .map(StatusReport.Server::host)
@@ -148,7 +148,7 @@ final class UpgradeHostCommand extends ShellCommand {
    * might hold the only copy that still receives new data.
    */
   private static void requireNext(
-      GroupFile group, List<StatusReport.Server> all, Optional<CatalogStatus> nodes)
+      GroupConfigFile group, List<StatusReport.Server> all, Optional<CatalogStatus> nodes)
       throws BackstayException {
     ErrorInfo error =
         ErrorInfo.of(ErrorCode.WRONG_STATE, "another host needs attention first")
@@ -188,7 +188,7 @@ final class UpgradeHostCommand extends ShellCommand {
    * node restarts only while all others are fine, so the catalog keeps its majority.
    */
   static void requireUpgradeOrder(
-      GroupFile group, List<StatusReport.Server> all, CatalogStatus nodes, ErrorInfo error)
+      GroupConfigFile group, List<StatusReport.Server> all, CatalogStatus nodes, ErrorInfo error)
       throws BackstayException {
     boolean isFollower =
         group

@@ -1,9 +1,9 @@
 package io.backstay.cli.inspect;
 
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.convert.WdiffOpener;
 import io.backstay.client.connection.CommandError;
-import io.backstay.diff.DiffSource;
+import io.backstay.diff.DiffExtentReader;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import java.io.IOException;
@@ -31,7 +31,7 @@ import picocli.CommandLine.Parameters;
       "  backstay tool inspect /srv/vol0.log",
       "  backstay tool inspect vol0.wdiff --records -o jsonl"
     })
-public final class InspectCommand extends ShellCommand {
+public final class InspectCommand extends CliCommand {
   private static final int S_IFMT = 0xf000;
   private static final int S_IFIFO = 0x1000;
 
@@ -75,8 +75,8 @@ public final class InspectCommand extends ShellCommand {
   }
 
   private long inspectWlog() throws IOException, BackstayException {
-    InspectPrinter output = new InspectPrinter(shell, records, "packs");
-    try (ReadableByteChannel in = isStdin() ? Channels.newChannel(shell.in()) : open(file)) {
+    InspectPrinter output = new InspectPrinter(cliContext, records, "packs");
+    try (ReadableByteChannel in = isStdin() ? Channels.newChannel(cliContext.in()) : open(file)) {
       var report = WlogInspector.inspect(file.toString(), in, output::print);
       output.printReport(report, () -> InspectFormatter.format(report));
       return report.findingsCount();
@@ -84,8 +84,8 @@ public final class InspectCommand extends ShellCommand {
   }
 
   private long inspectWdiff() throws IOException, BackstayException {
-    InspectPrinter output = new InspectPrinter(shell, records, "records");
-    try (DiffSource in = WdiffOpener.open(file)) {
+    InspectPrinter output = new InspectPrinter(cliContext, records, "records");
+    try (DiffExtentReader in = WdiffOpener.open(file)) {
       var report = WdiffInspector.inspect(file.toString(), in, output::print);
       output.printReport(report, () -> InspectFormatter.format(report));
       return report.findingsCount();
@@ -93,7 +93,7 @@ public final class InspectCommand extends ShellCommand {
   }
 
   private long inspectLogDevice() throws IOException, BackstayException {
-    InspectPrinter output = new InspectPrinter(shell, records, "packs");
+    InspectPrinter output = new InspectPrinter(cliContext, records, "packs");
     try (FileChannel in = open(file)) {
       var report = LogDeviceInspector.inspect(file.toString(), in, output::print);
       output.printReport(report, () -> InspectFormatter.format(report));

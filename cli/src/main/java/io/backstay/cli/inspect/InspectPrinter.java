@@ -2,7 +2,7 @@ package io.backstay.cli.inspect;
 
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.terminal.Output;
 import io.backstay.cli.terminal.OutputFormat;
 import io.backstay.cli.terminal.TerminalEscaper;
@@ -29,9 +29,9 @@ final class InspectPrinter {
    * @param records whether to print packs or records before the report
    * @param field name of the JSON field for the packs or records
    */
-  InspectPrinter(Shell shell, boolean records, String field) {
-    this.out = shell.out();
-    this.format = shell.output().format();
+  InspectPrinter(CliContext cliContext, boolean records, String field) {
+    this.out = cliContext.out();
+    this.format = cliContext.output().format();
     this.records = records;
     this.field = field;
   }

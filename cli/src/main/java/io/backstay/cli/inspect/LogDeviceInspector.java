@@ -6,7 +6,7 @@ import io.backstay.wlog.LogRecord;
 import io.backstay.wlog.MalformedLogException;
 import io.backstay.wlog.PackHeader;
 import io.backstay.wlog.PackHeaderReader;
-import io.backstay.wlog.PackHeaderReader.PaddingMode;
+import io.backstay.wlog.PackHeaderReader.EmptyPaddingPolicy;
 import io.backstay.wlog.RedoScanner;
 import io.backstay.wlog.SuperSector;
 import io.backstay.wlog.SuperSectorPair;
@@ -25,7 +25,7 @@ import java.util.List;
  */
 final class LogDeviceInspector {
   private final FileChannel device;
-  private final PackView.Sink packs;
+  private final LogpackView.Sink packs;
   private final FaultCollector faultCollector = new FaultCollector();
   private LogTotals totals = LogTotals.NONE;
 
@@ -48,7 +48,7 @@ final class LogDeviceInspector {
       long findingsCount,
       List<FormatFault> findings) {}
 
-  private LogDeviceInspector(FileChannel device, PackView.Sink packs) {
+  private LogDeviceInspector(FileChannel device, LogpackView.Sink packs) {
     this.device = device;
     this.packs = packs;
   }
@@ -58,7 +58,8 @@ final class LogDeviceInspector {
    *     records
    * @throws MalformedLogException if there is no super sector at either position
    */
-  static Report inspect(String file, FileChannel device, PackView.Sink packs) throws IOException {
+  static Report inspect(String file, FileChannel device, LogpackView.Sink packs)
+      throws IOException {
     return new LogDeviceInspector(device, packs).run(file);
   }
 
@@ -74,7 +75,7 @@ final class LogDeviceInspector {
           "the device ends here, but its ring extends to byte %d".formatted(layout.sizeBytes()));
     }
     PackHeaderReader reader =
-        new PackHeaderReader(sector.blockBytes(), sector.salt(), PaddingMode.MAY_BE_EMPTY);
+        new PackHeaderReader(sector.blockBytes(), sector.salt(), EmptyPaddingPolicy.MAY_BE_EMPTY);
     RedoScanner.Result result =
         new RedoScanner(layout, reader, this::readRing).scan(sector.oldestLsid(), sink(layout));
     validate(layout, sector, result);
@@ -105,7 +106,7 @@ final class LogDeviceInspector {
 
   private void emitPack(LogLayout layout, PackHeader pack) {
     totals = totals.plus(pack);
-    packs.accept(PackView.of(layout.physicalOffsetBytes(pack.lsid()), pack));
+    packs.accept(LogpackView.of(layout.physicalOffsetBytes(pack.lsid()), pack));
   }
 
   private void validate(SuperSectorPair both, SuperSector chosen) throws IOException {

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.backstay.diff.CodecSet;
 import io.backstay.diff.DiffExtent;
-import io.backstay.diff.DiffSource;
+import io.backstay.diff.DiffExtentReader;
 import io.backstay.diff.IndexedDiffReader;
 import io.backstay.diff.SortedDiffReader;
 import io.backstay.wdiff.DiffRecord.Kind;
@@ -43,12 +43,12 @@ final class WdiffInspector {
 
   private WdiffInspector() {}
 
-  static Report inspect(String file, DiffSource source, DiffExtentView.Sink records)
+  static Report inspect(String file, DiffExtentReader source, DiffExtentView.Sink records)
       throws IOException {
     return new WdiffInspector().run(file, source, records);
   }
 
-  private Report run(String file, DiffSource source, DiffExtentView.Sink records)
+  private Report run(String file, DiffExtentReader source, DiffExtentView.Sink records)
       throws IOException {
     try (CodecSet codecs = new CodecSet()) {
       for (Optional<DiffExtent> next = next(source); next.isPresent(); next = next(source)) {
@@ -66,7 +66,7 @@ final class WdiffInspector {
   }
 
   /** An error in a record aborts the inspection. */
-  private Optional<DiffExtent> next(DiffSource source) throws IOException {
+  private Optional<DiffExtent> next(DiffExtentReader source) throws IOException {
     try {
       return source.next();
     } catch (MalformedDiffException e) {
@@ -76,7 +76,7 @@ final class WdiffInspector {
   }
 
   /** An error in a payload does not abort the inspection. */
-  private void unpack(DiffSource source, CodecSet codecs) throws IOException {
+  private void unpack(DiffExtentReader source, CodecSet codecs) throws IOException {
     try {
       source.decompressedData(codecs);
     } catch (MalformedDiffException e) {

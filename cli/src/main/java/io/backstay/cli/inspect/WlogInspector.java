@@ -1,7 +1,7 @@
 package io.backstay.cli.inspect;
 
 import io.backstay.wlog.PackHeader;
-import io.backstay.wlog.PackHeaderReader.PaddingMode;
+import io.backstay.wlog.PackHeaderReader.EmptyPaddingPolicy;
 import io.backstay.wlog.WlogItem;
 import io.backstay.wlog.WlogReader;
 import java.io.IOException;
@@ -35,23 +35,24 @@ final class WlogInspector {
    * @param packs receives each pack with a valid header
    * @throws io.backstay.wlog.MalformedLogException if the stream is not a wlog
    */
-  static Report inspect(String file, ReadableByteChannel in, PackView.Sink packs)
+  static Report inspect(String file, ReadableByteChannel in, LogpackView.Sink packs)
       throws IOException {
     return new WlogInspector().run(file, in, packs);
   }
 
-  private Report run(String file, ReadableByteChannel in, PackView.Sink packs) throws IOException {
+  private Report run(String file, ReadableByteChannel in, LogpackView.Sink packs)
+      throws IOException {
     WlogReader reader =
         new WlogReader(
             in,
-            PaddingMode.MAY_BE_EMPTY,
+            EmptyPaddingPolicy.MAY_BE_EMPTY,
             fault -> faultCollector.add(fault.offsetBytes(), fault.lsid(), fault.found()));
     for (Optional<WlogItem> next = reader.next(); next.isPresent(); next = reader.next()) {
       switch (next.get()) {
         case WlogItem.Begin begin -> begin(begin);
         case WlogItem.Pack(long at, PackHeader header) -> {
           totals = totals.plus(header);
-          packs.accept(PackView.of(at, header));
+          packs.accept(LogpackView.of(at, header));
         }
         case WlogItem.IoRecord _ -> {} // The reader has already verified the checksum.
         case WlogItem.End end -> current = current.withEnd(end);

@@ -1,10 +1,10 @@
 package io.backstay.cli.kit;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.ObjectStoreOptions;
 import io.backstay.cli.command.PassphraseOption;
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.command.StandaloneBucketOptions;
 import io.backstay.client.connection.CommandError;
 import io.backstay.device.AtomicFiles;
@@ -14,7 +14,7 @@ import io.backstay.host.LocalGroup;
 import io.backstay.host.bucket.BucketAdmin;
 import io.backstay.host.bucket.BucketSettingsStore;
 import io.backstay.host.bucket.StandaloneBucket;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupFilesChecker;
 import io.backstay.host.group.KitCopyStore;
 import io.backstay.host.group.RemovalsSinceKit;
@@ -59,14 +59,14 @@ import picocli.CommandLine.Parameters;
 public final class KitCommands {
   private KitCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new KitCommands())
-        .addSubcommand(new Write().withShell(shell))
-        .addSubcommand(new ChangePassphrase().withShell(shell))
-        .addSubcommand(new Restore().withShell(shell));
+        .addSubcommand(new Write().bindContext(cliContext))
+        .addSubcommand(new ChangePassphrase().bindContext(cliContext))
+        .addSubcommand(new Restore().bindContext(cliContext));
   }
 
-  abstract static class KitSubcommand extends ShellCommand {
+  abstract static class KitSubcommand extends CliCommand {
     @Mixin PassphraseOption passphrase;
 
     /**
@@ -74,7 +74,7 @@ public final class KitCommands {
      */
     void requireFirstHost(String attempted, String subcommand)
         throws IOException, BackstayException {
-      GroupFile here = shell.localGroup().readGroupFile();
+      GroupConfigFile here = cliContext.localGroup().readGroupFile();
       if (here.isFirstHost()) return;
       throw ErrorCode.WRONG_STATE
           .exception("the group's keys are stored only on the first host")
@@ -87,8 +87,8 @@ public final class KitCommands {
     /** Returns the archives of this host that received the kit. */
     List<String> storeAtLocalArchives(KitKey key, byte[] kit) throws IOException {
       // Store the key first: the supervisor overwrites any kit that does not match the stored key.
-      key.write(shell.layout().directory());
-      return new KitCopyStore(shell.layout(), shell.env()).write(kit);
+      key.write(cliContext.layout().directory());
+      return new KitCopyStore(cliContext.layout(), cliContext.env()).write(kit);
     }
   }
 
@@ -124,10 +124,10 @@ public final class KitCommands {
             .exception("%s exists".formatted(file))
             .attempted("write a recovery kit")
             .next("choose a new file name; the older kit remains usable");
-      Path group = shell.layout().directory();
-      KitKey key = passphrase.unlockOrCreateKitKey(shell, "write " + file);
-      RecoveryKit kit = RecoveryKit.fromGroupDirectory(group, shell.env().now());
-      byte[] content = kit.encrypt(key, shell.env().random());
+      Path group = cliContext.layout().directory();
+      KitKey key = passphrase.unlockOrCreateKitKey(cliContext, "write " + file);
+      RecoveryKit kit = RecoveryKit.fromGroupDirectory(group, cliContext.env().now());
+      byte[] content = kit.encrypt(key, cliContext.env().random());
       try (PathHandle directory = PathHandle.openDirectory(file.toAbsolutePath().getParent());
           FileChannel out = directory.createChildFile(file.getFileName().toString())) {
         Channels.newOutputStream(out).write(content);
@@ -136,7 +136,7 @@ public final class KitCommands {
       }
       List<String> archives = storeAtLocalArchives(key, content);
       Result result = new Result(file.toString(), kit.files().size(), archives, null, List.of());
-      shell.output().printObject(result, () -> text(result));
+      cliContext.output().printObject(result, () -> text(result));
       return 0;
     }
 
@@ -166,16 +166,18 @@ public final class KitCommands {
     public Integer call() throws Exception {
       String attempted = "change the recovery kit's passphrase";
       requireFirstHost(attempted, "passphrase");
-      List<String> buckets = new BucketSettingsStore(shell.layout()).names();
+      List<String> buckets = new BucketSettingsStore(cliContext.layout()).names();
       Optional<BucketAdmin> setup =
-          buckets.isEmpty() ? Optional.empty() : Optional.of(shell.localGroup().bucketAdmin());
-      KitKey key = KitKey.of(passphrase.readNewTwice(shell, attempted), shell.env().random());
+          buckets.isEmpty() ? Optional.empty() : Optional.of(cliContext.localGroup().bucketAdmin());
+      KitKey key =
+          KitKey.of(passphrase.readNewTwice(cliContext, attempted), cliContext.env().random());
       RecoveryKit kit =
-          RecoveryKit.fromGroupDirectory(shell.layout().directory(), shell.env().now());
-      List<String> archives = storeAtLocalArchives(key, kit.encrypt(key, shell.env().random()));
+          RecoveryKit.fromGroupDirectory(cliContext.layout().directory(), cliContext.env().now());
+      List<String> archives =
+          storeAtLocalArchives(key, kit.encrypt(key, cliContext.env().random()));
       Map<String, String> missed = setup.isPresent() ? setup.get().distributeSettings() : Map.of();
       missed.forEach((archive, reason) ->
-          shell.printProgress(
+          cliContext.printProgress(
               "%s gets the new kit within an hour of its return: %s".formatted(archive, reason)));
       print(new PassphraseResult(archives, buckets), ChangePassphrase::text);
       return missed.isEmpty() ? 0 : CommandError.EXIT_PARTIAL;
@@ -224,38 +226,44 @@ public final class KitCommands {
     @Override
     public Integer call() throws Exception {
       DirectoryOwnerCheck.requireSecure(
-          shell.layout().directory()); // The group's keys will be written to this directory.
+          cliContext.layout().directory()); // The group's keys will be written to this directory.
       OpenedKit newest = newest();
       requireSameGroup(newest.kit());
-      if (FirstHostPromotion.isPossible(shell.layout())) return moveAuthority(newest);
-      boolean isNewPlace = !KitSourceFile.isIntact(shell.layout().groupFile());
-      boolean takesOver = FirstHostTakeover.isPossible(shell.layout());
+      if (FirstHostPromotion.isPossible(cliContext.layout())) return moveAuthority(newest);
+      boolean isNewPlace = !KitSourceFile.isIntact(cliContext.layout().groupFile());
+      boolean takesOver = FirstHostTakeover.isPossible(cliContext.layout());
       if (isNewPlace || takesOver)
-        new CatalogCopyFetcher(shell.env()).fetch(newest.kit(), newest.file(), shell.layout());
-      RemovalsSinceKit since = RemovalsSinceKit.find(shell.layout(), newest.kit());
+        new CatalogCopyFetcher(cliContext.env())
+            .fetch(newest.kit(), newest.file(), cliContext.layout());
+      RemovalsSinceKit since = RemovalsSinceKit.find(cliContext.layout(), newest.kit());
       RecoveryKit kit = since.applyTo(newest.kit());
       int missing = takesOver ? takeOver(kit, newest.key()) : restoreFiles(kit, isNewPlace);
       if (isNewPlace)
-        new CatalogLossHandler(shell.layout(), GroupFile.read(shell.layout()))
-            .forkHistory(shell.env().now());
-      newest.key().write(shell.layout().directory());
-      shell.layout().createDirectories(); // A kit has no directory for the log of this command.
+        new CatalogLossHandler(cliContext.layout(), GroupConfigFile.read(cliContext.layout()))
+            .forkHistory(cliContext.env().now());
+      newest.key().write(cliContext.layout().directory());
+      cliContext
+          .layout()
+          .createDirectories(); // A kit has no directory for the log of this command.
       List<String> removed =
           Stream.concat(since.servers().stream(), since.volumes().stream()).toList();
       // In other cases the group keeps its server list, so removed servers stay removed.
       Instant until = isNewPlace || takesOver ? since.until() : null;
       Result result = new Result(newest.name(), missing, List.of(), until, removed);
-      shell.output().printObject(result, () -> text(result));
+      cliContext.output().printObject(result, () -> text(result));
       return 0;
     }
 
     private int moveAuthority(OpenedKit opened)
         throws IOException, InterruptedException, BackstayException {
-      String former = GroupFile.read(shell.layout()).firstHostCatalogNode().host();
+      String former = GroupConfigFile.read(cliContext.layout()).firstHostCatalogNode().host();
       FirstHostPromotion.Result result =
           new FirstHostPromotion(
-                  shell.layout(), shell.localGroup().controller(), opened.kit(), shell.env())
-              .run(opened.key(), shell::printProgress);
+                  cliContext.layout(),
+                  cliContext.localGroup().controller(),
+                  opened.kit(),
+                  cliContext.env())
+              .run(opened.key(), cliContext::printProgress);
       print(
           new Result(opened.name(), result.files(), List.of(), null, List.of()),
           answer ->
@@ -286,33 +294,33 @@ public final class KitCommands {
 
     /** An older kit may contain obsolete files, such as those of a removed server. */
     private int restoreFiles(RecoveryKit kit, boolean isNewPlace) throws IOException {
-      Path group = shell.layout().directory();
+      Path group = cliContext.layout().directory();
       if (isNewPlace) return kit.restore(group).size();
-      return kit.restore(group, new GroupFilesChecker(shell.layout()).missingRequiredFiles())
+      return kit.restore(group, new GroupFilesChecker(cliContext.layout()).missingRequiredFiles())
           .size();
     }
 
     private int takeOver(RecoveryKit kit, KitKey key)
         throws IOException, InterruptedException, BackstayException {
-      LocalGroup group = shell.localGroup();
-      return new FirstHostTakeover(shell.layout(), group.controller(), kit, shell.env())
-          .run(key, group.connection(), shell::printProgress);
+      LocalGroup group = cliContext.localGroup();
+      return new FirstHostTakeover(cliContext.layout(), group.controller(), kit, cliContext.env())
+          .run(key, group.connection(), cliContext::printProgress);
     }
 
     private void requireSameGroup(RecoveryKit kit) throws IOException, BackstayException {
-      if (!KitSourceFile.isIntact(shell.layout().groupFile())) return;
-      String here = GroupFile.read(shell.layout()).group();
+      if (!KitSourceFile.isIntact(cliContext.layout().groupFile())) return;
+      String here = GroupConfigFile.read(cliContext.layout()).group();
       if (kit.groupId().equals(here)) return;
       throw ErrorCode.WRONG_GROUP
           .exception("the recovery kit belongs to another group")
-          .attempted("restore the files of " + shell.layout().directory())
+          .attempted("restore the files of " + cliContext.layout().directory())
           .found(
               "a kit for %s, but this directory contains group %s".formatted(kit.groupId(), here))
           .next("use the kit for this group, or choose another directory with --dir");
     }
 
     private OpenedKit fromBucket() throws IOException, BackstayException {
-      try (StandaloneBucket opened = bucket.open(shell, source, passphrase)) {
+      try (StandaloneBucket opened = bucket.open(cliContext, source, passphrase)) {
         StandaloneBucket.OpenedKit kit = opened.kit();
         return new OpenedKit(source, Optional.empty(), kit.key(), kit.content());
       }
@@ -321,17 +329,17 @@ public final class KitCommands {
     private OpenedKit newest() throws IOException, BackstayException {
       if (source != null && ObjectStoreOptions.isBucketUrl(source)) return fromBucket();
       Path file = source == null ? null : Path.of(source);
-      List<Path> files = new ArrayList<>(KitCopyStore.files(shell.layout()));
+      List<Path> files = new ArrayList<>(KitCopyStore.files(cliContext.layout()));
       if (file != null) files.addFirst(file);
       if (files.isEmpty())
         throw ErrorCode.BAD_INPUT
             .exception("no recovery kit was found")
             .attempted("find a recovery kit on an archive's disk")
-            .found("none in %s/*".formatted(shell.layout().serversDirectory()))
+            .found("none in %s/*".formatted(cliContext.layout().serversDirectory()))
             .next(
                 "mount an archive's disk there, or specify the kit file: backstay kit"
                     + " restore FILE");
-      char[] typed = passphrase.read(shell, "read " + files.getFirst());
+      char[] typed = passphrase.read(cliContext, "read " + files.getFirst());
       List<OpenedKit> opened = new ArrayList<>();
       Optional<BackstayException> refused = Optional.empty();
       for (Path path : files) {

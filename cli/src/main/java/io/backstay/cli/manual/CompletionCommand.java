@@ -1,6 +1,6 @@
 package io.backstay.cli.manual;
 
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.CliContext;
 import java.util.concurrent.Callable;
 import java.util.function.Supplier;
 import picocli.AutoComplete;
@@ -16,20 +16,20 @@ import picocli.CommandLine.Command;
       "  backstay tool completion > /etc/bash_completion.d/backstay        for everybody"
     })
 public final class CompletionCommand implements Callable<Integer> {
-  private final Shell shell;
+  private final CliContext cliContext;
   private final Supplier<CommandLine> commands;
 
   /**
    * @param commands the complete command tree
    */
-  public CompletionCommand(Shell shell, Supplier<CommandLine> commands) {
-    this.shell = shell;
+  public CompletionCommand(CliContext cliContext, Supplier<CommandLine> commands) {
+    this.cliContext = cliContext;
     this.commands = commands;
   }
 
   @Override
   public Integer call() {
-    shell.out().print(AutoComplete.bash("backstay", commands.get()));
+    cliContext.out().print(AutoComplete.bash("backstay", commands.get()));
     return 0;
   }
 }

@@ -1,9 +1,9 @@
 package io.backstay.cli.notify;
 
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
 import io.backstay.host.group.ActiveHostStatus;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.notify.Notification;
 import io.backstay.host.notify.Notifier;
 import io.backstay.host.notify.NotifySettings;
@@ -32,17 +32,17 @@ import picocli.CommandLine.Option;
 public final class NotifyCommands {
   private NotifyCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new NotifyCommands())
-        .addSubcommand(new Set().withShell(shell))
-        .addSubcommand(new Show().withShell(shell))
-        .addSubcommand(new Test().withShell(shell))
-        .addSubcommand(new Remove().withShell(shell))
-        .addSubcommand(new Send().withShell(shell));
+        .addSubcommand(new Set().bindContext(cliContext))
+        .addSubcommand(new Show().bindContext(cliContext))
+        .addSubcommand(new Test().bindContext(cliContext))
+        .addSubcommand(new Remove().bindContext(cliContext))
+        .addSubcommand(new Send().bindContext(cliContext));
   }
 
-  private static int printSettings(Shell shell, NotifySettings settings) {
-    shell
+  private static int printSettings(CliContext cliContext, NotifySettings settings) {
+    cliContext
         .output()
         .printObject(
             settings,
@@ -65,7 +65,7 @@ public final class NotifyCommands {
         "  backstay notify set --command 'mail -s Backstay admin@example.com'",
         "  backstay notify set --webhook https://chat.example.com/hooks/x"
       })
-  static final class Set extends ShellCommand {
+  static final class Set extends CliCommand {
     @Option(
         names = "--command",
         paramLabel = "LINE",
@@ -93,11 +93,11 @@ public final class NotifyCommands {
             .exception("'%s' is not a valid web URL".formatted(webhook))
             .attempted("set notifications")
             .next("specify a URL such as https://chat.example.com/hooks/x");
-      shell.requireRunningGroup();
+      cliContext.requireRunningGroup();
       NotifySettings settings =
           new NotifySettings(Optional.ofNullable(command), Optional.ofNullable(webhook));
-      settings.write(shell.layout());
-      return printSettings(shell, settings);
+      settings.write(cliContext.layout());
+      return printSettings(cliContext, settings);
     }
   }
 
@@ -105,10 +105,10 @@ public final class NotifyCommands {
       name = "show",
       description = "Show the command or webhook that receives notifications.",
       footer = "  backstay notify show")
-  static final class Show extends ShellCommand {
+  static final class Show extends CliCommand {
     @Override
     public Integer call() throws Exception {
-      return printSettings(shell, NotifySettings.read(shell.layout()));
+      return printSettings(cliContext, NotifySettings.read(cliContext.layout()));
     }
   }
 
@@ -116,13 +116,13 @@ public final class NotifyCommands {
       name = "test",
       description = "Send a test notification now.",
       footer = "  backstay notify test")
-  static final class Test extends ShellCommand {
+  static final class Test extends CliCommand {
     @Override
     public Integer call() throws Exception {
-      GroupFile group = shell.localGroup().readGroupFile();
-      NotifySettings settings = NotifySettings.read(shell.layout());
-      settings.sendNotification(Notification.ofTest(group.group(), shell.env().now()));
-      return printSettings(shell, settings);
+      GroupConfigFile group = cliContext.localGroup().readGroupFile();
+      NotifySettings settings = NotifySettings.read(cliContext.layout());
+      settings.sendNotification(Notification.ofTest(group.group(), cliContext.env().now()));
+      return printSettings(cliContext, settings);
     }
   }
 
@@ -130,11 +130,11 @@ public final class NotifyCommands {
       name = "remove",
       description = "Stop sending notifications.",
       footer = "  backstay notify remove")
-  static final class Remove extends ShellCommand {
+  static final class Remove extends CliCommand {
     @Override
     public Integer call() throws Exception {
-      Files.deleteIfExists(shell.layout().notifySettingsFile());
-      return printSettings(shell, NotifySettings.NONE);
+      Files.deleteIfExists(cliContext.layout().notifySettingsFile());
+      return printSettings(cliContext, NotifySettings.NONE);
     }
   }
 
@@ -142,25 +142,27 @@ public final class NotifyCommands {
       name = "send",
       hidden = true,
       description = "Send notifications for new and resolved findings. The supervisor runs this.")
-  static final class Send extends ShellCommand {
+  static final class Send extends CliCommand {
     @Override
     public Integer call() throws Exception {
-      GroupFile group = shell.localGroup().readGroupFile();
+      GroupConfigFile group = cliContext.localGroup().readGroupFile();
       new Notifier(
-              shell.layout(),
+              cliContext.layout(),
               group.group(),
-              NotifySettings.read(shell.layout()),
-              shell.env(),
-              () -> shell.localGroup().diagnose(Optional.empty()).toReport(Optional.empty()))
+              NotifySettings.read(cliContext.layout()),
+              cliContext.env(),
+              () -> cliContext.localGroup().diagnose(Optional.empty()).toReport(Optional.empty()))
           .notifyOfChangedFindings(
-              isResponsible(group) ? Notifier.Scope.ALL : Notifier.Scope.ONLY_NOTIFIED);
+              isResponsible(group)
+                  ? Notifier.FindingScope.ALL
+                  : Notifier.FindingScope.ONLY_NOTIFIED);
       return 0;
     }
 
     /** The active host notifies, and so does each host that reaches no leader. */
-    private boolean isResponsible(GroupFile group) throws IOException, InterruptedException {
-      return ActiveHostStatus.read(shell.layout(), group).isThisHostActive()
-          || !shell.localGroup().client(group).servers().isCatalogReachable();
+    private boolean isResponsible(GroupConfigFile group) throws IOException, InterruptedException {
+      return ActiveHostStatus.read(cliContext.layout(), group).isThisHostActive()
+          || !cliContext.localGroup().client(group).servers().isCatalogReachable();
     }
   }
 }

@@ -1,8 +1,8 @@
 package io.backstay.cli.point;
 
+import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.ConcurrencyOption;
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Names;
 import io.backstay.workflow.backup.FullBackupWorkflow;
@@ -28,7 +28,7 @@ import picocli.CommandLine.Spec;
         "Back up volumes. A volume that has no point yet gets a full backup, and any other gets a"
             + " hash backup, which sends only the changes. Use a subcommand to choose the kind.",
     footer = {"  backstay backup vol0", "  backstay backup 'vm*'", "  backstay backup full vol0"})
-public class BackupCommand extends ShellCommand {
+public class BackupCommand extends CliCommand {
   /** Optional for the parser, because the names follow the subcommand if there is one. */
   @Parameters(
       paramLabel = "NAME",
@@ -43,10 +43,10 @@ public class BackupCommand extends ShellCommand {
 
   private BackupCommand() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
-    return new CommandLine(new BackupCommand().withShell(shell))
-        .addSubcommand(new Full().withShell(shell))
-        .addSubcommand(new Hash().withShell(shell));
+  public static CommandLine createCommandLine(CliContext cliContext) {
+    return new CommandLine(new BackupCommand().bindContext(cliContext))
+        .addSubcommand(new Full().bindContext(cliContext))
+        .addSubcommand(new Hash().bindContext(cliContext));
   }
 
   @Override
@@ -78,7 +78,7 @@ public class BackupCommand extends ShellCommand {
   RunInput<?> input(String volume) throws BackstayException, IOException, InterruptedException {
     var hash =
         new HashBackupWorkflow.Input(volume, options.rateLimit.rate(), options.archive.name());
-    return shell.client().points().browse(volume, options.archive.name()).isEmpty()
+    return cliContext.client().points().browse(volume, options.archive.name()).isEmpty()
         ? new FullBackupWorkflow.Input(volume, options.rateLimit.rate(), options.archive.name())
         : hash;
   }

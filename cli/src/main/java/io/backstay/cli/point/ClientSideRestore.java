@@ -1,7 +1,7 @@
 package io.backstay.cli.point;
 
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.ResultFormatter;
-import io.backstay.cli.command.Shell;
 import io.backstay.cli.command.ShutdownHook;
 import io.backstay.cli.convert.FileProgressPrinter;
 import io.backstay.client.file.ImageFileWriter;
@@ -25,13 +25,13 @@ import java.util.Optional;
  * host, or on any host while Temporal is not available.
  */
 final class ClientSideRestore {
-  private final Shell shell;
+  private final CliContext cliContext;
   private final LocatedPoint point;
   private final String host;
   private final Path path;
 
-  ClientSideRestore(Shell shell, LocatedPoint point, String host, Path path) {
-    this.shell = shell;
+  ClientSideRestore(CliContext cliContext, LocatedPoint point, String host, Path path) {
+    this.cliContext = cliContext;
     this.point = point;
     this.host = host;
     this.path = path;
@@ -60,20 +60,20 @@ final class ClientSideRestore {
   }
 
   private Double gapSeconds() {
-    return point.chosen().gap().map(ChosenPoint.Gap::seconds).orElse(null);
+    return point.chosen().gap().map(ChosenPoint.GapToRequestedTime::seconds).orElse(null);
   }
 
   void run(ImageFileWriter.OverwritePolicy overwritePolicy, long bytesPerSecondMax)
       throws BackstayException, IOException, InterruptedException {
-    SharedHostPaths.requireUnused(path.toString(), new LinuxDeviceProvider(shell.env()));
-    long began = shell.env().nanoTime();
+    SharedHostPaths.requireUnused(path.toString(), new LinuxDeviceProvider(cliContext.env()));
+    long began = cliContext.env().nanoTime();
     long sizeBytes = point.chosen().point().sizeBytes();
     long written;
     try (ImageFileWriter file = ImageFileWriter.create(path, overwritePolicy);
         ShutdownHook _ = new ShutdownHook("delete the partial file", () -> discard(file));
-        FileProgressPrinter progress = new FileProgressPrinter(shell)) {
+        FileProgressPrinter progress = new FileProgressPrinter(cliContext)) {
       written =
-          shell
+          cliContext
               .client()
               .files()
               .restoreImage(
@@ -89,15 +89,15 @@ final class ClientSideRestore {
             path.toString(),
             written,
             sizeBytes,
-            (shell.env().nanoTime() - began) / 1e9,
+            (cliContext.env().nanoTime() - began) / 1e9,
             null,
             point.chosen().point().time(),
             gapSeconds(),
-            point.chosen().gap().map(ChosenPoint.Gap::evidence).orElse(null),
+            point.chosen().gap().map(ChosenPoint.GapToRequestedTime::evidence).orElse(null),
             point.archive(),
             point.source().newer().orElse(null),
             point.source().unreachable().orElse(null));
-    shell
+    cliContext
         .output()
         .printObject(new CompletedRun<>("", "", result), () -> ResultFormatter.text(result));
   }
@@ -106,7 +106,7 @@ final class ClientSideRestore {
     try {
       file.close();
     } catch (IOException e) {
-      shell.printProgress("could not delete the partial file: " + e.getMessage());
+      cliContext.printProgress("could not delete the partial file: " + e.getMessage());
     }
   }
 }

@@ -1,6 +1,6 @@
 package io.backstay.cli.point;
 
-import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.SingleVolumeCommand;
 import io.backstay.model.Work;
 import io.backstay.workflow.retention.MergeWorkflow;
 import java.util.Optional;
@@ -18,7 +18,7 @@ import picocli.CommandLine.Option;
       "  backstay merge vol0 --between 7 900 --dry-run",
       "  backstay merge vol0 --between 7 900"
     })
-public final class MergeCommand extends VolumeCommand {
+public final class MergeCommand extends SingleVolumeCommand {
   @Option(
       names = "--between",
       required = true,
@@ -27,7 +27,7 @@ public final class MergeCommand extends VolumeCommand {
       description = "The first and the last point. Both are kept.")
   private long[] gids;
 
-  @Mixin private RemovalOptions options;
+  @Mixin private MergeOrApplyMixin options;
 
   @Override
   public Integer call() throws Exception {
@@ -37,6 +37,6 @@ public final class MergeCommand extends VolumeCommand {
     var input = new MergeWorkflow.Input(volume, fromGid, toGid, options.archive.name());
     Work work = new Work.Merge(fromGid, toGid, Optional.empty());
     return options.confirmAndRun(
-        shell, work, input, "between gid %d and gid %d".formatted(fromGid, toGid));
+        cliContext, work, input, "between gid %d and gid %d".formatted(fromGid, toGid));
   }
 }

@@ -1,9 +1,9 @@
 package io.backstay.cli.point;
 
 import io.backstay.cli.command.ArchiveOrBucketOption;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.ConfirmationPrompt;
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.SingleVolumeCommand;
 import io.backstay.cli.command.YesOption;
 import io.backstay.cli.terminal.Output;
 import io.backstay.cli.terminal.Table;
@@ -29,11 +29,11 @@ import picocli.CommandLine.Option;
 public final class PointCommands {
   private PointCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new PointCommands())
-        .addSubcommand(new ListAll().withShell(shell))
-        .addSubcommand(new Delete().withShell(shell))
-        .addSubcommand(new Undelete().withShell(shell));
+        .addSubcommand(new ListAll().bindContext(cliContext))
+        .addSubcommand(new Delete().bindContext(cliContext))
+        .addSubcommand(new Undelete().bindContext(cliContext));
   }
 
   public static String formatPointTable(List<Point> points) {
@@ -93,7 +93,7 @@ public final class PointCommands {
         "  backstay point list vol0 --last 20",
         "  backstay point list vol0 --snapshots -o json"
       })
-  static final class ListAll extends VolumeCommand {
+  static final class ListAll extends SingleVolumeCommand {
     @Option(names = "--snapshots", description = "List only points that were created on request.")
     private boolean snapshots;
 
@@ -106,11 +106,12 @@ public final class PointCommands {
     public Integer call() throws Exception {
       if (last != null && last < 1)
         throw new IllegalArgumentException("--last %d: must be at least 1".formatted(last));
-      PointBrowser from = shell.client().points().browseArchiveOrBucket(volume, archive.name());
+      PointBrowser from =
+          cliContext.client().points().browseArchiveOrBucket(volume, archive.name());
       List<String> quarantined = from.quarantinedCopyNames();
       ListPoints.Filter which = snapshots ? ListPoints.Filter.EXPLICIT : ListPoints.Filter.ANY;
       Output.PagePrinter<Point> pages =
-          shell.output().new PagePrinter<>(PointCommands::formatPointTable);
+          cliContext.output().new PagePrinter<>(PointCommands::formatPointTable);
       if (last == null) from.forEachPage(which, pages::printPage);
       else pages.printPage(from.listNewest(last, which));
       pages.finish(quarantineNote(from.archive(), quarantined));
@@ -134,7 +135,7 @@ public final class PointCommands {
               + " days, 'backstay point undelete' can recover the deleted point. Asks you to type the"
               + " volume's name.",
       footer = "  backstay point delete vol0 --gid 3")
-  public static final class Delete extends VolumeCommand {
+  public static final class Delete extends SingleVolumeCommand {
     @Option(
         names = "--gid",
         required = true,
@@ -147,9 +148,9 @@ public final class PointCommands {
     @Override
     public Integer call() throws Exception {
       var input = new DeletePointWorkflow.Input(volume, gid);
-      shell.client().runs().requireCanStartRuns();
+      cliContext.client().runs().requireCanStartRuns();
       if (!yes.isSet())
-        new ConfirmationPrompt(shell)
+        new ConfirmationPrompt(cliContext)
             .confirmDestruction(volume, "the point with gid %d of %s".formatted(gid, volume));
       return run(input);
     }
@@ -161,7 +162,7 @@ public final class PointCommands {
           "Recover a deleted point. This is possible for 7 days, unless the archive's disk fills"
               + " up first.",
       footer = {"  backstay volume list --deleted", "  backstay point undelete vol0 --gid 3"})
-  static final class Undelete extends VolumeCommand {
+  static final class Undelete extends SingleVolumeCommand {
     @Option(
         names = "--gid",
         required = true,
@@ -172,7 +173,7 @@ public final class PointCommands {
     @Override
     public Integer call() throws Exception {
       print(
-          shell.client().points().undelete(volume, gid),
+          cliContext.client().points().undelete(volume, gid),
           result -> "%s: point %d was recovered on %s".formatted(volume, gid, result.archive()));
       return 0;
     }

@@ -1,6 +1,6 @@
 package io.backstay.cli.point;
 
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.terminal.LocalTimeFormat;
 import io.backstay.client.point.LocatedPoint;
 import io.backstay.model.BackstayException;
@@ -44,11 +44,11 @@ public final class PointOptions {
   /**
    * @throws IllegalArgumentException with a message that explains the valid values
    */
-  public PointSelector selector(Shell shell) {
+  public PointSelector selector(CliContext cliContext) {
     Instant moment =
         selector.at == null
             ? null
-            : LocalTimeFormat.systemDefault().parse(selector.at, shell.env().now());
+            : LocalTimeFormat.systemDefault().parse(selector.at, cliContext.env().now());
     return new PointSelector(selector.gid, moment, selector.label, maxGap);
   }
 
@@ -57,16 +57,16 @@ public final class PointOptions {
   }
 
   /** Finds the point; warns if an archive other than the chosen one may have a newer point. */
-  public LocatedPoint resolvePoint(Shell shell, String volume, String archive)
+  public LocatedPoint resolvePoint(CliContext cliContext, String volume, String archive)
       throws BackstayException, IOException, InterruptedException {
-    PointSelector wanted = selector(shell);
-    LocatedPoint found = shell.client().points().resolve(volume, wanted, archive);
-    found.source().newer().ifPresent(newer -> shell.printProgress(newer.description()));
+    PointSelector wanted = selector(cliContext);
+    LocatedPoint found = cliContext.client().points().resolve(volume, wanted, archive);
+    found.source().newer().ifPresent(newer -> cliContext.printProgress(newer.description()));
     found
         .source()
         .unreachable()
         .ifPresent(
-            primary -> shell.printProgress(RestoreArchiveChoice.unreachableWarning(primary)));
+            primary -> cliContext.printProgress(RestoreArchiveChoice.unreachableWarning(primary)));
     return found;
   }
 }

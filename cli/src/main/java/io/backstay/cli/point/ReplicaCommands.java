@@ -1,8 +1,8 @@
 package io.backstay.cli.point;
 
+import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.RunPrinter;
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import io.backstay.workflow.placement.ChangePrimaryWorkflow;
 import java.util.List;
@@ -21,8 +21,9 @@ import picocli.CommandLine.Parameters;
 public final class ReplicaCommands {
   private ReplicaCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
-    return new CommandLine(new ReplicaCommands()).addSubcommand(new Promote().withShell(shell));
+  public static CommandLine createCommandLine(CliContext cliContext) {
+    return new CommandLine(new ReplicaCommands())
+        .addSubcommand(new Promote().bindContext(cliContext));
   }
 
   @Command(
@@ -36,7 +37,7 @@ public final class ReplicaCommands {
         "  backstay replica promote --all a1                 each volume that has a copy there",
         "  backstay replica promote vol1 a1 --accept-gap     a1 lacks the newest points"
       })
-  public static final class Promote extends ShellCommand {
+  public static final class Promote extends CliCommand {
     @Parameters(
         arity = "1..2",
         paramLabel = "NAME ARCHIVE",
@@ -71,7 +72,7 @@ public final class ReplicaCommands {
           new ForEachVolumeWorkflow.Input(
               "*", "ChangePrimary", Map.of("to", archive, "acceptGap", acceptGap));
       print(
-          new RunPrinter(shell).follow(shell.client().runs().start(input)),
+          new RunPrinter(cliContext).follow(cliContext.client().runs().start(input)),
           run -> archive + " is the primary archive of " + String.join(", ", run.result().done()));
       return 0;
     }

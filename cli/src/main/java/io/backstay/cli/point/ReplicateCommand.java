@@ -1,8 +1,8 @@
 package io.backstay.cli.point;
 
-import io.backstay.cli.command.DownloadNotice;
+import io.backstay.cli.command.DownloadSizeNotice;
 import io.backstay.cli.command.ServerPathConverter;
-import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.SingleVolumeCommand;
 import io.backstay.workflow.replication.ReplicateWorkflow;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -23,7 +23,7 @@ import picocli.CommandLine.Option;
       "  backstay replicate vol0 --to cloud",
       "  backstay replicate vol0 --archive cloud --to a0 --gid 7"
     })
-public final class ReplicateCommand extends VolumeCommand {
+public final class ReplicateCommand extends SingleVolumeCommand {
   @Option(
       names = "--to",
       required = true,
@@ -73,8 +73,9 @@ public final class ReplicateCommand extends VolumeCommand {
             startAt,
             seed,
             merge ? true : null,
-            point.isSpecified() ? point.selector(shell) : null);
-    new DownloadNotice(shell).printEstimate(volume, options.archive.name(), input.pointSelector());
+            point.isSpecified() ? point.selector(cliContext) : null);
+    new DownloadSizeNotice(cliContext)
+        .printEstimate(volume, options.archive.name(), input.pointSelector());
     return run(input, options.waitMode());
   }
 }

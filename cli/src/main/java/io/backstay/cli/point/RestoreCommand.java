@@ -7,8 +7,8 @@ import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.RateLimitOption;
 import io.backstay.cli.command.ResultFormatter;
 import io.backstay.cli.command.ServerPathConverter;
-import io.backstay.cli.command.UnmountCheck;
-import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.SingleVolumeCommand;
+import io.backstay.cli.command.UnmountHangCheck;
 import io.backstay.cli.command.YesOption;
 import io.backstay.cli.convert.FileProgressPrinter;
 import io.backstay.client.connection.NoOperatorKeyException;
@@ -19,7 +19,7 @@ import io.backstay.client.point.RestorePreview;
 import io.backstay.client.point.WorkflowlessRestore;
 import io.backstay.client.run.CompletedRun;
 import io.backstay.host.attach.LocalAttachment;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.wire.UnreachableException;
@@ -55,7 +55,7 @@ import picocli.CommandLine.Option;
           + " --overwrite",
       "  backstay restore vol0 --in-place --at '2026-11-21 08:00'"
     })
-public final class RestoreCommand extends VolumeCommand {
+public final class RestoreCommand extends SingleVolumeCommand {
   @Mixin private PointOptions point;
 
   @ArgGroup(multiplicity = "1")
@@ -110,20 +110,20 @@ public final class RestoreCommand extends VolumeCommand {
   public Integer call() throws Exception {
     PointSelector which =
         point.selector(
-            shell); // Evaluated only once, so that "now" means the same moment everywhere.
+            cliContext); // Evaluated only once, so that "now" means the same moment everywhere.
     if (direct && (destination.inPlace || detach.isSet()))
       throw new IllegalArgumentException("--direct cannot be combined with --in-place or --detach");
     if (destination.inPlace) return restoreInPlace(which);
     if (discard) throw new IllegalArgumentException("--discard requires --in-place");
     input(which, destination.to); // Validates the options.
-    if (shell.requireRunningGroup().isOperatorHost() && destination.to.startsWith("/"))
+    if (cliContext.requireRunningGroup().isOperatorHost() && destination.to.startsWith("/"))
       return restoreToThisHost(which);
-    String to = shell.requireRunningGroup().qualifyPathWithHost(destination.to);
+    String to = cliContext.requireRunningGroup().qualifyPathWithHost(destination.to);
     if (!dryRun.isSet() && !detach.isSet() && (direct || isDirectRestore()))
       return restoreDirectly(which, to);
     if (dryRun.isSet() || (overwrite && !yes.isSet())) {
       preview(
-          shell
+          cliContext
               .client()
               .points()
               .previewRestore(volume, which, archive.name(), HostPath.parse("target", to)),
@@ -136,13 +136,13 @@ public final class RestoreCommand extends VolumeCommand {
   /** Whether no run can be started, because Temporal or its host is down. */
   private boolean isDirectRestore() throws BackstayException, IOException, InterruptedException {
     try {
-      shell.client().runs().requireCanStartRuns();
+      cliContext.client().runs().requireCanStartRuns();
       return false;
     } catch (UnreachableException e) {
       // While the first host is alive, it is the better place for a restore.
       boolean isRemote =
           e.getCause() instanceof NoOperatorKeyException
-              && !shell.localGroup().isFirstHostUnreachable();
+              && !cliContext.localGroup().isFirstHostUnreachable();
       if (isRemote) throw e;
       return true;
     }
@@ -151,7 +151,7 @@ public final class RestoreCommand extends VolumeCommand {
   /** Restores straight from an archive. */
   private int restoreDirectly(PointSelector which, String to)
       throws BackstayException, IOException, InterruptedException {
-    GroupFile group = shell.requireRunningGroup();
+    GroupConfigFile group = cliContext.requireRunningGroup();
     HostPath hostPath = HostPath.parse("target", to);
     boolean isLocal = hostPath.host().map(group.host()::equals).orElse(true);
     if (overwrite && !isLocal)
@@ -160,26 +160,27 @@ public final class RestoreCommand extends VolumeCommand {
               "data on another host can be overwritten only by a run, and Temporal is not available")
           .attempted("restore %s to %s".formatted(volume, to))
           .next("restore to a new file or an empty device, or run the command on that host");
-    shell
+    cliContext
         .output()
         .printMessage(
             (direct ? "" : "Temporal is not available. ")
                 + "This restore comes straight from an archive, and is not a durable run: if it is interrupted, repeat the command");
-    if (isLocal && (overwrite || !shell.localGroup().connection().operatorCredentials().exist()))
+    if (isLocal
+        && (overwrite || !cliContext.localGroup().connection().operatorCredentials().exist()))
       return restoreToFile(
           which,
           Path.of(hostPath.path()),
-          shell.localGroup().prepareArchiveAccess(volume, archive.name()));
+          cliContext.localGroup().prepareArchiveAccess(volume, archive.name()));
     RestoreWorkflow.Result result;
-    try (FileProgressPrinter progress = new FileProgressPrinter(shell)) {
+    try (FileProgressPrinter progress = new FileProgressPrinter(cliContext)) {
       result =
-          new WorkflowlessRestore(shell.client().connection())
+          new WorkflowlessRestore(cliContext.client().connection())
               .run(
                   input(which, to),
                   report ->
                       progress.onProgress("restoring", report.bytesDone(), report.bytesTotal()));
     }
-    shell
+    cliContext
         .output()
         .printObject(new CompletedRun<>("", "", result), () -> ResultFormatter.text(result));
     return 0;
@@ -192,8 +193,8 @@ public final class RestoreCommand extends VolumeCommand {
       return;
     }
     PreconditionErrors.requireNone(effect.obstacles());
-    shell.output().printMessage(RestoreEffectFormatter.format(effect));
-    new ConfirmationPrompt(shell).confirmDestruction(volume, "the data in " + to);
+    cliContext.output().printMessage(RestoreEffectFormatter.format(effect));
+    new ConfirmationPrompt(cliContext).confirmDestruction(volume, "the data in " + to);
   }
 
   private int restoreToThisHost(PointSelector which)
@@ -209,9 +210,9 @@ public final class RestoreCommand extends VolumeCommand {
       throws BackstayException, IOException, InterruptedException {
     ClientSideRestore restore =
         new ClientSideRestore(
-            shell,
-            shell.client().points().resolve(volume, which, from),
-            shell.requireRunningGroup().host(),
+            cliContext,
+            cliContext.client().points().resolve(volume, which, from),
+            cliContext.requireRunningGroup().host(),
             file);
     if (dryRun.isSet() || (overwrite && !yes.isSet())) preview(restore.preview(), file.toString());
     if (!dryRun.isSet())
@@ -242,19 +243,20 @@ public final class RestoreCommand extends VolumeCommand {
     if (overwrite || rateLimit.rate() != null)
       throw new IllegalArgumentException("--overwrite and --rate-limit require --to");
     RestoreSourceWorkflow.Input input = inPlaceInput(which, archive.name());
-    Optional<LocalAttachment> attachment = shell.attachments().find(volume);
+    Optional<LocalAttachment> attachment = cliContext.attachments().find(volume);
     Optional<Path> mounted =
         attachment.isPresent() ? attachment.get().managedMountPoint() : Optional.empty();
     if (dryRun.isSet() || !yes.isSet()) {
       InPlaceRestorePreview effect =
-          shell.client().points().previewRestore(input, mounted.map(Path::toString));
+          cliContext.client().points().previewRestore(input, mounted.map(Path::toString));
       if (dryRun.isSet()) {
         print(effect, RestoreEffectFormatter::format);
         return 0;
       }
       PreconditionErrors.requireNone(effect.obstacles());
-      shell.output().printMessage(RestoreEffectFormatter.format(effect));
-      new ConfirmationPrompt(shell).confirmDestruction(volume, "the current data of " + volume);
+      cliContext.output().printMessage(RestoreEffectFormatter.format(effect));
+      new ConfirmationPrompt(cliContext)
+          .confirmDestruction(volume, "the current data of " + volume);
       // The operator has agreed to continue without the primary archive, so the run need not wait
       // for it.
       if (effect.unreachable().isPresent()) input = inPlaceInput(which, effect.archive());
@@ -267,7 +269,7 @@ public final class RestoreCommand extends VolumeCommand {
   /** The storage server mounts the restored volume by itself, even if this command has exited. */
   private int runUnmounted(RestoreSourceWorkflow.Input input, LocalAttachment attachment)
       throws BackstayException, IOException, InterruptedException {
-    UnmountCheck.requireVolumeResponsive(shell, volume);
+    UnmountHangCheck.requireVolumeResponsive(cliContext, volume);
     attachment.unmountAndRequireUnused();
     int exit;
     try {

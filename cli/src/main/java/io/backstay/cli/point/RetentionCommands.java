@@ -1,10 +1,10 @@
 package io.backstay.cli.point;
 
 import io.backstay.cli.command.ArchiveOrBucketOption;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.RunPrinter;
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.SingleVolumeCommand;
 import io.backstay.client.schedule.RetentionClient;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -22,10 +22,10 @@ import picocli.CommandLine.Option;
 public final class RetentionCommands {
   private RetentionCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new RetentionCommands())
-        .addSubcommand(new SetRetentionCommand().withShell(shell))
-        .addSubcommand(new Apply().withShell(shell));
+        .addSubcommand(new SetRetentionCommand().bindContext(cliContext))
+        .addSubcommand(new Apply().bindContext(cliContext));
   }
 
   @Command(
@@ -35,7 +35,7 @@ public final class RetentionCommands {
               + " list the points that would be removed and show why the others are kept, without"
               + " changing anything.",
       footer = {"  backstay retention apply vol0 --dry-run"})
-  static final class Apply extends VolumeCommand {
+  static final class Apply extends SingleVolumeCommand {
     private static final String NOTHING =
         "nothing to remove: the volume has no policy or no points on this archive; for"
             + " examples, see: backstay retention set --help";
@@ -50,9 +50,9 @@ public final class RetentionCommands {
     @Override
     public Integer call() throws Exception {
 
-      RetentionClient retention = shell.client().retention();
+      RetentionClient retention = cliContext.client().retention();
       if (!dryRun.isSet())
-        return new RunPrinter(shell)
+        return new RunPrinter(cliContext)
             .print(retention.startPruning(volume, archive.name()), RunPrinter.WaitMode.FOLLOW);
       print(
           retention.preview(volume, archive.name(), listFrom),

@@ -3,7 +3,7 @@ package io.backstay.cli.point;
 import io.backstay.cli.command.ArchiveOrBucketOption;
 import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.RunPrinter;
-import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.SingleVolumeCommand;
 import io.backstay.cli.terminal.DailyTimeParser;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.point.RemovalPreview;
@@ -38,7 +38,7 @@ import picocli.CommandLine.Option;
       "  backstay retention set vol0 --keep-daily 14 --lock 30d --dry-run",
       "  backstay retention set vol0 --keep-all"
     })
-public final class SetRetentionCommand extends VolumeCommand {
+public final class SetRetentionCommand extends SingleVolumeCommand {
   @Mixin private ArchiveOrBucketOption archive;
 
   @Option(names = "--keep-last", paramLabel = "N", description = "The newest N points.")
@@ -114,14 +114,14 @@ public final class SetRetentionCommand extends VolumeCommand {
   @Override
   public Integer call() throws Exception {
     Optional<RetentionPolicy> policy = policy();
-    RetentionClient retention = shell.client().retention();
+    RetentionClient retention = cliContext.client().retention();
     if (dryRun.isSet())
       print(
           retention.preview(volume, archive.name(), policy.orElseThrow(), listFrom),
           preview -> new RemovalFormatter(preview).table());
     else
       print(
-          retention.setPolicy(volume, archive.name(), policy, listFrom, new RunPrinter(shell)),
+          retention.setPolicy(volume, archive.name(), policy, listFrom, new RunPrinter(cliContext)),
           setResult -> text(setResult.outcome(), volume, setResult.run().result().archive()));
     return 0;
   }

@@ -1,12 +1,12 @@
 package io.backstay.cli.point;
 
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.ShellCommand;
-import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
+import io.backstay.cli.command.SingleVolumeCommand;
 import io.backstay.cli.terminal.PartialResultWarning;
 import io.backstay.client.point.PointClient;
 import io.backstay.platform.Env;
-import io.backstay.workflow.backup.CommonSnapshotWorkflow;
+import io.backstay.workflow.backup.MultiVolumeSnapshotWorkflow;
 import io.backstay.workflow.backup.SnapshotWorkflow;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
@@ -24,11 +24,11 @@ import picocli.CommandLine.Parameters;
 public final class SnapshotCommands {
   private SnapshotCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new SnapshotCommands())
-        .addSubcommand(new Take().withShell(shell))
-        .addSubcommand(new Enable().withShell(shell))
-        .addSubcommand(new Disable().withShell(shell));
+        .addSubcommand(new Take().bindContext(cliContext))
+        .addSubcommand(new ProtectFromMerge().bindContext(cliContext))
+        .addSubcommand(new AllowMerge().bindContext(cliContext));
   }
 
   @Command(
@@ -42,7 +42,7 @@ public final class SnapshotCommands {
         "  backstay snapshot take vol0 --label before-upgrade",
         "  backstay snapshot take db-data db-wal --label before-upgrade"
       })
-  public static final class Take extends ShellCommand {
+  public static final class Take extends CliCommand {
     private static final DateTimeFormatter MOMENT =
         DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'").withZone(ZoneOffset.UTC);
 
@@ -64,10 +64,10 @@ public final class SnapshotCommands {
     @Override
     public Integer call() throws Exception {
       String names = String.join(",", volumes);
-      String request = request(shell.env());
+      String request = request(cliContext.env());
       return run(
           names.contains(",")
-              ? new CommonSnapshotWorkflow.Input(names, label, !noWait, request)
+              ? new MultiVolumeSnapshotWorkflow.Input(names, label, !noWait, request)
               : new SnapshotWorkflow.Input(names, label, !noWait, request));
     }
 
@@ -78,7 +78,7 @@ public final class SnapshotCommands {
   }
 
   /** Base class of the commands that protect a point from merges or remove that protection. */
-  private abstract static sealed class MergeProtectionCommand extends VolumeCommand {
+  private abstract static sealed class MergeProtectionCommand extends SingleVolumeCommand {
 
     @Option(
         names = "--gid",
@@ -100,12 +100,12 @@ public final class SnapshotCommands {
     public Integer call() throws Exception {
       PointClient.MergeProtectionResult keepResult =
           print(
-              shell.client().points().setMergeProtection(volume, gid, isExplicit(), archive),
+              cliContext.client().points().setMergeProtection(volume, gid, isExplicit(), archive),
               MergeProtectionCommand::text);
       String attempted =
           "%s snapshot %d of %s".formatted(isExplicit() ? "enable" : "disable", gid, volume);
       return PartialResultWarning.reportFailedServers(
-          shell.output(), keepResult.notDone(), attempted);
+          cliContext.output(), keepResult.notDone(), attempted);
     }
 
     private static String text(PointClient.MergeProtectionResult keepResult) {
@@ -122,7 +122,7 @@ public final class SnapshotCommands {
       name = "enable",
       description = "Treat a point as a snapshot, so that merges keep it.",
       footer = "  backstay snapshot enable vol0 --gid 7")
-  static final class Enable extends MergeProtectionCommand {
+  static final class ProtectFromMerge extends MergeProtectionCommand {
 
     @Override
     boolean isExplicit() {
@@ -135,7 +135,7 @@ public final class SnapshotCommands {
       description =
           "Allow merges to remove a snapshot. The snapshot remains until the next" + " merge.",
       footer = "  backstay snapshot disable vol0 --gid 7")
-  static final class Disable extends MergeProtectionCommand {
+  static final class AllowMerge extends MergeProtectionCommand {
 
     @Override
     boolean isExplicit() {

@@ -1,9 +1,9 @@
 package io.backstay.cli.point;
 
 import io.backstay.cli.command.ArchiveOrBucketOption;
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.DetachOption;
-import io.backstay.cli.command.DownloadNotice;
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.DownloadSizeNotice;
 import io.backstay.client.status.PoolStatus;
 import io.backstay.wire.PoolInfo;
 import io.backstay.workflow.core.PointSelector;
@@ -29,7 +29,7 @@ import picocli.CommandLine.Parameters;
       "  backstay verify vol0 --source",
       "  backstay verify --full"
     })
-public final class VerifyCommand extends ShellCommand {
+public final class VerifyCommand extends CliCommand {
   @Parameters(
       paramLabel = "NAME",
       arity = "0..1",
@@ -66,7 +66,7 @@ public final class VerifyCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    PointSelector which = point.selector(shell);
+    PointSelector which = point.selector(cliContext);
     if (full) return scrub(which);
     if (volume == null)
       throw new IllegalArgumentException("specify a volume, or --full to verify everything");
@@ -75,7 +75,7 @@ public final class VerifyCommand extends ShellCommand {
     VerifyRestoreWorkflow.Input input =
         new VerifyRestoreWorkflow.Input(
             volume, which.gid(), which.at(), which.label(), which.maxGap(), archive.name());
-    new DownloadNotice(shell).printEstimate(volume, archive.name(), which);
+    new DownloadSizeNotice(cliContext).printEstimate(volume, archive.name(), which);
     return run(input, detach.waitMode());
   }
 
@@ -90,11 +90,11 @@ public final class VerifyCommand extends ShellCommand {
 
   /** "No damage" says nothing about shards that were not there to be read. */
   private void printPoolNotes() throws Exception {
-    for (PoolStatus pool : shell.client().pools().list().value()) {
+    for (PoolStatus pool : cliContext.client().pools().list().value()) {
       PoolInfo.State state = pool.info().state();
       if (state == PoolInfo.State.HEALTHY
           || (archive.name() != null && !archive.name().equals(pool.archive()))) continue;
-      shell.printProgress(
+      cliContext.printProgress(
           "%s; %s; see: backstay disk status %s"
               .formatted(
                   pool.summary(),

@@ -1,11 +1,11 @@
 package io.backstay.cli.pool;
 
+import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.DetachOption;
-import io.backstay.cli.command.PoolFormatter;
+import io.backstay.cli.command.PoolResultFormatter;
 import io.backstay.cli.command.RunPrinter;
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.command.YesOption;
 import io.backstay.client.connection.PartialResult;
 import io.backstay.client.run.RunHandle;
@@ -13,7 +13,7 @@ import io.backstay.client.server.PoolClient;
 import io.backstay.client.status.PoolStatus;
 import io.backstay.diagnosis.RemedyStep.ChangePoolDisk.Action;
 import io.backstay.model.BackstayException;
-import io.backstay.model.PoolNames;
+import io.backstay.model.PoolPathSyntax;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -36,13 +36,13 @@ import picocli.CommandLine.Parameters;
 public final class DiskCommands {
   private DiskCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new DiskCommands())
-        .addSubcommand(new Status().withShell(shell))
-        .addSubcommand(new Fail().withShell(shell))
-        .addSubcommand(new Init().withShell(shell))
-        .addSubcommand(new Add().withShell(shell))
-        .addSubcommand(new Drain().withShell(shell));
+        .addSubcommand(new Status().bindContext(cliContext))
+        .addSubcommand(new MarkFailed().bindContext(cliContext))
+        .addSubcommand(new Init().bindContext(cliContext))
+        .addSubcommand(new Add().bindContext(cliContext))
+        .addSubcommand(new Drain().bindContext(cliContext));
   }
 
   @Command(
@@ -50,7 +50,7 @@ public final class DiskCommands {
       description =
           "Show the state of each disk, how many more disks may fail, and what to do next.",
       footer = {"  backstay disk status", "  backstay disk status a0"})
-  static final class Status extends ShellCommand {
+  static final class Status extends CliCommand {
     @Parameters(
         arity = "0..1",
         paramLabel = "ARCHIVE",
@@ -59,7 +59,7 @@ public final class DiskCommands {
 
     @Override
     public Integer call() throws Exception {
-      PoolClient client = shell.client().pools();
+      PoolClient client = cliContext.client().pools();
       PartialResult<List<PoolStatus>> pools =
           archive == null
               ? client.list()
@@ -72,7 +72,7 @@ public final class DiskCommands {
   }
 
   /** A command about one disk. */
-  abstract static class SingleDiskCommand extends ShellCommand {
+  abstract static class SingleDiskCommand extends CliCommand {
     @Parameters(index = "0", paramLabel = "ARCHIVE", description = "Name of the archive.")
     String archive;
 
@@ -88,7 +88,7 @@ public final class DiskCommands {
     @Mixin private DetachOption detach;
 
     final int follow(RunHandle<?> run) throws BackstayException, IOException, InterruptedException {
-      return new RunPrinter(shell).print(run, detach.waitMode());
+      return new RunPrinter(cliContext).print(run, detach.waitMode());
     }
   }
 
@@ -99,7 +99,7 @@ public final class DiskCommands {
               + " they are rebuilt when you add a disk. To remove a disk that still works, use"
               + " 'disk drain'. Exit code 9: some files are unreadable.",
       footer = "  backstay disk fail a0 /mnt/d3")
-  static final class Fail extends DiskChangeCommand {
+  static final class MarkFailed extends DiskChangeCommand {
 
     @Option(
         names = "--accept-loss",
@@ -115,14 +115,14 @@ public final class DiskCommands {
 
     @Override
     public Integer call() throws Exception {
-      PoolClient client = shell.client().pools();
-      String disk = PoolNames.normalizeMountPoint(path);
+      PoolClient client = cliContext.client().pools();
+      String disk = PoolPathSyntax.normalizeMountPoint(path);
       client.requireOperatorKey();
       boolean isHealthy = client.info(archive).isDiskHealthy(disk);
       String kind = isHealthy ? "healthy disk" : "disk";
       String lost = acceptLoss ? ", and the files that cannot be rebuilt without them" : "";
       if (!yes.isSet())
-        new ConfirmationPrompt(shell)
+        new ConfirmationPrompt(cliContext)
             .confirmDestruction(
                 archive, "the shards on the %s %s of %s%s".formatted(kind, disk, archive, lost));
       return follow(
@@ -141,15 +141,15 @@ public final class DiskCommands {
 
     @Override
     public Integer call() throws Exception {
-      shell.client().pools().initDisk(archive, path);
+      cliContext.client().pools().initDisk(archive, path);
       print(
-          new Result(archive, PoolNames.normalizeMountPoint(path)),
+          new Result(archive, PoolPathSyntax.normalizeMountPoint(path)),
           done ->
               "%s: %s is initialized; next: %s"
                   .formatted(
                       archive,
                       done.path(),
-                      PoolFormatter.diskCommand(Action.ADD, archive, done.path())));
+                      PoolResultFormatter.diskCommand(Action.ADD, archive, done.path())));
       return 0;
     }
   }
@@ -164,7 +164,7 @@ public final class DiskCommands {
   static final class Add extends DiskChangeCommand {
     @Override
     public Integer call() throws Exception {
-      return follow(shell.client().pools().addDisk(archive, path));
+      return follow(cliContext.client().pools().addDisk(archive, path));
     }
   }
 
@@ -177,7 +177,7 @@ public final class DiskCommands {
   static final class Drain extends DiskChangeCommand {
     @Override
     public Integer call() throws Exception {
-      return follow(shell.client().pools().drainDisk(archive, path));
+      return follow(cliContext.client().pools().drainDisk(archive, path));
     }
   }
 }

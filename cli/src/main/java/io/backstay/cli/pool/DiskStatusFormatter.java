@@ -1,11 +1,11 @@
 package io.backstay.cli.pool;
 
-import io.backstay.cli.command.PoolFormatter;
+import io.backstay.cli.command.PoolResultFormatter;
 import io.backstay.cli.terminal.Table;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.status.PoolStatus;
 import io.backstay.diagnosis.RemedyStep.ChangePoolDisk.Action;
-import io.backstay.model.PoolNames;
+import io.backstay.model.PoolPathSyntax;
 import io.backstay.policy.DurationFormatter;
 import io.backstay.wire.PoolInfo;
 import java.time.Duration;
@@ -62,28 +62,28 @@ final class DiskStatusFormatter {
       lines.add(
           "rebuilding %s (%s)%s"
               .formatted(
-                  PoolFormatter.fileCountText(repair.queuedFiles()),
+                  PoolResultFormatter.fileCountText(repair.queuedFiles()),
                   UnitFormat.bytes(repair.queuedBytes()),
                   repair
                       .secondsLeft()
                       .map(left -> ", ETA " + DurationFormatter.format(Duration.ofSeconds(left)))
                       .orElse("")));
     if (repair.waitingFiles() > 0)
-      lines.add(PoolFormatter.noDiskForShardsText(repair.waitingFiles()));
+      lines.add(PoolResultFormatter.noDiskForShardsText(repair.waitingFiles()));
     if (repair.lostFiles() > 0)
       lines.add(
           "%s cannot be read completely, including: %s"
               .formatted(
-                  PoolFormatter.fileCountText(repair.lostFiles()),
+                  PoolResultFormatter.fileCountText(repair.lostFiles()),
                   repair.lostPaths().stream()
-                      .map(PoolNames::objectNameOf)
+                      .map(PoolPathSyntax::objectNameOf)
                       .collect(Collectors.joining(", "))));
     return lines;
   }
 
   private static Optional<String> nextStepHint(String archive, PoolInfo.Disk disk, PoolInfo pool) {
     Function<Action, String> command =
-        action -> PoolFormatter.diskCommand(action, archive, disk.path());
+        action -> PoolResultFormatter.diskCommand(action, archive, disk.path());
     return Optional.ofNullable(
         switch (disk.state()) {
           case HEALTHY, REBUILDING, DRAINING -> null;
@@ -95,7 +95,7 @@ final class DiskStatusFormatter {
               pool.tolerance() < 0
                   ? "mount it again; do not give it up if it may return"
                   : "mount it again, or give it up: " + command.apply(Action.FAIL);
-          case FAILED -> PoolFormatter.replaceDiskHint(archive, disk.path());
+          case FAILED -> PoolResultFormatter.replaceDiskHint(archive, disk.path());
           case INITIALIZED -> "to use it: " + command.apply(Action.ADD);
         });
   }

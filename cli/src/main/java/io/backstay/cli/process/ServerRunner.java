@@ -3,7 +3,7 @@ package io.backstay.cli.process;
 import io.backstay.archive.ArchiveService;
 import io.backstay.archive.PoolKitCopier;
 import io.backstay.archive.PooledArchive;
-import io.backstay.archive.files.FileService;
+import io.backstay.archive.files.FileDownloadService;
 import io.backstay.archive.guestfs.GuestFileSystemProvider;
 import io.backstay.authority.Signer;
 import io.backstay.catalog.CatalogNode;
@@ -157,7 +157,12 @@ public final class ServerRunner {
         CatalogService service =
             new CatalogService(config.group(), directory, key, env, process.metrics());
         yield new CatalogNode(
-            config.name(), service, directory, key, new ProcessNodeContext(config, process), env);
+            config.name(),
+            service,
+            directory,
+            key,
+            new CatalogNodeProcessContext(config, process),
+            env);
       }
       case STORAGE -> storage(process, directory);
       case PROXY -> new ProxyService(context(process, directory, files()));
@@ -201,8 +206,8 @@ public final class ServerRunner {
     return pooled;
   }
 
-  private FileService.HostServices fileHost() {
-    return new FileService.HostServices(
+  private FileDownloadService.HostServices fileHost() {
+    return new FileDownloadService.HostServices(
         new GuestFileSystemProvider(tools(), env, Cbor.hash(config.directory()).substring(0, 8)),
         auditLog());
   }

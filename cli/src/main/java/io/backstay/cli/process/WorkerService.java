@@ -2,11 +2,11 @@ package io.backstay.cli.process;
 
 import io.backstay.authority.Signer;
 import io.backstay.client.connection.ClientConnection;
-import io.backstay.client.console.ConsoleRequestHandler;
 import io.backstay.client.console.ConsoleRunStarter;
 import io.backstay.client.console.TemporalLinks;
+import io.backstay.client.console.WorkerRequestHandler;
 import io.backstay.client.status.WorkerSideDiagnoser;
-import io.backstay.model.ActiveHost;
+import io.backstay.model.ActiveTemporalHost;
 import io.backstay.model.AuditEntry;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
@@ -53,7 +53,7 @@ final class WorkerService implements RoleService {
   private final Env env;
   private Optional<BackstayWorker> worker = Optional.empty();
   private Optional<TemporalRunClient> runs = Optional.empty();
-  private Optional<ConsoleRequestHandler> console = Optional.empty();
+  private Optional<WorkerRequestHandler> console = Optional.empty();
   private volatile TemporalAssignment assignment;
 
   /**
@@ -103,7 +103,7 @@ final class WorkerService implements RoleService {
     ClientConnection connection = new WorkerConnection();
     console =
         Optional.of(
-            new ConsoleRequestHandler(
+            new WorkerRequestHandler(
                 connection,
                 new ConsoleRunStarter(
                     connection, process.verifier().signatureVerifier(), config.host(), this::log),
@@ -129,11 +129,12 @@ final class WorkerService implements RoleService {
     Optional<String> configured =
         isOwn
             ? Optional.empty()
-            : Optional.of(ActiveHost.externalTemporalId(temporal.address(), temporal.namespace()));
+            : Optional.of(
+                ActiveTemporalHost.externalTemporalId(temporal.address(), temporal.namespace()));
     Optional<String> mismatch =
         group
             .active()
-            .map(ActiveHost::external)
+            .map(ActiveTemporalHost::external)
             .filter(wanted -> !wanted.equals(configured))
             .map(wanted ->
                 "the group has moved to Temporal at %s; repeat the same 'backstay temporal move' command on %s"
@@ -183,15 +184,15 @@ final class WorkerService implements RoleService {
                 Path.of(
                     temporal
                         .cluster()
-                        .map(ServerConfig.ExternalCluster::caFile)
+                        .map(ServerConfig.ExternalTemporalCluster::caFile)
                         .orElse(config.caFile())))),
         temporal
             .cluster()
-            .map(ServerConfig.ExternalCluster::name)
+            .map(ServerConfig.ExternalTemporalCluster::name)
             .orElse(TemporalClientConfig.SERVER_NAME),
         temporal
             .cluster()
-            .flatMap(ServerConfig.ExternalCluster::payloadKey)
+            .flatMap(ServerConfig.ExternalTemporalCluster::payloadKey)
             .map(PayloadCipher::new));
   }
 

@@ -1,7 +1,7 @@
 package io.backstay.cli.run;
 
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.ConcurrencyOption;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.DailyTimeParser;
 import io.backstay.client.schedule.ScheduleSpec;
 import io.backstay.client.schedule.ScheduledRunKind;
@@ -28,13 +28,13 @@ import picocli.CommandLine.Parameters;
       "  backstay schedule add offsite --run replicate --to a1 --volumes 'db-*' --every 1h",
       "  backstay schedule add nightly --run backup --volumes vol0,vol1 --at 23:30",
       "  backstay schedule add hourly --run backup-hash --volumes '*' --every 1h --at-once 8",
-      "  backstay schedule add db --run common-snapshot --volumes db-data,db-wal --every 1h",
+      "  backstay schedule add db --run multi-volume-snapshot --volumes db-data,db-wal --every 1h",
       "  backstay schedule add check --run verify --volumes '*' --at 04:00 --time-zone UTC",
       "  backstay schedule add boot-test --run drill-vm --volumes 'vm:*' --every 7d",
       "  backstay schedule add quiet-hours --run replicate --to a1 --volumes '*' --every 1h"
           + " --window 22:00-06:00 --rate-limit 50MiB/s"
     })
-final class AddScheduleCommand extends ShellCommand {
+final class AddScheduleCommand extends CliCommand {
   private static final Set<ScheduledRunKind> RATE_LIMITED_KINDS =
       Set.of(
           ScheduledRunKind.BACKUP,
@@ -129,12 +129,12 @@ final class AddScheduleCommand extends ShellCommand {
     Recurrence recurrence = timing();
     var schedule = new ScheduleSpec(name, kind, volumes, recurrence, fields(), concurrency.limit());
     ScheduleCommands.print(
-        shell,
-        shell.client().schedules().add(schedule, shell::printProgress),
+        cliContext,
+        cliContext.client().schedules().add(schedule, cliContext::printProgress),
         "%s of %s, %s".formatted(kind, volumes, OverdueChecker.describeRecurrence(recurrence)));
     if (recurrence instanceof Recurrence.Daily daily)
-      DailyTimeParser.daylightSavingWarning(daily, shell.env().now())
-          .ifPresent(shell::printProgress);
+      DailyTimeParser.daylightSavingWarning(daily, cliContext.env().now())
+          .ifPresent(cliContext::printProgress);
     return 0;
   }
 

@@ -1,13 +1,13 @@
 package io.backstay.cli.run;
 
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.terminal.Table;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.connection.CommandError;
 import io.backstay.client.connection.PartialResult;
 import io.backstay.client.schedule.ScheduleSummary;
+import io.backstay.policy.PerServerRunLimiter;
 import io.backstay.policy.RetentionScheduleResolver;
-import io.backstay.policy.RunQueue;
 import java.util.List;
 import picocli.CommandLine.Command;
 
@@ -18,13 +18,13 @@ import picocli.CommandLine.Command;
         "List schedules, with the time of the next run and the result of the last run. Exit"
             + " code 3: Temporal, which starts the runs, does not answer.",
     footer = "  backstay schedule list -o json")
-final class ListSchedulesCommand extends ShellCommand {
+final class ListSchedulesCommand extends CliCommand {
 
   @Override
   public Integer call() throws Exception {
-    PartialResult<List<ScheduleSummary>> rows = shell.client().schedules().list();
-    shell.output().printList(rows.value(), () -> table(rows.value()));
-    rows.missing().values().forEach(shell::printProgress);
+    PartialResult<List<ScheduleSummary>> rows = cliContext.client().schedules().list();
+    cliContext.output().printList(rows.value(), () -> table(rows.value()));
+    rows.missing().values().forEach(cliContext::printProgress);
     return rows.missing().isEmpty() ? 0 : CommandError.EXIT_PARTIAL;
   }
 
@@ -53,7 +53,7 @@ final class ListSchedulesCommand extends ShellCommand {
     if (row.with().containsKey("rateLimit"))
       words.append(" at ").append(row.with().get("rateLimit"));
     if (row.with().containsKey("merge")) words.append(", merged");
-    if (row.concurrency() != RunQueue.CONCURRENCY_DEFAULT)
+    if (row.concurrency() != PerServerRunLimiter.CONCURRENCY_DEFAULT)
       words.append(", %d at once".formatted(row.concurrency()));
     return words.toString();
   }

@@ -1,10 +1,10 @@
 package io.backstay.cli.run;
 
+import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.DetachOption;
 import io.backstay.cli.command.RunPrinter;
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.command.YesOption;
 import io.backstay.cli.terminal.Table;
 import io.backstay.cli.terminal.UnitFormat;
@@ -36,14 +36,14 @@ import picocli.CommandLine.Parameters;
 public final class RunCommands {
   private RunCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new RunCommands())
-        .addSubcommand(new ListAll().withShell(shell))
-        .addSubcommand(new Show().withShell(shell))
-        .addSubcommand(new Wait().withShell(shell))
-        .addSubcommand(new Approve().withShell(shell))
-        .addSubcommand(new Reject().withShell(shell))
-        .addSubcommand(new Cancel().withShell(shell));
+        .addSubcommand(new ListAll().bindContext(cliContext))
+        .addSubcommand(new Show().bindContext(cliContext))
+        .addSubcommand(new Wait().bindContext(cliContext))
+        .addSubcommand(new Approve().bindContext(cliContext))
+        .addSubcommand(new Reject().bindContext(cliContext))
+        .addSubcommand(new Cancel().bindContext(cliContext));
   }
 
   @Command(
@@ -52,7 +52,7 @@ public final class RunCommands {
           "List runs, newest first. If Temporal does not answer, lists the operations known"
               + " to the servers.",
       footer = "  backstay run list --volume vol0")
-  static final class ListAll extends ShellCommand {
+  static final class ListAll extends CliCommand {
     private static final int RUNS_MAX = 100;
 
     @Option(
@@ -80,7 +80,7 @@ public final class RunCommands {
     public Integer call() throws Exception {
       if (waiting) return listWaiting();
       return print(
-          shell
+          cliContext
               .client()
               .runs()
               .list(
@@ -93,12 +93,12 @@ public final class RunCommands {
 
     private int listWaiting() throws BackstayException, IOException {
       List<RecoveryClient.RecoverySummary> recoveries =
-          shell.client().recoveries().listRunning().stream()
+          cliContext.client().recoveries().listRunning().stream()
               .filter(recovery -> recovery.finding().isPresent())
               .filter(recovery -> volume == null || recovery.volume().equals(volume))
               .limit(limit)
               .toList();
-      shell.output().printList(recoveries, () -> waitingTable(recoveries));
+      cliContext.output().printList(recoveries, () -> waitingTable(recoveries));
       return 0;
     }
 
@@ -141,7 +141,7 @@ public final class RunCommands {
           "Show the progress of a run, what it is waiting for, and its result; then list"
               + " earlier runs of that workflow id.",
       footer = "  backstay run show full-backup/vol0")
-  static final class Show extends ShellCommand {
+  static final class Show extends CliCommand {
     @Parameters(paramLabel = "ID", description = "Workflow id, as shown by 'run list'.")
     private String id;
 
@@ -154,7 +154,10 @@ public final class RunCommands {
     @Override
     public Integer call() throws Exception {
       print(
-          shell.client().runs().describe(new RunKey(id, runId == null ? "" : runId.toString())),
+          cliContext
+              .client()
+              .runs()
+              .describe(new RunKey(id, runId == null ? "" : runId.toString())),
           RunFormatter::format);
       return 0;
     }
@@ -164,14 +167,14 @@ public final class RunCommands {
       name = "wait",
       description = "Wait until a run ends and print its result or error.",
       footer = "  backstay run wait full-backup/vol0")
-  static final class Wait extends ShellCommand {
+  static final class Wait extends CliCommand {
     @Parameters(paramLabel = "ID", description = "Workflow id, as shown by 'run list'.")
     private String id;
 
     @Override
     public Integer call() throws Exception {
-      RunPrinter printer = new RunPrinter(shell);
-      return printer.print(printer.await(shell.client().runs().attach(id)));
+      RunPrinter printer = new RunPrinter(cliContext);
+      return printer.print(printer.await(cliContext.client().runs().attach(id)));
     }
   }
 
@@ -182,7 +185,7 @@ public final class RunCommands {
               + " run started in Temporal waits before it destroys data or uses a new path. Asks"
               + " you to type the volume's name if data would be lost.",
       footer = {"  backstay run approve recover/vol0", "  backstay run approve delete-volume/vol0"})
-  static final class Approve extends ShellCommand {
+  static final class Approve extends CliCommand {
     @Parameters(paramLabel = "ID", description = "Workflow id, as shown by 'run list'.")
     private String id;
 
@@ -191,30 +194,30 @@ public final class RunCommands {
     @Override
     public Integer call() throws Exception {
       Optional<RecoverWorkflow.ApprovalRequest> question =
-          shell.client().recoveries().findPendingApprovalOfRun(id);
+          cliContext.client().recoveries().findPendingApprovalOfRun(id);
       return question.isPresent() ? approveLoss(question.get()) : approveInput();
     }
 
     private int approveLoss(RecoverWorkflow.ApprovalRequest approvalRequest)
         throws BackstayException, IOException, InterruptedException {
       if (!yes.isSet()) {
-        shell.output().printMessage(approvalRequest.finding());
-        new ConfirmationPrompt(shell)
+        cliContext.output().printMessage(approvalRequest.finding());
+        new ConfirmationPrompt(cliContext)
             .confirmDestruction(approvalRequest.volume(), approvalRequest.loses());
       }
       print(
-          shell.client().recoveries().approve(approvalRequest),
+          cliContext.client().recoveries().approve(approvalRequest),
           _ -> "the recovery is resuming; to follow it: backstay run wait " + id);
       return 0;
     }
 
     private int approveInput() throws BackstayException, IOException, InterruptedException {
-      RunClient runs = shell.client().runs();
+      RunClient runs = cliContext.client().runs();
       RunClient.UnapprovedRun waiting = runs.previewApproval(id);
       RunInput<?> input = waiting.input();
-      shell.output().printMessage(input.summary());
+      cliContext.output().printMessage(input.summary());
       if (input.needsGrant() && !yes.isSet())
-        new ConfirmationPrompt(shell)
+        new ConfirmationPrompt(cliContext)
             .confirmDestruction(input.volume(), "data of " + input.volume());
       print(
           runs.approve(waiting),
@@ -231,13 +234,13 @@ public final class RunCommands {
           "Reject the data loss that a recovery would cause. This stops the recovery. To stop"
               + " any other run, use 'run cancel'.",
       footer = "  backstay run reject recover/vol0")
-  static final class Reject extends ShellCommand {
+  static final class Reject extends CliCommand {
     @Parameters(paramLabel = "ID", description = "Workflow id, as shown by 'run list --waiting'.")
     private String id;
 
     @Override
     public Integer call() throws Exception {
-      RecoveryClient recoveries = shell.client().recoveries();
+      RecoveryClient recoveries = cliContext.client().recoveries();
       print(
           recoveries.reject(recoveries.requirePendingApproval(id)),
           answer -> "the recovery of %s is stopping; no data was lost".formatted(answer.volume()));
@@ -253,7 +256,7 @@ public final class RunCommands {
               + " the cancellation is stored; the cancellation takes effect before the server"
               + " resumes the work.",
       footer = "  backstay run cancel full-backup/vol0")
-  static final class Cancel extends ShellCommand {
+  static final class Cancel extends CliCommand {
 
     @Parameters(paramLabel = "ID", description = "Workflow id, as shown by 'run list'.")
     private String id;
@@ -262,13 +265,14 @@ public final class RunCommands {
 
     @Override
     public Integer call() throws Exception {
-      RunClient runs = shell.client().runs();
-      RunClient.CancelResult cancelled = runs.cancel(id, shell::printProgress);
+      RunClient runs = cliContext.client().runs();
+      RunClient.CancelResult cancelled = runs.cancel(id, cliContext::printProgress);
       print(
           detach.isSet()
               ? cancelled
               : runs.awaitCancellation(
-                  cancelled, note -> shell.output().printMessage(UnitFormat.localizeTimes(note))),
+                  cancelled,
+                  note -> cliContext.output().printMessage(UnitFormat.localizeTimes(note))),
           Cancel::text);
       return 0;
     }

@@ -1,7 +1,7 @@
 package io.backstay.cli.run;
 
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.terminal.LocalTimeFormat;
 import io.backstay.client.schedule.ScheduleClient;
 import io.backstay.model.BackstayException;
@@ -23,27 +23,27 @@ import picocli.CommandLine.Parameters;
 public final class ScheduleCommands {
   private ScheduleCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new ScheduleCommands())
-        .addSubcommand(new AddScheduleCommand().withShell(shell))
-        .addSubcommand(new ListSchedulesCommand().withShell(shell))
-        .addSubcommand(new Pause().withShell(shell))
-        .addSubcommand(new Resume().withShell(shell))
-        .addSubcommand(new Trigger().withShell(shell))
-        .addSubcommand(new Remove().withShell(shell))
-        .addSubcommand(new Backfill().withShell(shell));
+        .addSubcommand(new AddScheduleCommand().bindContext(cliContext))
+        .addSubcommand(new ListSchedulesCommand().bindContext(cliContext))
+        .addSubcommand(new Pause().bindContext(cliContext))
+        .addSubcommand(new Resume().bindContext(cliContext))
+        .addSubcommand(new Trigger().bindContext(cliContext))
+        .addSubcommand(new Remove().bindContext(cliContext))
+        .addSubcommand(new Backfill().bindContext(cliContext));
   }
 
-  static void print(Shell shell, ScheduleClient.ChangeResult changed, String words) {
+  static void print(CliContext cliContext, ScheduleClient.ChangeResult changed, String words) {
     String later =
         changed
             .waitsFor()
             .map(reason -> "\nthis takes effect as soon as Temporal is back: " + reason)
             .orElse("");
-    shell.output().printObject(changed, () -> changed.schedule() + ": " + words + later);
+    cliContext.output().printObject(changed, () -> changed.schedule() + ": " + words + later);
   }
 
-  abstract static class ScheduleChangeCommand extends ShellCommand {
+  abstract static class ScheduleChangeCommand extends CliCommand {
     @Parameters(paramLabel = "NAME", description = "Name of the schedule.")
     String name;
 
@@ -52,8 +52,8 @@ public final class ScheduleCommands {
 
     @Override
     public Integer call() throws Exception {
-      ScheduleClient.ChangeResult changed = change(shell.client().schedules());
-      ScheduleCommands.print(shell, changed, changed.change());
+      ScheduleClient.ChangeResult changed = change(cliContext.client().schedules());
+      ScheduleCommands.print(cliContext, changed, changed.change());
       return 0;
     }
   }
@@ -110,7 +110,7 @@ public final class ScheduleCommands {
       name = "backfill",
       description = "Catch up on the runs missed in a period. They run one at a time.",
       footer = "  backstay schedule backfill nightly --since 2026-12-18 --until '2026-12-20 08:00'")
-  static final class Backfill extends ShellCommand {
+  static final class Backfill extends CliCommand {
     @Parameters(paramLabel = "NAME", description = "Name of the schedule.")
     private String name;
 
@@ -131,10 +131,12 @@ public final class ScheduleCommands {
     @Override
     public Integer call() throws Exception {
       LocalTimeFormat clock = LocalTimeFormat.systemDefault();
-      Instant begin = clock.parse(since, shell.env().now());
-      Instant end = clock.parse(until, shell.env().now());
+      Instant begin = clock.parse(since, cliContext.env().now());
+      Instant end = clock.parse(until, cliContext.env().now());
       ScheduleCommands.print(
-          shell, shell.client().schedules().backfill(name, begin, end), "starting the missed runs");
+          cliContext,
+          cliContext.client().schedules().backfill(name, begin, end),
+          "starting the missed runs");
       return 0;
     }
   }

@@ -1,8 +1,8 @@
 package io.backstay.cli.server;
 
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.DetachOption;
 import io.backstay.cli.command.DryRunOption;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.worker.DrainPreview;
 import io.backstay.workflow.placement.DrainWorkflow;
 import java.util.ArrayList;
@@ -25,7 +25,7 @@ import picocli.CommandLine.Parameters;
       "  backstay server drain a0 --to a1",
       "  backstay server remove a0"
     })
-public final class DrainServerCommand extends ShellCommand {
+public final class DrainServerCommand extends CliCommand {
   @Parameters(paramLabel = "NAME", description = "Name of the server.")
   private String server;
 
@@ -52,8 +52,8 @@ public final class DrainServerCommand extends ShellCommand {
   public Integer call() throws Exception {
     var input = new DrainWorkflow.Input(server, to, acceptGap);
     if (!dryRun.isSet()) return run(input, detach.waitMode());
-    List<DrainPreview> previews = shell.client().servers().previewDrain(input);
-    shell.output().printList(previews, () -> text(previews));
+    List<DrainPreview> previews = cliContext.client().servers().previewDrain(input);
+    cliContext.output().printList(previews, () -> text(previews));
     return 0;
   }
 

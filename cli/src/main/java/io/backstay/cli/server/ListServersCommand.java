@@ -1,6 +1,6 @@
 package io.backstay.cli.server;
 
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.terminal.Table;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.status.StatusClient;
@@ -18,11 +18,13 @@ import picocli.CommandLine.Command;
             + " it. A volume depends on its storage server, its proxies and the archives that store"
             + " it. Exit code 3: a server did not answer.",
     footer = {"  backstay server list", "  backstay server list -o json"})
-public final class ListServersCommand extends ShellCommand {
+public final class ListServersCommand extends CliCommand {
   @Override
   public Integer call() throws Exception {
     return print(
-        shell.client().status().summarizeServers(), ListServersCommand::text, "list the servers");
+        cliContext.client().status().summarizeServers(),
+        ListServersCommand::text,
+        "list the servers");
   }
 
   static String text(List<StatusClient.ServerSummary> servers) {

@@ -1,6 +1,6 @@
 package io.backstay.cli.server;
 
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
 import io.backstay.client.server.ServerClient;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
@@ -13,13 +13,13 @@ import picocli.CommandLine.Parameters;
             + " during a recovery rehearsal. Nothing is deleted: the archive's points are"
             + " quarantined under names such as vol0~3f2a9c01, which you can use to restore them.",
     footer = "  backstay server rejoin a1")
-public final class RejoinServerCommand extends ShellCommand {
+public final class RejoinServerCommand extends CliCommand {
   @Parameters(paramLabel = "NAME", description = "Name of the server.")
   private String server;
 
   @Override
   public Integer call() throws Exception {
-    print(shell.client().servers().rejoinDivergedServer(server), RejoinServerCommand::text);
+    print(cliContext.client().servers().rejoinDivergedServer(server), RejoinServerCommand::text);
     return 0;
   }
 

@@ -1,6 +1,6 @@
 package io.backstay.cli.server;
 
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -16,7 +16,7 @@ import picocli.CommandLine.Parameters;
             + " while a volume, a schedule or an open export needs the server: see 'server drain'."
             + " The server is stopped and not started again. Its files are kept.",
     footer = "  backstay server remove a0")
-public final class RemoveServerCommand extends ShellCommand {
+public final class RemoveServerCommand extends CliCommand {
   @Parameters(paramLabel = "NAME", description = "Name of the server.")
   private String server;
 
@@ -28,8 +28,8 @@ public final class RemoveServerCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    List<String> left = shell.localGroup().removeServer(server, shell::printProgress);
-    Path files = shell.layout().serverDirectory(server);
+    List<String> left = cliContext.localGroup().removeServer(server, cliContext::printProgress);
+    Path files = cliContext.layout().serverDirectory(server);
     print(
         new Result(server, Optional.of(files).filter(Files::isDirectory), left),
         RemoveServerCommand::text);

@@ -1,12 +1,12 @@
 package io.backstay.cli.server;
 
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.ConfirmationPrompt;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.client.GroupClient;
 import io.backstay.client.server.NbdOutageImpact;
 import io.backstay.client.status.StatusReport;
 import io.backstay.host.LocalGroup;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.Version;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
@@ -26,7 +26,7 @@ import picocli.CommandLine.Parameters;
             + " disconnected for a few seconds, so the command asks for confirmation if any are"
             + " connected.",
     footer = {"  backstay server restart", "  backstay server restart a0 a1"})
-public final class RestartServerCommand extends ShellCommand {
+public final class RestartServerCommand extends CliCommand {
   @Parameters(arity = "0..*", paramLabel = "NAME", description = "Names of the servers.")
   private List<String> names = List.of();
 
@@ -43,8 +43,8 @@ public final class RestartServerCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    LocalGroup group = shell.localGroup();
-    GroupFile file = group.requireRunning();
+    LocalGroup group = cliContext.localGroup();
+    GroupConfigFile file = group.requireRunning();
     GroupClient client = group.client(file);
     List<String> wanted =
         names.isEmpty()
@@ -54,11 +54,11 @@ public final class RestartServerCommand extends ShellCommand {
     List<ServerRecord> records =
         file.servers().stream().filter(server -> wanted.contains(server.name())).toList();
     if (!yes)
-      new ConfirmationPrompt(shell)
+      new ConfirmationPrompt(cliContext)
           .confirmClientDisconnect(
               client.servers().nbdOutageImpact(records, NbdOutageImpact.OutageKind.RESTART),
               "restart " + String.join(", ", wanted));
-    group.controller().restartServers(wanted, group.connection(), shell::printProgress);
+    group.controller().restartServers(wanted, group.connection(), cliContext::printProgress);
     print(new Result(wanted, Version.fullVersion()), RestartServerCommand::text);
     return 0;
   }
@@ -73,11 +73,11 @@ public final class RestartServerCommand extends ShellCommand {
   }
 
   /** The outdated servers on this host. Servers on other hosts cannot be restarted from here. */
-  public static List<String> outdatedLocalServers(StatusReport report, GroupFile group) {
+  public static List<String> outdatedLocalServers(StatusReport report, GroupConfigFile group) {
     return outdatedServers(report).stream().filter(group::hasLocalServer).toList();
   }
 
-  private static void requireLocal(GroupFile file, String name) throws BackstayException {
+  private static void requireLocal(GroupConfigFile file, String name) throws BackstayException {
     if (file.hasLocalServer(name)) return;
     throw ErrorCode.UNKNOWN_SERVER
         .exception("there is no server '%s' on this host".formatted(name))

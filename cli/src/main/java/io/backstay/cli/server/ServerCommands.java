@@ -1,16 +1,16 @@
 package io.backstay.cli.server;
 
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.process.LogSetup;
 import io.backstay.cli.process.ServerRunner;
 import io.backstay.device.DirectoryOwnerCheck;
 import io.backstay.host.LocalGroup;
 import io.backstay.host.connection.HostReporter;
 import io.backstay.host.failure.SimulatedFailureStore;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.ServerDirectoryCheck;
+import io.backstay.host.group.LostDirectoryCheck;
 import io.backstay.host.join.CredentialDistributor;
 import io.backstay.host.join.JoinService;
 import io.backstay.host.supervisor.CatalogLossHandler;
@@ -45,18 +45,18 @@ import picocli.CommandLine.Option;
 public final class ServerCommands {
   private ServerCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new ServerCommands())
-        .addSubcommand(new ListServersCommand().withShell(shell))
-        .addSubcommand(new SetServerCommand().withShell(shell))
-        .addSubcommand(new RestartServerCommand().withShell(shell))
-        .addSubcommand(new DrainServerCommand().withShell(shell))
-        .addSubcommand(new RemoveServerCommand().withShell(shell))
-        .addSubcommand(new RejoinServerCommand().withShell(shell))
-        .addSubcommand(new Run().withShell(shell))
-        .addSubcommand(new AdmitHosts().withShell(shell))
-        .addSubcommand(new RenewCredentials().withShell(shell))
-        .addSubcommand(new Supervise().withShell(shell));
+        .addSubcommand(new ListServersCommand().bindContext(cliContext))
+        .addSubcommand(new SetServerLabelsCommand().bindContext(cliContext))
+        .addSubcommand(new RestartServerCommand().bindContext(cliContext))
+        .addSubcommand(new DrainServerCommand().bindContext(cliContext))
+        .addSubcommand(new RemoveServerCommand().bindContext(cliContext))
+        .addSubcommand(new RejoinServerCommand().bindContext(cliContext))
+        .addSubcommand(new Run().bindContext(cliContext))
+        .addSubcommand(new AdmitHosts().bindContext(cliContext))
+        .addSubcommand(new RenewCredentials().bindContext(cliContext))
+        .addSubcommand(new Supervise().bindContext(cliContext));
   }
 
   @Command(
@@ -65,7 +65,7 @@ public final class ServerCommands {
           "Run one server until SIGTERM, for example from systemd. BACKSTAY_LOG=json "
               + "writes the log as JSON.",
       footer = "  backstay server run --config /etc/backstay/a0.json")
-  static final class Run extends ShellCommand {
+  static final class Run extends CliCommand {
     @Option(
         names = "--config",
         required = true,
@@ -93,14 +93,14 @@ public final class ServerCommands {
       DirectoryOwnerCheck.requireSecure(Path.of(read.directory()));
       requireFiles(read);
       new ServerRunner(
-              read, Optional.ofNullable(failures).map(SimulatedFailureStore::new), shell.env())
+              read, Optional.ofNullable(failures).map(SimulatedFailureStore::new), cliContext.env())
           .run();
       return 0;
     }
 
     /** Refuses to start if the server's disk is not mounted and its directory is empty. */
     private void requireFiles(ServerConfig server) throws IOException, BackstayException {
-      if (!ServerDirectoryCheck.appliesTo(server.role())) return;
+      if (!LostDirectoryCheck.appliesTo(server.role())) return;
       Optional<GroupLayout> group =
           GroupLayout.findByServerDirectory(server.directory()).filter(GroupLayout::exists);
       // Only root can read all copies of the catalog. Other users rely on the supervisor's earlier
@@ -108,10 +108,11 @@ public final class ServerCommands {
       boolean canInspect = group.isPresent() && Files.isReadable(group.get().groupFile());
       if (server.role() == Role.CATALOG && canInspect) {
         Optional<CatalogLossHandler.Loss> lost =
-            new CatalogLossHandler(group.get(), GroupFile.read(group.get())).checkForLostFiles();
+            new CatalogLossHandler(group.get(), GroupConfigFile.read(group.get()))
+                .checkForLostFiles();
         if (lost.isPresent()) throw new BackstayException(lost.get().reason());
       }
-      new ServerDirectoryCheck(server.name(), Path.of(server.directory()), config)
+      new LostDirectoryCheck(server.name(), Path.of(server.directory()), config)
           .verifyOrAssignIdentity();
     }
   }
@@ -120,14 +121,15 @@ public final class ServerCommands {
       name = "admit",
       hidden = true,
       description = "Let invited hosts join; the supervisor runs this command.")
-  static final class AdmitHosts extends ShellCommand {
+  static final class AdmitHosts extends CliCommand {
     @Override
     public Integer call() throws Exception {
-      DirectoryOwnerCheck.requireSecure(shell.layout().directory());
-      LogSetup.configureForServer(Optional.of(shell.layout().logFile("invitations").toString()));
-      LocalGroup group = shell.localGroup();
-      GroupFile file = group.readGroupFile();
-      new JoinService(shell.layout(), group.connection(), shell.env())
+      DirectoryOwnerCheck.requireSecure(cliContext.layout().directory());
+      LogSetup.configureForServer(
+          Optional.of(cliContext.layout().logFile("invitations").toString()));
+      LocalGroup group = cliContext.localGroup();
+      GroupConfigFile file = group.readGroupFile();
+      new JoinService(cliContext.layout(), group.connection(), cliContext.env())
           .serve(() -> group.controller().isRunning(file));
       return 0;
     }
@@ -138,12 +140,14 @@ public final class ServerCommands {
       hidden = true,
       description =
           "Renew certificates and recovery kits on other hosts; the supervisor runs this command.")
-  static final class RenewCredentials extends ShellCommand {
+  static final class RenewCredentials extends CliCommand {
     @Override
     public Integer call() throws Exception {
-      DirectoryOwnerCheck.requireSecure(shell.layout().directory());
-      LogSetup.configureForServer(Optional.of(shell.layout().logFile("upkeep").toString()));
-      new CredentialDistributor(shell.layout(), shell.localGroup().connection(), shell.env()).run();
+      DirectoryOwnerCheck.requireSecure(cliContext.layout().directory());
+      LogSetup.configureForServer(Optional.of(cliContext.layout().logFile("upkeep").toString()));
+      new CredentialDistributor(
+              cliContext.layout(), cliContext.localGroup().connection(), cliContext.env())
+          .run();
       return 0;
     }
   }
@@ -152,7 +156,7 @@ public final class ServerCommands {
       name = "supervise",
       hidden = true,
       description = "Keep the group in a directory running; 'up' runs this command.")
-  static final class Supervise extends ShellCommand {
+  static final class Supervise extends CliCommand {
     @Option(
         names = "--while",
         paramLabel = "PID",
@@ -161,13 +165,14 @@ public final class ServerCommands {
 
     @Override
     public Integer call() throws Exception {
-      DirectoryOwnerCheck.requireSecure(shell.layout().directory());
-      LogSetup.configureForServer(Optional.of(shell.layout().logFile("supervisor").toString()));
-      GroupLayout layout = shell.layout();
-      GroupFile group = GroupFile.read(layout);
+      DirectoryOwnerCheck.requireSecure(cliContext.layout().directory());
+      LogSetup.configureForServer(
+          Optional.of(cliContext.layout().logFile("supervisor").toString()));
+      GroupLayout layout = cliContext.layout();
+      GroupConfigFile group = GroupConfigFile.read(layout);
       Function<Env, PeriodicTask> reporter =
-          env -> new HostReporter(layout, group, shell.isDefaultDirectory(), env).start();
-      new Supervisor(layout, reporter, shell.launcher(), ownerPid, shell.env()).run();
+          env -> new HostReporter(layout, group, cliContext.isDefaultDirectory(), env).start();
+      new Supervisor(layout, reporter, cliContext.launcher(), ownerPid, cliContext.env()).run();
       return 0;
     }
   }

@@ -1,7 +1,7 @@
 package io.backstay.cli.status;
 
 import io.backstay.cli.catalog.CatalogFormatter;
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.server.RestartServerCommand;
 import io.backstay.cli.terminal.Output;
 import io.backstay.cli.terminal.Table;
@@ -15,7 +15,7 @@ import io.backstay.client.status.ServerDiskUsage;
 import io.backstay.client.status.StatusReport;
 import io.backstay.diagnosis.Problem;
 import io.backstay.host.LocalGroup;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.Version;
 import io.backstay.host.kit.KitKey;
 import io.backstay.policy.DurationFormatter;
@@ -51,7 +51,7 @@ import picocli.CommandLine.Option;
             + " the age of backups, use 'backstay check'. In a group with more than 20 volumes,"
             + " this command shows only a summary and the volumes that need attention.",
     footer = {"  backstay status", "  backstay status --all", "  backstay status -o json"})
-public final class StatusCommand extends ShellCommand {
+public final class StatusCommand extends CliCommand {
   /** Maximum number of lines for deleted volumes and points. */
   private static final int DELETED_MAX = 5;
 
@@ -65,9 +65,9 @@ public final class StatusCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    LocalGroup here = shell.localGroup();
-    GroupFile file = here.readGroupFile();
-    Output output = shell.output();
+    LocalGroup here = cliContext.localGroup();
+    GroupConfigFile file = here.readGroupFile();
+    Output output = cliContext.output();
     boolean stopped = here.isStopped(file);
     if (stopped && !output.format().isMachineReadable()) return printStopped(here);
     StatusReport report = here.client(file).status().report();
@@ -81,14 +81,14 @@ public final class StatusCommand extends ShellCommand {
     return report.unreachableProcesses().isEmpty() ? 0 : CommandError.EXIT_PARTIAL;
   }
 
-  private Optional<String> missingKitWarning(GroupFile group, StatusReport report)
+  private Optional<String> missingKitWarning(GroupConfigFile group, StatusReport report)
       throws IOException {
     // A kit is needed only if there are volumes, and only the first host has the keys to write it.
     boolean isWanted =
         !report.volumes().isEmpty()
             && group.isFirstHost()
-            && Files.isDirectory(shell.layout().caDirectory())
-            && KitKey.read(shell.layout().directory()).filter(KitKey::hasPassphrase).isEmpty();
+            && Files.isDirectory(cliContext.layout().caDirectory())
+            && KitKey.read(cliContext.layout().directory()).filter(KitKey::hasPassphrase).isEmpty();
     return isWanted
         ? Optional.of(
             "There is no recovery kit. Without one, no backup can be restored if this host is"
@@ -98,7 +98,7 @@ public final class StatusCommand extends ShellCommand {
 
   private int printStopped(LocalGroup here) {
     CommandError commandError = CommandError.of(here.stoppedError());
-    shell.output().printError(commandError);
+    cliContext.output().printError(commandError);
     return commandError.exit();
   }
 
@@ -279,7 +279,7 @@ public final class StatusCommand extends ShellCommand {
               .orElse(null),
           newestPointAgeText(volume),
           replicasText(volume));
-      for (StatusReport.Standby standby : volume.standbys())
+      for (StatusReport.StandbyServerStatus standby : volume.standbys())
         standbys
             .append("\n")
             .append(volume.name())

@@ -1,8 +1,8 @@
 package io.backstay.cli.temporal;
 
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
 import io.backstay.client.connection.CommandError;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.OperatorCredentials;
 import io.backstay.worker.TemporalClientConfig;
@@ -26,7 +26,7 @@ import picocli.CommandLine.Parameters;
       "  backstay temporal check",
       "  backstay temporal check temporal.example.com:7233 --ca temporal-ca.crt",
     })
-public final class CheckTemporalCommand extends ShellCommand {
+public final class CheckTemporalCommand extends CliCommand {
   @Parameters(
       paramLabel = "ADDRESS",
       arity = "0..1",
@@ -39,22 +39,22 @@ public final class CheckTemporalCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    GroupLayout layout = shell.layout();
-    GroupFile group = shell.requireRunningGroup();
+    GroupLayout layout = cliContext.layout();
+    GroupConfigFile group = cliContext.requireRunningGroup();
     OperatorCredentials member = OperatorCredentials.forTemporalClient(layout, group);
-    GroupFile.TemporalEndpoint place =
+    GroupConfigFile.TemporalEndpoint place =
         address.isPresent() ? options.endpoint(address.get(), layout, group) : group.temporal();
     TemporalClientConfig access =
         address.isPresent()
             ? options.clientConfig(place, member)
             : member.temporalClientConfig(
-                layout, shell.localGroup().connection().withCurrentTemporalAddress(group));
+                layout, cliContext.localGroup().connection().withCurrentTemporalAddress(group));
     Result result =
         new Result(
             place.address(),
             place.namespace(),
-            shell.localGroup().checkTemporalRequirements(access, place.namespace()));
-    shell.output().printObject(result, () -> text(result.findings()));
+            cliContext.localGroup().checkTemporalRequirements(access, place.namespace()));
+    cliContext.output().printObject(result, () -> text(result.findings()));
     boolean isGood = result.findings().stream().allMatch(TemporalValidator.Finding::isOk);
     return isGood ? 0 : CommandError.EXIT_PARTIAL;
   }

@@ -1,19 +1,19 @@
 package io.backstay.cli.temporal;
 
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
 import io.backstay.host.connection.GroupConnection;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.CatalogNodeListEditor;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
-import io.backstay.host.group.NodeListEditor;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.host.group.OperatorCredentials;
 import io.backstay.host.supervisor.GroupController;
-import io.backstay.model.ActiveHost;
+import io.backstay.model.ActiveTemporalHost;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.wire.Command.SetActiveHost;
+import io.backstay.wire.Command.SetActiveTemporalHost;
 import io.backstay.wire.Membership;
 import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
@@ -45,7 +45,7 @@ import picocli.CommandLine.Parameters;
       "  backstay temporal move temporal.example.com:7233 --ca temporal-ca.crt",
       "  backstay temporal move temporal.example.com:7233 --ca temporal-ca.crt --encrypt"
     })
-public final class MoveTemporalCommand extends ShellCommand {
+public final class MoveTemporalCommand extends CliCommand {
 
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
@@ -64,30 +64,30 @@ public final class MoveTemporalCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    GroupLayout layout = shell.layout();
-    GroupFile group = shell.requireRunningGroup();
+    GroupLayout layout = cliContext.layout();
+    GroupConfigFile group = cliContext.requireRunningGroup();
     if (options.isEncrypted() && group.temporal().payloadKey().isEmpty())
       requireNoRemoteWorkers(layout, group);
-    GroupFile.TemporalEndpoint place = options.endpoint(address, layout, group);
+    GroupConfigFile.TemporalEndpoint place = options.endpoint(address, layout, group);
     byte[] authority = Files.readAllBytes(options.caFile());
     requireReady(place, group, OperatorCredentials.forTemporalClient(layout, group));
-    GroupController processes = shell.localGroup().controller();
+    GroupController processes = cliContext.localGroup().controller();
     if (group.isFirstHost()) activate(group, place);
     if (!place.equals(group.temporal()))
-      processes.switchTemporalServer(place, authority, shell::printProgress);
-    try (GroupConnection connection = new GroupConnection(layout, shell.env())) {
-      processes.up(GroupOptions.DEFAULT, connection, shell::printProgress);
+      processes.switchTemporalServer(place, authority, cliContext::printProgress);
+    try (GroupConnection connection = new GroupConnection(layout, cliContext.env())) {
+      processes.up(GroupStartOptions.DEFAULT, connection, cliContext::printProgress);
       Result result =
           new Result(address, place.namespace(), otherHostCommands(connection, group, place));
-      shell.output().printObject(result, () -> text(result));
+      cliContext.output().printObject(result, () -> text(result));
     }
     return 0;
   }
 
   /** Workers on other hosts would lack the key, so they could not process encrypted runs. */
-  private void requireNoRemoteWorkers(GroupLayout layout, GroupFile group)
+  private void requireNoRemoteWorkers(GroupLayout layout, GroupConfigFile group)
       throws IOException, InterruptedException, BackstayException {
-    try (GroupConnection connection = new GroupConnection(layout, shell.env())) {
+    try (GroupConnection connection = new GroupConnection(layout, cliContext.env())) {
       List<String> without =
           remoteWorkers(connection, group).stream().map(ServerRecord::name).toList();
       if (group.isFirstHost() && without.isEmpty()) return;
@@ -103,7 +103,7 @@ public final class MoveTemporalCommand extends ShellCommand {
     }
   }
 
-  private static List<ServerRecord> remoteWorkers(GroupConnection connection, GroupFile group)
+  private static List<ServerRecord> remoteWorkers(GroupConnection connection, GroupConfigFile group)
       throws IOException, InterruptedException {
     return connection.serverRpc(group).fetchCatalog().servers(Role.WORKER).stream()
         .filter(worker -> !group.hasLocalServer(worker.name()))
@@ -112,12 +112,12 @@ public final class MoveTemporalCommand extends ShellCommand {
 
   /** Creates whatever is missing on the new Temporal server, and checks the result. */
   private void requireReady(
-      GroupFile.TemporalEndpoint place, GroupFile group, OperatorCredentials member)
+      GroupConfigFile.TemporalEndpoint place, GroupConfigFile group, OperatorCredentials member)
       throws BackstayException, IOException, InterruptedException {
     TemporalClientConfig access = options.clientConfig(place, member);
     for (int tries = 1; ; tries++) {
       Optional<TemporalValidator.Finding> bad =
-          shell.localGroup().checkTemporalRequirements(access, place.namespace()).stream()
+          cliContext.localGroup().checkTemporalRequirements(access, place.namespace()).stream()
               .filter(finding -> !finding.isOk())
               .findFirst();
       if (bad.isEmpty() && (tries > 1 || !group.isFirstHost())) return;
@@ -127,9 +127,9 @@ public final class MoveTemporalCommand extends ShellCommand {
               || !group.isFirstHost()
               || tries == READY_TRIES_MAX;
       if (isHopeless) throw notReadyError(place, bad.orElseThrow());
-      if (tries > 1) shell.env().sleep(POLL_INTERVAL);
+      if (tries > 1) cliContext.env().sleep(POLL_INTERVAL);
       try (TemporalRunClient there =
-          TemporalRunClient.create(access, place.namespace(), group.group(), shell.env())) {
+          TemporalRunClient.create(access, place.namespace(), group.group(), cliContext.env())) {
         there.prepareNamespace();
       } catch (UnreachableException e) {
         // The next check reports what is wrong.
@@ -138,7 +138,7 @@ public final class MoveTemporalCommand extends ShellCommand {
   }
 
   private static BackstayException notReadyError(
-      GroupFile.TemporalEndpoint place, TemporalValidator.Finding bad) {
+      GroupConfigFile.TemporalEndpoint place, TemporalValidator.Finding bad) {
     return ErrorCode.WRONG_STATE
         .exception("the Temporal server does not meet this group's requirements")
         .attempted("use %s, namespace %s".formatted(place.address(), place.namespace()))
@@ -147,16 +147,16 @@ public final class MoveTemporalCommand extends ShellCommand {
   }
 
   /** Names the new server in the catalog, and then closes the old one if it is a cluster. */
-  private void activate(GroupFile group, GroupFile.TemporalEndpoint place)
+  private void activate(GroupConfigFile group, GroupConfigFile.TemporalEndpoint place)
       throws IOException, BackstayException, InterruptedException {
-    try (GroupConnection connection = new GroupConnection(shell.layout(), shell.env())) {
+    try (GroupConnection connection = new GroupConnection(cliContext.layout(), cliContext.env())) {
       ServerRpc servers = connection.serverRpc(group);
-      Membership now = NodeListEditor.readMembership(servers);
-      if (!now.active().flatMap(ActiveHost::external).equals(place.externalAddress()))
+      Membership now = CatalogNodeListEditor.readMembership(servers);
+      if (!now.active().flatMap(ActiveTemporalHost::external).equals(place.externalAddress()))
         servers.callExpectingSuccess(
             ServerRpc.CATALOG,
-            new SetActiveHost(
-                new ActiveHost(
+            new SetActiveTemporalHost(
+                new ActiveTemporalHost(
                     now.catalogNodeOnActiveHost().orElseThrow().name(),
                     now.activeHostGeneration() + 1,
                     place.externalAddress())));
@@ -168,7 +168,7 @@ public final class MoveTemporalCommand extends ShellCommand {
       try {
         connection.runClient(group).decommissionNamespace(servers);
       } catch (UnreachableException e) {
-        shell.printProgress(
+        cliContext.printProgress(
             "the former server does not answer. If it returns, delete its namespace %s; no worker uses it any more"
                 .formatted(group.temporal().namespace()));
       }
@@ -176,7 +176,7 @@ public final class MoveTemporalCommand extends ShellCommand {
   }
 
   private List<String> otherHostCommands(
-      GroupConnection connection, GroupFile group, GroupFile.TemporalEndpoint place)
+      GroupConnection connection, GroupConfigFile group, GroupConfigFile.TemporalEndpoint place)
       throws IOException, InterruptedException {
     if (!group.isFirstHost()) return List.of();
     return remoteWorkers(connection, group).stream()

@@ -1,6 +1,6 @@
 package io.backstay.cli.temporal;
 
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.OperatorCredentials;
 import io.backstay.net.HostPort;
@@ -45,9 +45,9 @@ final class TemporalClusterOptions {
     return isEncrypted;
   }
 
-  GroupFile.TemporalEndpoint endpoint(String address, GroupLayout layout, GroupFile group)
-      throws IOException {
-    return new GroupFile.TemporalEndpoint(
+  GroupConfigFile.TemporalEndpoint endpoint(
+      String address, GroupLayout layout, GroupConfigFile group) throws IOException {
+    return new GroupConfigFile.TemporalEndpoint(
         address,
         "",
         namespace.orElse("backstay-" + group.group()),
@@ -57,7 +57,7 @@ final class TemporalClusterOptions {
         isEncrypted ? Optional.of(payloadKey(layout, group)) : Optional.empty());
   }
 
-  private static String payloadKey(GroupLayout layout, GroupFile group) throws IOException {
+  private static String payloadKey(GroupLayout layout, GroupConfigFile group) throws IOException {
     Optional<String> present = group.temporal().payloadKey();
     return present.isPresent()
         ? present.get()
@@ -77,7 +77,8 @@ final class TemporalClusterOptions {
   }
 
   /** Connects with the certificate of a group member. */
-  TemporalClientConfig clientConfig(GroupFile.TemporalEndpoint place, OperatorCredentials member) {
+  TemporalClientConfig clientConfig(
+      GroupConfigFile.TemporalEndpoint place, OperatorCredentials member) {
     return new TemporalClientConfig(
         place.address(),
         Optional.of(

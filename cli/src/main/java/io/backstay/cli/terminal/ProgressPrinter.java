@@ -31,28 +31,28 @@ public final class ProgressPrinter {
       Optional<RunWaitReason> waiting) {}
 
   /** What is printed to stderr. */
-  public record Report(JsonLine progress) {}
+  public record JsonEnvelope(JsonLine progress) {}
 
   /** Where to show the progress, and how often to poll the server. */
-  public enum Mode {
+  public enum DisplayMode {
     TERMINAL(Duration.ofSeconds(1)),
     FILE(LINE_INTERVAL.dividedBy(2));
 
     private final Duration pollInterval;
 
-    Mode(Duration pollInterval) {
+    DisplayMode(Duration pollInterval) {
       this.pollInterval = pollInterval;
     }
   }
 
   private final PrintStream err;
-  private final Mode mode;
+  private final DisplayMode mode;
   private final ThroughputMeter meter = new ThroughputMeter();
   private final TerminalLine terminal;
   private Optional<Long> lastLineNanos = Optional.empty();
   private String waiting = "";
 
-  public ProgressPrinter(PrintStream err, Mode mode) {
+  public ProgressPrinter(PrintStream err, DisplayMode mode) {
     this.err = err;
     this.mode = mode;
     this.terminal = new TerminalLine(err);
@@ -86,7 +86,7 @@ public final class ProgressPrinter {
             Math.round(meter.bytesPerSecond()),
             meter.remainingTime(snapshot.bytesTotal()).map(Duration::toSeconds),
             snapshot.waiting());
-    err.println(Output.compactJson(new Report(line)));
+    err.println(Output.compactJson(new JsonEnvelope(line)));
   }
 
   private void draw(RunProgress snapshot) {

@@ -1,6 +1,6 @@
 package io.backstay.cli.tool;
 
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.convert.ApplyWdiffCommand;
 import io.backstay.cli.convert.MergeWdiffCommand;
 import io.backstay.cli.convert.WlogToWdiffCommand;
@@ -21,12 +21,13 @@ import picocli.CommandLine.Command;
 public final class ToolCommands {
   private ToolCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell, Supplier<CommandLine> allCommands) {
+  public static CommandLine createCommandLine(
+      CliContext cliContext, Supplier<CommandLine> allCommands) {
     return new CommandLine(new ToolCommands())
-        .addSubcommand(new InspectCommand().withShell(shell))
-        .addSubcommand(new WlogToWdiffCommand().withShell(shell))
-        .addSubcommand(new MergeWdiffCommand().withShell(shell))
-        .addSubcommand(new ApplyWdiffCommand().withShell(shell))
-        .addSubcommand(new CompletionCommand(shell, allCommands));
+        .addSubcommand(new InspectCommand().bindContext(cliContext))
+        .addSubcommand(new WlogToWdiffCommand().bindContext(cliContext))
+        .addSubcommand(new MergeWdiffCommand().bindContext(cliContext))
+        .addSubcommand(new ApplyWdiffCommand().bindContext(cliContext))
+        .addSubcommand(new CompletionCommand(cliContext, allCommands));
   }
 }

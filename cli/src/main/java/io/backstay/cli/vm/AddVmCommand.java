@@ -1,8 +1,8 @@
 package io.backstay.cli.vm;
 
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.RetentionPrinter;
 import io.backstay.cli.command.RunPrinter;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.SizeConverter;
 import io.backstay.client.schedule.BackupPolicySpec;
 import io.backstay.client.schedule.RetentionShorthand;
@@ -31,7 +31,7 @@ import picocli.CommandLine.Option;
       "  backstay vm add --all --schedule 1d --keep 30d",
       "  backstay vm add db --exclude vdc --scratch /srv/scratch --scratch-limit 50G"
     })
-final class AddVmCommand extends ShellCommand {
+final class AddVmCommand extends CliCommand {
 
   @Mixin private VmCommands.SelectionOptions selection;
 
@@ -128,13 +128,13 @@ final class AddVmCommand extends ShellCommand {
             Optional.ofNullable(scratchBytesMax),
             Optional.ofNullable(policy).map(given -> given::toPolicy));
     AddVmRequest.Result result =
-        shell
+        cliContext
             .client()
             .vms()
             .add(
                 addition,
-                new RunPrinter(shell),
-                warning -> shell.output().printMessage("warning: " + warning));
+                new RunPrinter(cliContext),
+                warning -> cliContext.output().printMessage("warning: " + warning));
     String with =
         result.stateFiles().isEmpty()
             ? ""
@@ -154,7 +154,7 @@ final class AddVmCommand extends ShellCommand {
                         Names.formatFirstFew(result.volumes()),
                         with,
                         next));
-    if (policy == null || policy.keep == null) RetentionPrinter.print(shell, result.volumes());
+    if (policy == null || policy.keep == null) RetentionPrinter.print(cliContext, result.volumes());
     return 0;
   }
 }

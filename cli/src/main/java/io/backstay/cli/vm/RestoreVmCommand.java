@@ -1,9 +1,9 @@
 package io.backstay.cli.vm;
 
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.DetachOption;
 import io.backstay.cli.command.DryRunOption;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.LocalTimeFormat;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.vm.VmRestoreOptions;
@@ -37,7 +37,7 @@ import picocli.CommandLine.Parameters;
       "  backstay vm restore db --in-place --device vdb=/dev/vg/db-new",
       "  backstay vm restore web --host h2 --lost h1 --start"
     })
-final class RestoreVmCommand extends ShellCommand {
+final class RestoreVmCommand extends CliCommand {
 
   @Parameters(
       paramLabel = "VM",
@@ -132,7 +132,7 @@ final class RestoreVmCommand extends ShellCommand {
             Optional.ofNullable(host),
             Optional.ofNullable(lost),
             Optional.ofNullable(at)
-                .map(text -> LocalTimeFormat.systemDefault().parse(text, shell.env().now())),
+                .map(text -> LocalTimeFormat.systemDefault().parse(text, cliContext.env().now())),
             Optional.ofNullable(archive),
             Optional.ofNullable(directory)
                 .map(path -> path.toAbsolutePath().normalize().toString()),
@@ -140,7 +140,7 @@ final class RestoreVmCommand extends ShellCommand {
             without,
             Optional.ofNullable(format),
             devices);
-    VmRestoreOptions.PreparedRestore prepared = shell.client().vms().previewRestore(request);
+    VmRestoreOptions.PreparedRestore prepared = cliContext.client().vms().previewRestore(request);
     if (dryRun.isSet()) {
       VmRestorePreview preview =
           prepared
@@ -152,7 +152,7 @@ final class RestoreVmCommand extends ShellCommand {
     }
     confirm(questions(prepared));
     if (prepared.replaces().isPresent())
-      shell.client().runs().terminate(prepared.input().workflowId());
+      cliContext.client().runs().terminate(prepared.input().workflowId());
     return run(prepared.input(), detach.waitMode());
   }
 
@@ -197,13 +197,13 @@ final class RestoreVmCommand extends ShellCommand {
 
   private void confirm(List<String> questions) throws BackstayException, IOException {
     if (questions.isEmpty()) return;
-    if (!yes && !shell.isInteractive())
+    if (!yes && !cliContext.isInteractive())
       throw ErrorCode.GRANT_REQUIRED
           .exception("the restore needs your confirmation")
           .attempted("restore " + name)
           .found(String.join(System.lineSeparator(), questions))
           .next("add --yes to confirm");
-    questions.forEach(shell.output()::printMessage);
-    if (!yes) ConfirmationPrompt.requireTypedName(shell, "Type 'yes' to continue: ", "yes");
+    questions.forEach(cliContext.output()::printMessage);
+    if (!yes) ConfirmationPrompt.requireTypedName(cliContext, "Type 'yes' to continue: ", "yes");
   }
 }

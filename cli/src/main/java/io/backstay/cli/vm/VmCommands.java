@@ -1,7 +1,7 @@
 package io.backstay.cli.vm;
 
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.terminal.Table;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.vm.VmClient;
@@ -29,12 +29,12 @@ public final class VmCommands {
 
   private VmCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new VmCommands())
-        .addSubcommand(new ListVms().withShell(shell))
-        .addSubcommand(new AddVmCommand().withShell(shell))
-        .addSubcommand(new Remove().withShell(shell))
-        .addSubcommand(new RestoreVmCommand().withShell(shell));
+        .addSubcommand(new ListVms().bindContext(cliContext))
+        .addSubcommand(new AddVmCommand().bindContext(cliContext))
+        .addSubcommand(new Remove().bindContext(cliContext))
+        .addSubcommand(new RestoreVmCommand().bindContext(cliContext));
   }
 
   /** Selects one VM, or all. */
@@ -73,7 +73,7 @@ public final class VmCommands {
       description =
           "List the virtual machines of all hosts, their disks, and each disk's newest restorable point. VMs that exist only as backups are listed too.",
       footer = {"  backstay vm list", "  backstay vm list --host h2 -o json"})
-  static final class ListVms extends ShellCommand {
+  static final class ListVms extends CliCommand {
 
     @Option(names = "--host", paramLabel = "HOST", description = "Only the VMs of this host.")
     private String host;
@@ -81,7 +81,7 @@ public final class VmCommands {
     @Override
     public Integer call() throws Exception {
       return print(
-          shell.client().vms().list(Optional.ofNullable(host)),
+          cliContext.client().vms().list(Optional.ofNullable(host)),
           ListVms::text,
           "list the virtual machines");
     }
@@ -118,7 +118,7 @@ public final class VmCommands {
       return String.join("\n", notes);
     }
 
-    private static String text(VmInfo.RehearsalResult drill) {
+    private static String text(VmInfo.BootRehearsalResult drill) {
       return switch (drill.outcome()) {
             case BOOTED -> "booted in " + UnitFormat.seconds(drill.seconds());
             case UNCONFIRMED -> "started, not confirmed";
@@ -133,14 +133,14 @@ public final class VmCommands {
       description =
           "Stop backing up a virtual machine, and stop reporting it. Its points are kept; 'vm add' resumes the backups. With --all, VMs that are defined later are no longer added automatically.",
       footer = {"  backstay vm remove scratch-vm", "  backstay vm remove --all --host h2"})
-  static final class Remove extends ShellCommand {
+  static final class Remove extends CliCommand {
 
     @Mixin private SelectionOptions selectionOptions;
 
     @Override
     public Integer call() throws Exception {
       print(
-          shell
+          cliContext
               .client()
               .vms()
               .excludeFromBackup(selectionOptions.vm(), selectionOptions.hostFilter()),

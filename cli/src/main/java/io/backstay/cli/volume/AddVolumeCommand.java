@@ -1,10 +1,10 @@
 package io.backstay.cli.volume;
 
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.ResultFormatter;
 import io.backstay.cli.command.RetentionPrinter;
 import io.backstay.cli.command.RunPrinter;
 import io.backstay.cli.command.ServerPathConverter;
-import io.backstay.cli.command.ShellCommand;
 import io.backstay.cli.terminal.Output;
 import io.backstay.cli.terminal.SizeConverter;
 import io.backstay.client.connection.CommandError;
@@ -12,7 +12,7 @@ import io.backstay.client.run.RunClient;
 import io.backstay.client.volume.VolumeClient;
 import io.backstay.host.attach.AttachmentRegistry;
 import io.backstay.host.attach.AttachmentSpec;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Compression;
 import io.backstay.model.LogFullPolicy;
@@ -50,7 +50,7 @@ import picocli.CommandLine.Parameters;
       "  backstay volume add --kind plain --devices db=/dev/sdb mail=/dev/sdc",
       "  backstay volume add web1 web2 web3 --size 20G"
     })
-public final class AddVolumeCommand extends ShellCommand {
+public final class AddVolumeCommand extends CliCommand {
   @Parameters(
       paramLabel = "NAME",
       arity = "0..*",
@@ -222,12 +222,12 @@ public final class AddVolumeCommand extends ShellCommand {
   @Override
   public Integer call() throws Exception {
     VolumeKind wanted = kind();
-    List<VolumeArgument> volumes =
-        VolumeArgument.parseAll(names, Optional.ofNullable(device), devices);
+    List<NewVolumeArgument> volumes =
+        NewVolumeArgument.parseAll(names, Optional.ofNullable(device), devices);
     if (log != null && volumes.size() > 1)
       throw new IllegalArgumentException(
           "--log cannot be used with several volumes: each" + " volume needs its own log");
-    GroupFile group = shell.requireRunningGroup();
+    GroupConfigFile group = cliContext.requireRunningGroup();
     List<AddVolumeWorkflow.Input> inputs =
         volumes.stream().map(argument -> input(group, wanted, argument)).toList();
     boolean isSeveral = inputs.size() > 1 || !devices.isEmpty();
@@ -237,7 +237,7 @@ public final class AddVolumeCommand extends ShellCommand {
     if (isSeveral) exit = addAll(inputs);
     else if (attach) exit = addAndAttach(group, inputs.getFirst());
     else exit = run(inputs.getFirst());
-    RetentionPrinter.print(shell, volumes.stream().map(VolumeArgument::name).toList());
+    RetentionPrinter.print(cliContext, volumes.stream().map(NewVolumeArgument::name).toList());
     return exit;
   }
 
@@ -247,16 +247,16 @@ public final class AddVolumeCommand extends ShellCommand {
       AttachVolumeCommand.Result attached,
       FullBackupWorkflow.Result backup) {}
 
-  private int addAndAttach(GroupFile group, AddVolumeWorkflow.Input input)
+  private int addAndAttach(GroupConfigFile group, AddVolumeWorkflow.Input input)
       throws BackstayException, IOException, InterruptedException {
     String volume = input.volume();
-    shell.attachments().forVolume(volume, expectedStorage(group, input)).requireAttachable();
-    RunPrinter printer = new RunPrinter(shell);
-    RunClient runs = shell.client().runs();
+    cliContext.attachments().forVolume(volume, expectedStorage(group, input)).requireAttachable();
+    RunPrinter printer = new RunPrinter(cliContext);
+    RunClient runs = cliContext.client().runs();
     AddVolumeWorkflow.Result added = printer.follow(runs.start(input)).result();
     printIfText(ResultFormatter.text(added));
     AttachVolumeCommand.Result result =
-        AttachVolumeCommand.attach(shell, AttachmentSpec.withoutMount(volume));
+        AttachVolumeCommand.attach(cliContext, AttachmentSpec.forDeviceOnly(volume));
     printIfText(AttachVolumeCommand.text(result));
     FullBackupWorkflow.Result backup =
         printer.follow(runs.start(new FullBackupWorkflow.Input(volume, null, null))).result();
@@ -267,7 +267,7 @@ public final class AddVolumeCommand extends ShellCommand {
   }
 
   private void printIfText(String line) {
-    if (!shell.output().format().isMachineReadable()) print(line, Function.identity());
+    if (!cliContext.output().format().isMachineReadable()) print(line, Function.identity());
   }
 
   /**
@@ -275,7 +275,7 @@ public final class AddVolumeCommand extends ShellCommand {
    *
    * @throws BackstayException if that host is not this one
    */
-  private static String expectedStorage(GroupFile group, AddVolumeWorkflow.Input input)
+  private static String expectedStorage(GroupConfigFile group, AddVolumeWorkflow.Input input)
       throws BackstayException {
     if (input.storage() != null) return input.storage();
     boolean isLocal =
@@ -288,7 +288,8 @@ public final class AddVolumeCommand extends ShellCommand {
     throw AttachmentRegistry.wrongHostError("the volume would be on another host");
   }
 
-  private AddVolumeWorkflow.Input input(GroupFile group, VolumeKind wanted, VolumeArgument volume) {
+  private AddVolumeWorkflow.Input input(
+      GroupConfigFile group, VolumeKind wanted, NewVolumeArgument volume) {
     Optional<String> path =
         volume.device().map(device -> storage == null ? group.qualifyPathWithHost(device) : device);
     String server = storage;
@@ -320,9 +321,9 @@ public final class AddVolumeCommand extends ShellCommand {
   /** Prints each volume as soon as it is added, and returns the exit code. */
   private int addAll(List<AddVolumeWorkflow.Input> inputs)
       throws BackstayException, IOException, InterruptedException {
-    boolean isText = !shell.output().format().isMachineReadable();
+    boolean isText = !cliContext.output().format().isMachineReadable();
     VolumeClient.AddResult result =
-        shell
+        cliContext
             .client()
             .volumes()
             .addAll(
@@ -333,7 +334,7 @@ public final class AddVolumeCommand extends ShellCommand {
     List<VolumeClient.AddFailure> failed = result.failed();
     if (isText)
       failed.forEach(failure ->
-          shell
+          cliContext
               .output()
               .printMessage(failure.volume() + ": " + Output.formatFailure(failure.error())));
     print(result, AddVolumeCommand::text);

@@ -1,6 +1,6 @@
 package io.backstay.cli.volume;
 
-import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.SingleVolumeCommand;
 import picocli.CommandLine.Command;
 
 /** {@code volume adopt}. */
@@ -11,12 +11,12 @@ import picocli.CommandLine.Command;
             + " example after the catalog was rolled back to an older copy. 'backstay doctor' finds"
             + " such volumes. Nothing changes on the servers.",
     footer = "  backstay volume adopt vol0")
-final class AdoptVolumeCommand extends VolumeCommand {
+final class AdoptVolumeCommand extends SingleVolumeCommand {
 
   @Override
   public Integer call() throws Exception {
     print(
-        shell.client().volumes().adoptIntoCatalog(volume),
+        cliContext.client().volumes().adoptIntoCatalog(volume),
         adopted ->
             "%s: adopted on %s, backed up to %s; to check for remaining problems: backstay doctor %1$s"
                 .formatted(volume, adopted.storage(), String.join(", ", adopted.archives())));

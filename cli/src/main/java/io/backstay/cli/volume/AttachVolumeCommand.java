@@ -1,7 +1,7 @@
 package io.backstay.cli.volume;
 
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.CliContext;
+import io.backstay.cli.command.SingleVolumeCommand;
 import io.backstay.client.volume.VolumeClient;
 import io.backstay.host.attach.AttachmentSpec;
 import io.backstay.host.attach.LocalAttachment;
@@ -25,7 +25,7 @@ import picocli.CommandLine.Option;
       "  mkfs.ext4 /dev/backstay/db",
       "  backstay volume attach db --mount /srv/db"
     })
-final class AttachVolumeCommand extends VolumeCommand {
+final class AttachVolumeCommand extends SingleVolumeCommand {
   @Option(
       names = "--mount",
       paramLabel = "DIR",
@@ -50,16 +50,16 @@ final class AttachVolumeCommand extends VolumeCommand {
     Optional<String> directory =
         mountPoint == null ? Optional.empty() : Optional.of(mountPoint.toFile().getCanonicalPath());
     print(
-        attach(shell, new AttachmentSpec(volume, directory, mountOptions)),
+        attach(cliContext, new AttachmentSpec(volume, directory, mountOptions)),
         AttachVolumeCommand::text);
     return 0;
   }
 
-  static Result attach(Shell shell, AttachmentSpec wanted)
+  static Result attach(CliContext cliContext, AttachmentSpec wanted)
       throws BackstayException, IOException, InterruptedException {
     String volume = wanted.volume();
-    VolumeClient volumes = shell.client().volumes();
-    LocalAttachment local = shell.attachments().forVolume(volumes.catalogRecord(volume));
+    VolumeClient volumes = cliContext.client().volumes();
+    LocalAttachment local = cliContext.attachments().forVolume(volumes.catalogRecord(volume));
     local.attach(wanted, volumes.servedVolumeClient(volume, null)::attachBlockDevice);
     AttachmentStatus status =
         volumes
@@ -67,7 +67,7 @@ final class AttachVolumeCommand extends VolumeCommand {
             .attachment()
             .orElseThrow(() -> new IOException(volume + " was detached in the meantime"));
     if (status.driver().equals(Optional.of(AttachmentStatus.Driver.FUSE)))
-      shell.printProgress(
+      cliContext.printProgress(
           "the kernel's NBD driver is not available here, so this device uses FUSE, which is slower");
     return new Result(volume, status, local.startsAtBoot());
   }

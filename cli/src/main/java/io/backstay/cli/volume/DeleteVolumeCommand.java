@@ -5,7 +5,7 @@ import io.backstay.cli.command.DryRunFormatter;
 import io.backstay.cli.command.DryRunOption;
 import io.backstay.cli.command.ResultFormatter;
 import io.backstay.cli.command.RunPrinter;
-import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.SingleVolumeCommand;
 import io.backstay.cli.command.YesOption;
 import io.backstay.client.GroupClient;
 import io.backstay.client.connection.PreconditionErrors;
@@ -32,7 +32,7 @@ import picocli.CommandLine.Option;
             + " copy, such as vol0~3f2a9c01, only that copy is deleted, permanently. To purge a"
             + " volume deleted at least a day ago, specify the name from 'volume list --deleted'.",
     footer = "  backstay volume delete vol0 --dry-run")
-public final class DeleteVolumeCommand extends VolumeCommand {
+public final class DeleteVolumeCommand extends SingleVolumeCommand {
   @Option(
       names = "--delete-data",
       description =
@@ -48,7 +48,7 @@ public final class DeleteVolumeCommand extends VolumeCommand {
   @Override
   public Integer call() throws Exception {
     var input = new DeleteVolumeWorkflow.Input(volume, deleteData, null);
-    GroupClient client = shell.client();
+    GroupClient client = cliContext.client();
     DeleteVolumePreview effect = client.volumes().previewDelete(input);
     if (dryRun.isSet()) {
       print(effect, DeleteVolumeCommand::text);
@@ -56,12 +56,12 @@ public final class DeleteVolumeCommand extends VolumeCommand {
     }
     PreconditionErrors.requireNone(effect.obstacles());
     client.runs().requireCanStartRuns();
-    shell.output().printMessage(text(effect));
+    cliContext.output().printMessage(text(effect));
     String what = "all restorable points of " + volume + (deleteData ? " and its data" : "");
-    if (!yes.isSet()) new ConfirmationPrompt(shell).confirmDestruction(volume, what);
+    if (!yes.isSet()) new ConfirmationPrompt(cliContext).confirmDestruction(volume, what);
     String aboutData = deleteData ? " (kept for 7 days, if Backstay created the data file)" : "";
     print(
-        new RunPrinter(shell).follow(client.runs().start(input)),
+        new RunPrinter(cliContext).follow(client.runs().start(input)),
         run ->
             ResultFormatter.text(run.result(), aboutData) + neverWrittenNote(effect, run.result()));
     return 0;

@@ -1,7 +1,7 @@
 package io.backstay.cli.volume;
 
-import io.backstay.cli.command.UnmountCheck;
-import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.SingleVolumeCommand;
+import io.backstay.cli.command.UnmountHangCheck;
 import io.backstay.host.attach.AttachmentRegistry;
 import io.backstay.host.attach.LocalAttachment;
 import io.backstay.model.BackstayException;
@@ -18,7 +18,7 @@ import picocli.CommandLine.Option;
       "Run this as root, on the host of the volume's storage server. The command is refused while the device is in use."
     },
     footer = {"  backstay volume detach db", "  backstay volume detach db --force"})
-final class DetachVolumeCommand extends VolumeCommand {
+final class DetachVolumeCommand extends SingleVolumeCommand {
   @Option(
       names = "--force",
       description =
@@ -29,9 +29,9 @@ final class DetachVolumeCommand extends VolumeCommand {
 
   @Override
   public Integer call() throws Exception {
-    Optional<LocalAttachment> attachment = shell.attachments().find(volume);
+    Optional<LocalAttachment> attachment = cliContext.attachments().find(volume);
     if (attachment.isPresent()) detach(attachment.get());
-    else if (!shell.localGroup().isStopped(shell.localGroup().readGroupFile()))
+    else if (!cliContext.localGroup().isStopped(cliContext.localGroup().readGroupFile()))
       requireLocalVolume();
     print(
         new Result(volume, attachment.isPresent()),
@@ -41,8 +41,8 @@ final class DetachVolumeCommand extends VolumeCommand {
 
   /** A mistyped name, or the wrong host, must not look like a volume that is already detached. */
   private void requireLocalVolume() throws BackstayException, IOException, InterruptedException {
-    String storage = shell.client().volumes().catalogRecord(volume).storage();
-    if (!shell.requireRunningGroup().hasLocalServer(storage))
+    String storage = cliContext.client().volumes().catalogRecord(volume).storage();
+    if (!cliContext.requireRunningGroup().hasLocalServer(storage))
       throw AttachmentRegistry.wrongHostError(storage + " is on another host");
   }
 
@@ -50,14 +50,14 @@ final class DetachVolumeCommand extends VolumeCommand {
       throws BackstayException, IOException, InterruptedException {
     if (!force) {
       if (attachment.managedMountPoint().isPresent())
-        UnmountCheck.requireVolumeResponsive(shell, volume);
+        UnmountHangCheck.requireVolumeResponsive(cliContext, volume);
       attachment.unmountAndRequireUnused();
     }
     attachment.detach(storage -> {
       if (!force) return;
-      shell.printProgress(
+      cliContext.printProgress(
           storage + " is frozen and blocks the device; killing it, so that it is restarted");
-      shell.localGroup().controller().killProcess(storage);
+      cliContext.localGroup().controller().killProcess(storage);
     });
   }
 }

@@ -1,6 +1,6 @@
 package io.backstay.cli.volume;
 
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.CliContext;
 import io.backstay.device.ProgramRunner;
 import io.backstay.hook.HookRegistry;
 import io.backstay.hook.HookRegistry.Hook;
@@ -35,12 +35,12 @@ final class HookOptions {
   private boolean removes;
 
   /** Changes the specified hooks, and returns the new setting. */
-  Hook apply(Shell shell, String volume)
+  Hook apply(CliContext cliContext, String volume)
       throws IOException, BackstayException, InterruptedException {
     if (removes && (before != null || after != null))
       throw new IllegalArgumentException("--remove-hooks cannot be combined with other options");
-    VolumeRecord record = shell.client().volumes().catalogRecord(volume);
-    HookRegistry hooks = hooks(shell, record);
+    VolumeRecord record = cliContext.client().volumes().catalogRecord(volume);
+    HookRegistry hooks = hooks(cliContext, record);
     Hook base = removes ? none(record) : find(hooks, record);
     Hook changed =
         new Hook(
@@ -52,10 +52,10 @@ final class HookOptions {
     return changed;
   }
 
-  static Hook current(Shell shell, String volume)
+  static Hook current(CliContext cliContext, String volume)
       throws IOException, BackstayException, InterruptedException {
-    VolumeRecord record = shell.client().volumes().catalogRecord(volume);
-    return find(hooks(shell, record), record);
+    VolumeRecord record = cliContext.client().volumes().catalogRecord(volume);
+    return find(hooks(cliContext, record), record);
   }
 
   private static Hook find(HookRegistry hooks, VolumeRecord record) throws IOException {
@@ -69,12 +69,13 @@ final class HookOptions {
     return new Hook(record.volume(), record.device(), "", "");
   }
 
-  private static HookRegistry hooks(Shell shell, VolumeRecord record)
+  private static HookRegistry hooks(CliContext cliContext, VolumeRecord record)
       throws IOException, BackstayException {
-    Path config = shell.layout().serverConfigFile(record.storage());
+    Path config = cliContext.layout().serverConfigFile(record.storage());
     if (Files.exists(config))
       return HookRegistry.of(
-          new ProgramRunner(shell.searchPath()), Path.of(ServerConfig.read(config).directory()));
+          new ProgramRunner(cliContext.searchPath()),
+          Path.of(ServerConfig.read(config).directory()));
     throw ErrorCode.UNSUPPORTED
         .exception("the volume's storage server is not on this host")
         .attempted("access the backup hooks of " + record.volume())

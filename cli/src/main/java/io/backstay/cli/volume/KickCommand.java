@@ -1,6 +1,6 @@
 package io.backstay.cli.volume;
 
-import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.SingleVolumeCommand;
 import io.backstay.cli.terminal.PartialResultWarning;
 import io.backstay.client.volume.VolumeClient;
 import picocli.CommandLine.Command;
@@ -12,13 +12,13 @@ import picocli.CommandLine.Command;
         "Retry all failed transfers of a volume now. The storage server and the proxies also"
             + " retry automatically after a delay.",
     footer = "  backstay kick vol0")
-public final class KickCommand extends VolumeCommand {
+public final class KickCommand extends SingleVolumeCommand {
 
   @Override
   public Integer call() throws Exception {
-    VolumeClient.KickResult kicked = shell.client().volumes().kick(volume);
+    VolumeClient.KickResult kicked = cliContext.client().volumes().kick(volume);
     print(kicked, _ -> "%s: kicked %s".formatted(volume, String.join(", ", kicked.servers())));
     return PartialResultWarning.reportFailedServers(
-        shell.output(), kicked.notDone(), "retry the failed transfers of " + volume);
+        cliContext.output(), kicked.notDone(), "retry the failed transfers of " + volume);
   }
 }

@@ -1,6 +1,6 @@
 package io.backstay.cli.volume;
 
-import io.backstay.cli.command.ShellCommand;
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.status.StatusCommand;
 import io.backstay.cli.terminal.PartialResultWarning;
 import io.backstay.cli.terminal.Table;
@@ -20,7 +20,7 @@ import picocli.CommandLine.Option;
         "List all volumes with their kind, servers and newest restorable point. Exit "
             + "code 3: a server did not answer, so the list may be incomplete.",
     footer = "  backstay volume list -o json")
-final class ListVolumesCommand extends ShellCommand {
+final class ListVolumesCommand extends CliCommand {
 
   @Option(
       names = "--deleted",
@@ -29,14 +29,14 @@ final class ListVolumesCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    StatusReport report = shell.client().status().reportRequiringVolumeList();
+    StatusReport report = cliContext.client().status().reportRequiringVolumeList();
     if (deleted) {
-      shell.output().printList(report.deleted(), () -> table(report.deleted()));
+      cliContext.output().printList(report.deleted(), () -> table(report.deleted()));
       return 0;
     }
-    shell.output().printList(report.volumes(), () -> StatusCommand.formatVolumes(report));
+    cliContext.output().printList(report.volumes(), () -> StatusCommand.formatVolumes(report));
     return PartialResultWarning.reportFailedServers(
-        shell.output(), unreachableServers(report), "list the volumes");
+        cliContext.output(), unreachableServers(report), "list the volumes");
   }
 
   /** The unreachable servers, except workers, which know nothing about volumes. */

@@ -2,7 +2,7 @@ package io.backstay.cli.volume;
 
 import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.RunPrinter;
-import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.SingleVolumeCommand;
 import io.backstay.cli.command.YesOption;
 import io.backstay.client.GroupClient;
 import io.backstay.client.connection.PreconditionErrors;
@@ -23,23 +23,23 @@ import picocli.CommandLine.Mixin;
       "You can still restore, replicate and verify the points of a retired volume, and its retention policy still applies. 'backstay volume delete' deletes them. Retiring cannot be undone, and is refused while a logged volume is in use."
     },
     footer = "  backstay volume retire vol0")
-final class RetireVolumeCommand extends VolumeCommand {
+final class RetireVolumeCommand extends SingleVolumeCommand {
   @Mixin private YesOption yes;
 
   @Override
   public Integer call() throws Exception {
     var input = new DeleteVolumeWorkflow.Input(volume, null, true);
-    GroupClient client = shell.client();
+    GroupClient client = cliContext.client();
     DeleteVolumePlan.requireRetirable(client.volumes().catalogRecord(volume));
     PreconditionErrors.requireNone(client.volumes().previewDelete(input).obstacles());
     client.runs().requireCanStartRuns();
     if (!yes.isSet()) confirm();
-    print(new RunPrinter(shell).follow(client.runs().start(input)), run -> text(run.result()));
+    print(new RunPrinter(cliContext).follow(client.runs().start(input)), run -> text(run.result()));
     return 0;
   }
 
   private void confirm() throws BackstayException, IOException {
-    new ConfirmationPrompt(shell)
+    new ConfirmationPrompt(cliContext)
         .confirmDestruction(
             volume,
             "This ends the backups of %s for good.".formatted(volume),

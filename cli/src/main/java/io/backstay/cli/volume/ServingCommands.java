@@ -1,8 +1,8 @@
 package io.backstay.cli.volume;
 
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.ConfirmationPrompt;
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.SingleVolumeCommand;
 import io.backstay.cli.command.YesOption;
 import io.backstay.client.connection.CommandError;
 import io.backstay.client.volume.ServedVolumeClient;
@@ -15,7 +15,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** {@code volume stop | start | reset | accept-loss}: control how a logged volume is served. */
-abstract sealed class ServingCommands extends VolumeCommand {
+abstract sealed class ServingCommands extends SingleVolumeCommand {
   @Option(
       names = "--server",
       paramLabel = "SERVER",
@@ -23,9 +23,10 @@ abstract sealed class ServingCommands extends VolumeCommand {
           "The storage server to act on, such as a standby. Default: the volume's target server.")
   private String storage;
 
-  static void addTo(CommandLine line, Shell shell) {
-    for (ServingCommands command : List.of(new Stop(), new Start(), new Reset(), new AcceptLoss()))
-      line.addSubcommand(command.withShell(shell));
+  static void addTo(CommandLine line, CliContext cliContext) {
+    for (ServingCommands command :
+        List.of(new Stop(), new Start(), new ResetLog(), new AcceptLoss()))
+      line.addSubcommand(command.bindContext(cliContext));
   }
 
   /** Makes the change. Asks for confirmation first if anything would be lost. */
@@ -35,7 +36,7 @@ abstract sealed class ServingCommands extends VolumeCommand {
   @Override
   public Integer call() throws Exception {
     ServedVolumeClient.ServingState served =
-        change(shell.client().volumes().servedVolumeClient(volume, storage));
+        change(cliContext.client().volumes().servedVolumeClient(volume, storage));
     return print(served, ServingCommands::text).error().isPresent() ? CommandError.EXIT_FAILED : 0;
   }
 
@@ -64,7 +65,7 @@ abstract sealed class ServingCommands extends VolumeCommand {
     ServedVolumeClient.ServingState change(ServedVolumeClient serving)
         throws BackstayException, IOException, InterruptedException {
       if (!yes)
-        new ConfirmationPrompt(shell)
+        new ConfirmationPrompt(cliContext)
             .confirmClientDisconnect(serving.previewStopImpact(), "stop " + volume);
       return serving.stopServing();
     }
@@ -90,14 +91,14 @@ abstract sealed class ServingCommands extends VolumeCommand {
               + " the archive are discarded. A hash backup starts within 2 minutes. The data in the"
               + " volume does not change. Asks you to type the volume's name.",
       footer = "  backstay volume reset vol0")
-  static final class Reset extends ServingCommands {
+  static final class ResetLog extends ServingCommands {
     @Mixin private YesOption yes;
 
     @Override
     ServedVolumeClient.ServingState change(ServedVolumeClient serving)
         throws BackstayException, IOException, InterruptedException {
       if (!yes.isSet())
-        new ConfirmationPrompt(shell)
+        new ConfirmationPrompt(cliContext)
             .confirmDestruction(
                 volume,
                 "the log entries of %s that have not reached any archive".formatted(volume));
@@ -119,7 +120,7 @@ abstract sealed class ServingCommands extends VolumeCommand {
     ServedVolumeClient.ServingState change(ServedVolumeClient serving)
         throws BackstayException, IOException, InterruptedException {
       if (!yes.isSet())
-        new ConfirmationPrompt(shell)
+        new ConfirmationPrompt(cliContext)
             .confirmDestruction(
                 volume,
                 "the newest writes to %s, even if they could still be recovered".formatted(volume));

@@ -1,7 +1,7 @@
 package io.backstay.cli.volume;
 
 import io.backstay.cli.command.ServerPathConverter;
-import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.SingleVolumeCommand;
 import io.backstay.model.Compression;
 import io.backstay.model.LogFullPolicy;
 import io.backstay.model.LogReleasePolicy;
@@ -34,7 +34,7 @@ import picocli.CommandLine.Spec;
       "  backstay volume set db --before-cut 'psql -c CHECKPOINT'",
       "  backstay volume set db --before-cut /root/lock-db --after-cut /root/unlock-db"
     })
-public final class SetVolumeCommand extends VolumeCommand {
+public final class SetVolumeCommand extends SingleVolumeCommand {
   @Option(
       names = "--proxy",
       split = ",",
@@ -113,7 +113,7 @@ public final class SetVolumeCommand extends VolumeCommand {
       if (spec.commandLine().getParseResult().matchedOptions().stream()
           .anyMatch(option -> own.contains(option) && option.group() == null))
         throw new IllegalArgumentException("hooks cannot be changed together with other settings");
-      print(hooks.apply(shell, volume), HookOptions::text);
+      print(hooks.apply(cliContext, volume), HookOptions::text);
       return 0;
     }
     if (!changesSettings)

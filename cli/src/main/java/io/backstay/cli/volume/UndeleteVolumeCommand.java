@@ -1,7 +1,7 @@
 package io.backstay.cli.volume;
 
+import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.RunPrinter;
-import io.backstay.cli.command.ShellCommand;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -13,7 +13,7 @@ import picocli.CommandLine.Parameters;
             + " archive's disk fills up first. If a new volume has taken the name, restore the old"
             + " volume's points to a file: 'backstay restore vol0~2026-12-23 --to PATH'.",
     footer = {"  backstay volume list --deleted", "  backstay volume undelete vol0"})
-public final class UndeleteVolumeCommand extends ShellCommand {
+public final class UndeleteVolumeCommand extends CliCommand {
   @Parameters(
       paramLabel = "NAME",
       description =
@@ -23,7 +23,7 @@ public final class UndeleteVolumeCommand extends ShellCommand {
 
   @Override
   public Integer call() throws Exception {
-    return new RunPrinter(shell)
-        .print(shell.client().volumes().undelete(volume), RunPrinter.WaitMode.FOLLOW);
+    return new RunPrinter(cliContext)
+        .print(cliContext.client().volumes().undelete(volume), RunPrinter.WaitMode.FOLLOW);
   }
 }

@@ -1,7 +1,7 @@
 package io.backstay.cli.volume;
 
-import io.backstay.cli.command.Shell;
-import io.backstay.cli.command.VolumeCommand;
+import io.backstay.cli.command.CliContext;
+import io.backstay.cli.command.SingleVolumeCommand;
 import io.backstay.cli.point.PointCommands;
 import io.backstay.cli.status.PipelineFormatter;
 import io.backstay.cli.status.StatusCommand;
@@ -14,7 +14,7 @@ import io.backstay.client.volume.VolumeClient;
 import io.backstay.model.BackstayException;
 import io.backstay.nbd.NbdClient;
 import io.backstay.wire.AttachmentStatus;
-import io.backstay.workflow.volume.VolumeSettings;
+import io.backstay.workflow.volume.VolumeLogSettings;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,23 +32,23 @@ import picocli.CommandLine.Option;
 public final class VolumeCommands {
   private VolumeCommands() {}
 
-  public static CommandLine createCommandLine(Shell shell) {
+  public static CommandLine createCommandLine(CliContext cliContext) {
     CommandLine line =
         new CommandLine(new VolumeCommands())
-            .addSubcommand(new AddVolumeCommand().withShell(shell))
-            .addSubcommand(new AttachVolumeCommand().withShell(shell))
-            .addSubcommand(new DetachVolumeCommand().withShell(shell))
-            .addSubcommand(new ListVolumesCommand().withShell(shell))
-            .addSubcommand(new Show().withShell(shell))
-            .addSubcommand(new SetVolumeCommand().withShell(shell))
-            .addSubcommand(new Resize().withShell(shell))
-            .addSubcommand(new AdoptVolumeCommand().withShell(shell))
-            .addSubcommand(new RetireVolumeCommand().withShell(shell))
-            .addSubcommand(new DeleteVolumeCommand().withShell(shell))
-            .addSubcommand(new UndeleteVolumeCommand().withShell(shell))
-            .addSubcommand(StandbyCommands.of(shell))
-            .addSubcommand(new VolumeCertificateCommand().withShell(shell));
-    ServingCommands.addTo(line, shell);
+            .addSubcommand(new AddVolumeCommand().bindContext(cliContext))
+            .addSubcommand(new AttachVolumeCommand().bindContext(cliContext))
+            .addSubcommand(new DetachVolumeCommand().bindContext(cliContext))
+            .addSubcommand(new ListVolumesCommand().bindContext(cliContext))
+            .addSubcommand(new Show().bindContext(cliContext))
+            .addSubcommand(new SetVolumeCommand().bindContext(cliContext))
+            .addSubcommand(new Resize().bindContext(cliContext))
+            .addSubcommand(new AdoptVolumeCommand().bindContext(cliContext))
+            .addSubcommand(new RetireVolumeCommand().bindContext(cliContext))
+            .addSubcommand(new DeleteVolumeCommand().bindContext(cliContext))
+            .addSubcommand(new UndeleteVolumeCommand().bindContext(cliContext))
+            .addSubcommand(StandbyServerCommands.of(cliContext))
+            .addSubcommand(new NbdClientCertificateCommand().bindContext(cliContext));
+    ServingCommands.addTo(line, cliContext);
     return line;
   }
 
@@ -58,7 +58,7 @@ public final class VolumeCommands {
           "Show one volume: the age of its newest restorable point, how up to date each"
               + " server is, and its newest points. 'backstay point list' shows all points.",
       footer = "  backstay volume show vol0")
-  public static final class Show extends VolumeCommand {
+  public static final class Show extends SingleVolumeCommand {
     @Option(
         names = "--hooks",
         description = "Show only the volume's hooks. Works only on the storage server's host.")
@@ -66,8 +66,8 @@ public final class VolumeCommands {
 
     @Override
     public Integer call() throws Exception {
-      if (hooks) print(HookOptions.current(shell, volume), HookOptions::text);
-      else print(shell.client().volumes().describe(volume), Show::text);
+      if (hooks) print(HookOptions.current(cliContext, volume), HookOptions::text);
+      else print(cliContext.client().volumes().describe(volume), Show::text);
       return 0;
     }
 
@@ -95,7 +95,7 @@ public final class VolumeCommands {
         volume.nbdUri().ifPresent(uri -> lines.add("  qemu:     " + reconnectOptions(uri)));
       if (!volume.clients().isEmpty())
         lines.add("  clients:  " + String.join(", ", volume.clients()));
-      for (StatusReport.Standby standby : volume.standbys())
+      for (StatusReport.StandbyServerStatus standby : volume.standbys())
         lines.add("  standby:  " + standby.description());
       lines.add("  log:      " + volume.log().map(LogStatusFormatter::format).orElse("none"));
       volumeDetails.settings().ifPresent(settings -> lines.add("  settings: " + text(settings)));
@@ -133,7 +133,7 @@ public final class VolumeCommands {
           : "not served";
     }
 
-    private static String text(VolumeSettings settings) {
+    private static String text(VolumeLogSettings settings) {
       return settings.displayValues().entrySet().stream()
           .map(entry -> entry.getKey() + " " + entry.getValue())
           .collect(Collectors.joining("; "));
@@ -156,7 +156,7 @@ public final class VolumeCommands {
           "Enlarge a volume while it is in use. Volumes cannot shrink. If the data is on your"
               + " own device, enlarge the device first. Existing points keep their size. An attached device grows at once; other NBD clients must reconnect.",
       footer = "  backstay volume resize vol0 --size 20G")
-  public static final class Resize extends VolumeCommand {
+  public static final class Resize extends SingleVolumeCommand {
     @Option(
         names = "--size",
         required = true,
@@ -176,18 +176,18 @@ public final class VolumeCommands {
     private void explain() throws InterruptedException {
       ServedVolumeClient serving;
       try {
-        serving = shell.client().volumes().servedVolumeClient(volume, null);
+        serving = cliContext.client().volumes().servedVolumeClient(volume, null);
       } catch (BackstayException | IOException e) {
         return; // It is a plain volume, or its server has just stopped. The resize has succeeded.
       }
       serving
           .attachment()
           .ifPresent(device ->
-              shell.printProgress(
+              cliContext.printProgress(
                   "now enlarge the file system on %s, with resize2fs or xfs_growfs"
                       .formatted(device.path())));
       if (!serving.nbdClients().isEmpty())
-        shell.printProgress(
+        cliContext.printProgress(
             "these clients see the new size only after they reconnect: "
                 + String.join(", ", serving.nbdClients()));
     }

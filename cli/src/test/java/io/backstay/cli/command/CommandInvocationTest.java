@@ -3,7 +3,7 @@ package io.backstay.cli.command;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.host.group.FileAuditLog;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.model.AuditEntry;
 import io.backstay.model.Role;
@@ -30,12 +30,12 @@ class CommandInvocationTest {
   void aGroup() throws Exception {
     layout = new GroupLayout(directory);
     layout.createDirectories();
-    new GroupFile(
-            GroupFile.FORMAT,
+    new GroupConfigFile(
+            GroupConfigFile.FORMAT,
             "g",
             "h1",
             Instant.EPOCH,
-            new GroupFile.TemporalEndpoint("t:1", "", "n", false),
+            new GroupConfigFile.TemporalEndpoint("t:1", "", "n", false),
             List.of(new ServerRecord("a0", Role.ARCHIVE, "h1", "a0:1", "")),
             Set.of(),
             false,
@@ -45,15 +45,15 @@ class CommandInvocationTest {
   }
 
   private List<AuditEntry> after(int exit, String line) throws Exception {
-    Shell shell =
-        new Shell(
+    CliContext cliContext =
+        new CliContext(
             InputStream.nullInputStream(),
             System.out,
             System.err,
             Map.of("BACKSTAY_DIR", directory.toString(), "SUDO_USER", "alice"),
             Env.system());
     assertThat(
-            new CommandInvocation(shell, "backstay " + line, List.of(line.split(" ")))
+            new CommandInvocation(cliContext, "backstay " + line, List.of(line.split(" ")))
                 .run(() -> exit))
         .isEqualTo(exit);
     return new FileAuditLog(layout).newest(10);

@@ -11,15 +11,15 @@ import io.backstay.catalog.CatalogSigner;
 import io.backstay.device.FileDirectory;
 import io.backstay.fake.ShortIntervalEnv;
 import io.backstay.host.connection.GroupConnection;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.GroupSetup;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.host.group.HostNetworkConfig;
+import io.backstay.host.group.LostDirectoryCheck;
 import io.backstay.host.group.OperatorCredentials;
 import io.backstay.host.group.OperatorStore;
 import io.backstay.host.group.RemovalsSinceKit;
-import io.backstay.host.group.ServerDirectoryCheck;
 import io.backstay.host.group.TemporalServerSetup;
 import io.backstay.host.join.CatalogCopyFetcher;
 import io.backstay.host.join.CredentialDistributor;
@@ -73,7 +73,7 @@ class JoinedHostIT {
   @TempDir private Path directory;
   private Path there;
   private GroupLayout layout;
-  private GroupFile group;
+  private GroupConfigFile group;
   private ServerProcess catalog;
   private ServerProcess archive;
   private ServerRecord record;
@@ -117,7 +117,7 @@ class JoinedHostIT {
     try (GroupSetup setup = new GroupSetup(layout, then)) {
       group =
           setup.createOrUpdateFiles(
-              new GroupOptions(
+              new GroupStartOptions(
                   Optional.empty(),
                   Optional.empty(),
                   Optional.empty(),
@@ -346,8 +346,7 @@ class JoinedHostIT {
     assertThat(((Reply.ServerInfo) call(new Command.DescribeServer())).staleClones())
         .extracting(Reply.DuplicateServerInfo::server)
         .containsExactly("a1");
-    assertThat(
-            new ServerDirectoryCheck("a1", clone, directory.resolve("a1.json")).findStartupError())
+    assertThat(new LostDirectoryCheck("a1", clone, directory.resolve("a1.json")).findStartupError())
         .hasValueSatisfying(reason -> assertThat(reason.next()).contains("rm " + clone));
   }
 

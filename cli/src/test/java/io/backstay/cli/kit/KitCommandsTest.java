@@ -2,10 +2,10 @@ package io.backstay.cli.kit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.cli.command.Shell;
+import io.backstay.cli.command.CliContext;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.GroupSetup;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.host.kit.KitKey;
 import io.backstay.host.kit.RecoveryKit;
 import io.backstay.platform.Env;
@@ -32,18 +32,19 @@ class KitCommandsTest {
   void createGroup() throws Exception {
     layout = new GroupLayout(directory.resolve("group"));
     try (GroupSetup setup = new GroupSetup(layout, Env.system())) {
-      setup.createOrUpdateFiles(GroupOptions.DEFAULT);
+      setup.createOrUpdateFiles(GroupStartOptions.DEFAULT);
     }
   }
 
   private boolean succeeds(String passphrase, String... command) throws IOException {
     Path file = Files.writeString(directory.resolve("phrase"), passphrase);
     Map<String, String> environment = Map.of("BACKSTAY_DIR", layout.directory().toString());
-    Shell shell =
-        new Shell(InputStream.nullInputStream(), System.out, System.err, environment, Env.system());
+    CliContext cliContext =
+        new CliContext(
+            InputStream.nullInputStream(), System.out, System.err, environment, Env.system());
     List<String> line = new ArrayList<>(List.of(command));
     line.addAll(List.of("--passphrase-file", file.toString()));
-    return KitCommands.createCommandLine(shell).execute(line.toArray(String[]::new)) == 0;
+    return KitCommands.createCommandLine(cliContext).execute(line.toArray(String[]::new)) == 0;
   }
 
   private KitKey key() throws IOException {

@@ -159,7 +159,7 @@ class DryRunOutputTest {
   void aRestoreReportsWhatIsAtItsTarget() throws Exception {
     DeviceInfo file = new DeviceInfo("/x", DeviceInfo.Kind.FILE, 1 << 20, "1:2", false);
     RestorePreview effect = effect("n1:/x", file);
-    assertThat(asked).singleElement().asString().startsWith("s1 ExamineTarget");
+    assertThat(asked).singleElement().asString().startsWith("s1 ExamineRestoreTarget");
     assertThat(effect.needsOverwrite()).isTrue();
     assertThat(RestoreEffectFormatter.format(effect))
         .contains("restoring log0 to n1:/x:", "gid 3 (", "4.0 MiB from a0")
@@ -173,7 +173,7 @@ class DryRunOutputTest {
   @Test
   void aRestoreToANewFileNeedsNoOverwrite() throws Exception {
     RestorePreview effect = effect("n0:/x", DeviceInfo.absent("/x"));
-    assertThat(asked).singleElement().asString().startsWith("a0 ExamineTarget");
+    assertThat(asked).singleElement().asString().startsWith("a0 ExamineRestoreTarget");
     assertThat(effect.needsOverwrite()).isFalse();
     assertThat(RestoreEffectFormatter.format(effect)).endsWith("target: nothing is there");
   }

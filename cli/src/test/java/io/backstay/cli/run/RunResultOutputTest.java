@@ -3,9 +3,9 @@ package io.backstay.cli.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.ResultFormatter;
 import io.backstay.cli.command.RunPrinter;
-import io.backstay.cli.command.Shell;
 import io.backstay.cli.terminal.OutputFormat;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.run.CompletedRun;
@@ -23,7 +23,7 @@ import io.backstay.workflow.verification.VerifySourceWorkflow;
 import io.backstay.workflow.volume.DeleteVolumeWorkflow;
 import io.backstay.workflow.volume.SetVolumeWorkflow;
 import io.backstay.workflow.volume.UndeleteWorkflow;
-import io.backstay.workflow.volume.VolumeSettings.Change;
+import io.backstay.workflow.volume.VolumeLogSettings.Change;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
@@ -93,7 +93,7 @@ class RunResultOutputTest {
               + " destroyed, 1.5 s"),
       Arguments.of(
           "restore",
-          restored(1.25, ChosenPoint.GapEvidence.NOTHING_WRITTEN),
+          restored(1.25, ChosenPoint.StillValidReason.NOTHING_WRITTEN),
           "log0 at gid 9 ("
               + SHOWN
               + ", 1.250 s before the requested time, with no writes in between)"
@@ -105,7 +105,8 @@ class RunResultOutputTest {
     };
   }
 
-  private static RestoreWorkflow.Result restored(Double gap, ChosenPoint.GapEvidence evidence) {
+  private static RestoreWorkflow.Result restored(
+      Double gap, ChosenPoint.StillValidReason evidence) {
     return new RestoreWorkflow.Result(
         "log0", 9, "n0:/x", 1 << 20, 2 << 20, 1.5, null, T0, gap, evidence, "a0", null, null);
   }
@@ -144,9 +145,9 @@ class RunResultOutputTest {
   @EnumSource(OutputFormat.class)
   void anUnprovenComparisonAndAnIncompleteDrainExitWith3InEveryFormat(OutputFormat format) {
     PrintStream nowhere = new PrintStream(OutputStream.nullOutputStream());
-    Shell shell =
-        new Shell(InputStream.nullInputStream(), nowhere, nowhere, Map.of(), Env.system());
-    shell.setFormat(format);
+    CliContext cliContext =
+        new CliContext(InputStream.nullInputStream(), nowhere, nowhere, Map.of(), Env.system());
+    cliContext.setFormat(format);
 
     assertThat(
             Stream.of(
@@ -155,8 +156,8 @@ class RunResultOutputTest {
                         "v", 1, "a0", false, 1, 1, T0, "it was written to"),
                     new DrainWorkflow.Result("a0", List.of("v"), List.of(), Map.of()),
                     new DrainWorkflow.Result("a0", List.of(), List.of(), Map.of("v", "a1 is full")))
-                .map(
-                    result -> new RunPrinter(shell).print(new CompletedRun<>("id", "run", result))))
+                .map(result ->
+                    new RunPrinter(cliContext).print(new CompletedRun<>("id", "run", result))))
         .containsExactly(0, 3, 0, 3);
   }
 }

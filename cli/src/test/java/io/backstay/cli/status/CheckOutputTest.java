@@ -96,7 +96,7 @@ class CheckOutputTest {
   void aHealthyGroupPrintsOneLine() {
     HealthReport health = health(report(List.of(), volume(3)));
     assertThat(health.level()).isEqualTo(Level.OK);
-    assertThat(CheckCommand.text(health))
+    assertThat(HealthCheckCommand.text(health))
         .isEqualTo("OK: all servers are responding, protected volumes: 1");
   }
 
@@ -111,7 +111,7 @@ class CheckOutputTest {
                     problem(Problem.Kind.DISK_FILLING, "the disk is nearly full")),
                 volume(3)));
     assertThat(health.level()).isEqualTo(Level.CRITICAL);
-    assertThat(CheckCommand.text(health).lines())
+    assertThat(HealthCheckCommand.text(health).lines())
         .containsExactly(
             "CRITICAL: a0: connection refused; run: backstay up (and 2 more)",
             "WARNING: a0: its certificate ends in 10 days; run: backstay up",

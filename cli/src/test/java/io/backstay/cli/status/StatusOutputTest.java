@@ -27,7 +27,7 @@ import io.backstay.model.VolumeKind;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.ProtocolVersion;
 import io.backstay.wire.TrashEntry;
-import io.backstay.workflow.volume.VolumeSettings;
+import io.backstay.workflow.volume.VolumeLogSettings;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -299,8 +299,8 @@ class StatusOutputTest {
   }
 
   private static final Optional<Integer> NONE = Optional.empty();
-  private static final VolumeSettings SETTINGS =
-      new VolumeSettings(
+  private static final VolumeLogSettings SETTINGS =
+      new VolumeLogSettings(
           List.of("p1", "p0"),
           LogReleasePolicy.ARCHIVE,
           Compression.parse("zstd:3"),

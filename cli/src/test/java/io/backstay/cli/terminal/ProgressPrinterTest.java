@@ -31,7 +31,7 @@ class ProgressPrinterTest {
 
   @Test
   void oneJsonLineIsPrintedEveryTenSecondsWithoutATerminal() throws Exception {
-    ProgressPrinter progress = new ProgressPrinter(err, ProgressPrinter.Mode.FILE);
+    ProgressPrinter progress = new ProgressPrinter(err, ProgressPrinter.DisplayMode.FILE);
     for (int second = 0; second <= 25; second++) progress.show(at(second * 10L), second * SECOND);
     List<String> lines = written().lines().toList();
     assertThat(lines).hasSize(2);
@@ -44,7 +44,7 @@ class ProgressPrinterTest {
 
   @Test
   void oneLineIsRedrawnOnATerminal() {
-    ProgressPrinter progress = new ProgressPrinter(err, ProgressPrinter.Mode.TERMINAL);
+    ProgressPrinter progress = new ProgressPrinter(err, ProgressPrinter.DisplayMode.TERMINAL);
     progress.show(at(0), 0);
     progress.show(at(500), SECOND);
     progress.finish();
@@ -54,7 +54,7 @@ class ProgressPrinterTest {
 
   @Test
   void aLineFitsATerminalOf80Columns() {
-    ProgressPrinter progress = new ProgressPrinter(err, ProgressPrinter.Mode.TERMINAL);
+    ProgressPrinter progress = new ProgressPrinter(err, ProgressPrinter.DisplayMode.TERMINAL);
     long total = 1023L << 30;
     for (int i = 0; i < 2; i++)
       progress.show(
@@ -68,7 +68,7 @@ class ProgressPrinterTest {
 
   @Test
   void theReasonForAWaitIsPrintedOnceInFull() {
-    ProgressPrinter progress = new ProgressPrinter(err, ProgressPrinter.Mode.TERMINAL);
+    ProgressPrinter progress = new ProgressPrinter(err, ProgressPrinter.DisplayMode.TERMINAL);
     String cause = "a0 since 02:13:07 +01:00: connection refused (attempt %d)";
     for (int attempt = 0; attempt < 12; attempt++) {
       RunWaitReason waiting = new RunWaitReason(cause.formatted(attempt), "long");

@@ -2,7 +2,7 @@ package io.backstay.cli.terminal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.cli.terminal.ProgressPrinter.Mode;
+import io.backstay.cli.terminal.ProgressPrinter.DisplayMode;
 import io.backstay.client.run.RunProgress;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
@@ -41,7 +41,7 @@ class TerminalEscaperTest {
 
   @Test
   void theProgressLineShowsOnlyTheStep() {
-    ProgressPrinter progress = new ProgressPrinter(stream, Mode.TERMINAL);
+    ProgressPrinter progress = new ProgressPrinter(stream, DisplayMode.TERMINAL);
     progress.show(new RunProgress("x", LABEL, 0, 0, Optional.empty()), 0);
     assertThat(written()).contains(SHOWN);
   }

@@ -15,7 +15,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.wire.Cbor;
-import io.backstay.wire.Command.KeepSnapshot;
+import io.backstay.wire.Command.SetMergeProtection;
 import io.backstay.wire.Reply;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
@@ -38,7 +38,7 @@ class FanOutResultTest {
   }
 
   private FanOutResult<Reply.Done> keep(boolean kept, String... archives) throws Exception {
-    KeepSnapshot keep = new KeepSnapshot("log0", 1, kept);
+    SetMergeProtection keep = new SetMergeProtection("log0", 1, kept);
     return FanOutResult.callAll(servers, List.of(archives), keep, Reply.Done.class);
   }
 

@@ -3,9 +3,9 @@ package io.backstay.client.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.LogInfoFixture;
-import io.backstay.cli.command.Shell;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
@@ -33,8 +33,8 @@ import org.junit.jupiter.api.Test;
 /** No client loses its disk without confirmation. */
 class NbdOutageImpactTest {
   private static final PrintStream NOWHERE = new PrintStream(OutputStream.nullOutputStream());
-  private static final Shell SCRIPT =
-      new Shell(
+  private static final CliContext SCRIPT =
+      new CliContext(
           InputStream.nullInputStream(),
           NOWHERE,
           NOWHERE,

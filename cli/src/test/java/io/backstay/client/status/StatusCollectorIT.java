@@ -8,7 +8,7 @@ import io.backstay.diagnosis.Problem;
 import io.backstay.fake.Prerequisites;
 import io.backstay.fake.RecordFixtures;
 import io.backstay.host.connection.LocalHostProbe;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.ConsoleEndpoint;
@@ -52,13 +52,13 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(30)
 class StatusCollectorIT {
   private static final Instant SINCE = Instant.parse("2026-11-21T03:00:00Z");
-  private static final GroupFile GROUP =
-      new GroupFile(
-          GroupFile.FORMAT,
+  private static final GroupConfigFile GROUP =
+      new GroupConfigFile(
+          GroupConfigFile.FORMAT,
           "g",
           "n0",
           SINCE,
-          new GroupFile.TemporalEndpoint("t:1", "", "n", false),
+          new GroupConfigFile.TemporalEndpoint("t:1", "", "n", false),
           List.of(
               new ServerRecord("c0", Role.CATALOG, "n0", "c0:1", ""),
               new ServerRecord("s0", Role.STORAGE, "n0", "s0:1", "")),
@@ -178,9 +178,9 @@ class StatusCollectorIT {
         files.keyFile(),
         "-out",
         files.certificateFile());
-    GroupFile group =
-        new GroupFile(
-                GroupFile.FORMAT,
+    GroupConfigFile group =
+        new GroupConfigFile(
+                GroupConfigFile.FORMAT,
                 "g",
                 "n0",
                 SINCE,
@@ -317,7 +317,7 @@ class StatusCollectorIT {
             throw new UnreachableException("c0 is unreachable", null);
           }
         };
-    GroupFile group =
+    GroupConfigFile group =
         GROUP.with(
             List.of(
                 GROUP.servers().getFirst(),

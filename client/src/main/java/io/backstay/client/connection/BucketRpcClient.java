@@ -2,7 +2,7 @@ package io.backstay.client.connection;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.policy.BucketResolver;
+import io.backstay.policy.BucketArchiveSelector;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -18,20 +18,20 @@ public final class BucketRpcClient {
   }
 
   /** Asks all archives about their buckets, with their copies of one volume or of all. */
-  public BucketResolver queryBuckets(Command.ListVolumes which)
+  public BucketArchiveSelector queryBuckets(Command.ListVolumes which)
       throws IOException, InterruptedException {
     CatalogView view = servers.fetchCatalog();
-    return new BucketResolver(
+    return new BucketArchiveSelector(
         view,
         FanOutResult.callAll(
-                servers, BucketResolver.allArchiveNames(view), which, Reply.Volumes.class)
+                servers, BucketArchiveSelector.allArchiveNames(view), which, Reply.Volumes.class)
             .replies());
   }
 
   /** Whether the name is that of a bucket, as far as the archives can tell. */
   public boolean mayExist(String name) throws IOException, InterruptedException {
     // Only the list of buckets is needed, so ask about a volume that is unlikely to exist.
-    return BucketResolver.mayBeBucket(servers.fetchCatalog(), name)
+    return BucketArchiveSelector.mayBeBucket(servers.fetchCatalog(), name)
         && queryBuckets(new Command.ListVolumes(name)).mayExist(name);
   }
 

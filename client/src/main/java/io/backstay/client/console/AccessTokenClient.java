@@ -85,7 +85,7 @@ public final class AccessTokenClient {
           .exception("the group has no gateway to serve the console")
           .next("add one: backstay up --gateways 1");
     gateways.sort(Comparator.comparing(name -> !localGateways.contains(name)));
-    AccessToken token = newToken(wanted, AccessToken.Kind.LINK);
+    AccessToken token = newToken(wanted, AccessToken.DeliveryMethod.LINK);
     SignedContent signed = signer.sign(Cbor.write(token));
     var replies =
         FanOutResult.callAll(
@@ -112,7 +112,7 @@ public final class AccessTokenClient {
   /** Signs a token for a script, and records it in the catalog so that it can be listed. */
   public IssuedToken issueToken(TokenRequest wanted)
       throws BackstayException, IOException, InterruptedException {
-    AccessToken token = newToken(wanted, AccessToken.Kind.SCRIPT);
+    AccessToken token = newToken(wanted, AccessToken.DeliveryMethod.SCRIPT);
     SignedContent signed = connection.signer().sign(Cbor.write(token));
     connection
         .serverRpc()
@@ -120,11 +120,11 @@ public final class AccessTokenClient {
     return new IssuedToken(new TokenCodec.BearerToken(signed, Optional.empty()).encode(), token);
   }
 
-  private AccessToken newToken(TokenRequest wanted, AccessToken.Kind kind)
+  private AccessToken newToken(TokenRequest wanted, AccessToken.DeliveryMethod deliveryMethod)
       throws BackstayException, IOException, InterruptedException {
     Duration longest =
         wanted.rights().stream()
-            .map(right -> right.maxLifetime(kind))
+            .map(right -> right.maxLifetime(deliveryMethod))
             .max(Comparator.naturalOrder())
             .orElse(Duration.ZERO);
     Duration lifetime = wanted.lifetime().orElse(longest);
@@ -136,13 +136,13 @@ public final class AccessTokenClient {
     for (AccessToken.Right right : wanted.rights())
       until.put(
           right,
-          now.plus(Collections.min(List.of(lifetime, right.maxLifetime(kind))))
+          now.plus(Collections.min(List.of(lifetime, right.maxLifetime(deliveryMethod))))
               .truncatedTo(ChronoUnit.SECONDS));
     AccessToken token =
         new AccessToken(
             "%016x".formatted(connection.env().random().nextLong()),
             wanted.name(),
-            kind,
+            deliveryMethod,
             wanted.volumes(),
             now,
             until);

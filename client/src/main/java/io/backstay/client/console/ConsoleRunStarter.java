@@ -13,7 +13,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.Names;
 import io.backstay.model.Reservation;
 import io.backstay.model.ServerRecord;
-import io.backstay.model.TokenRunKind;
+import io.backstay.model.TokenPermittedRun;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.policy.ArchiveSelector;
@@ -88,7 +88,7 @@ public final class ConsoleRunStarter {
     token.requireCoversVolume(AccessToken.Right.RUN, request.volume(), view.revocations(), now);
     VolumeRecord record = VolumeLookup.require(connection.serverRpc(), request.volume());
     List<String> volumes =
-        request.action() == TokenRunKind.BACKUP
+        request.action() == TokenPermittedRun.BACKUP
             ? backedUpWith(record, view)
             : List.of(record.volume());
     if (!volumes.stream().allMatch(token::coversVolume))

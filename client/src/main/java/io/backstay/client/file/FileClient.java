@@ -173,7 +173,7 @@ public final class FileClient {
             .next("choose another point, or use: backstay file get");
       FileEntry entry = found.entry();
       switch (entry.kind()) {
-        case FILE -> stream(streamReader, new SingleFileSink(to, name(point, path)));
+        case FILE -> stream(streamReader, new KnownSizeDownloadSink(to, name(point, path)));
         case DIRECTORY -> {
           try (ZipSink folder = new ZipSink(to, name(point, path))) {
             stream(streamReader, folder);
@@ -193,7 +193,8 @@ public final class FileClient {
       throws BackstayException, IOException, InterruptedException {
     try (FileStreamReader streamReader = open(point, Mode.IMAGE, Optional.empty(), "", 0)) {
       stream(
-          streamReader, new SingleFileSink(to, "%s-%d.img".formatted(point.volume(), point.gid())));
+          streamReader,
+          new KnownSizeDownloadSink(to, "%s-%d.img".formatted(point.volume(), point.gid())));
     }
   }
 

@@ -6,7 +6,7 @@ import io.backstay.model.Names;
 import io.backstay.model.Point;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.ArchiveSelector;
-import io.backstay.policy.BucketResolver;
+import io.backstay.policy.BucketArchiveSelector;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.PointFinder;
 import io.backstay.policy.RestoreArchiveChoice;
@@ -59,7 +59,7 @@ public final class PointBrowser {
   /** Like {@link #forVolume}, but also accepts a bucket, whose points an archive then lists. */
   static PointBrowser ofArchiveOrBucket(ServerRpc servers, VolumeRecord record, String named)
       throws BackstayException, IOException, InterruptedException {
-    if (!BucketResolver.mayBeBucket(servers.fetchCatalog(), named))
+    if (!BucketArchiveSelector.mayBeBucket(servers.fetchCatalog(), named))
       return forVolume(servers, record, named);
     String archive =
         new BucketRpcClient(servers)
@@ -105,7 +105,9 @@ public final class PointBrowser {
     try {
       return PointFinder.resolve(volume, query, which -> page(which).points());
     } catch (BackstayException e) {
-      throw bucket.map(name -> BucketResolver.toBucketPointNotFound(e, volume, name)).orElse(e);
+      throw bucket
+          .map(name -> BucketArchiveSelector.toBucketPointNotFound(e, volume, name))
+          .orElse(e);
     }
   }
 

@@ -13,7 +13,7 @@ import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.platform.Env;
 import io.backstay.policy.ArchiveSelector;
-import io.backstay.policy.BucketResolver;
+import io.backstay.policy.BucketArchiveSelector;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.PointFinder;
 import io.backstay.wire.Command;
@@ -109,12 +109,12 @@ public final class PointClient {
       throws BackstayException, IOException, InterruptedException {
     LocatedPoint found = resolve(volume, which, archive);
     PointBrowser points = new PointBrowser(servers, found.archive(), found.volume());
-    Optional<ChosenPoint.Gap> gap = found.chosen().gap();
+    Optional<ChosenPoint.GapToRequestedTime> gap = found.chosen().gap();
     return new PointWithNeighbours(
         found.archive(),
         found.chosen().point(),
-        gap.map(ChosenPoint.Gap::seconds).orElse(0.0),
-        gap.map(ChosenPoint.Gap::evidence),
+        gap.map(ChosenPoint.GapToRequestedTime::seconds).orElse(0.0),
+        gap.map(ChosenPoint.GapToRequestedTime::evidence),
         points.listBefore(found.gid(), 1).stream().findFirst(),
         points.listAfter(found.gid(), 1).stream().findFirst());
   }
@@ -133,7 +133,7 @@ public final class PointClient {
    */
   public Optional<Point> findInBucket(String volume, PointSelector which, String name)
       throws BackstayException, IOException, InterruptedException {
-    if (name == null || !BucketResolver.mayBeBucket(servers.fetchCatalog(), name))
+    if (name == null || !BucketArchiveSelector.mayBeBucket(servers.fetchCatalog(), name))
       return Optional.empty();
     VolumeRecord record = VolumeLookup.require(servers, volume);
     return Optional.of(
@@ -185,7 +185,7 @@ public final class PointClient {
         servers,
         volume,
         browse(volume, archive).archive(),
-        new Command.PlanRemoval(volume, work, listFrom));
+        new Command.PreviewPointRemoval(volume, work, listFrom));
   }
 
   /**
@@ -202,7 +202,10 @@ public final class PointClient {
     List<String> archives = archive == null ? record.allArchives() : List.of(archive);
     var replies =
         FanOutResult.callAll(
-                servers, archives, new Command.KeepSnapshot(volume, gid, kept), Reply.Done.class)
+                servers,
+                archives,
+                new Command.SetMergeProtection(volume, gid, kept),
+                Reply.Done.class)
             .requireAnySuccess("%s snapshot %d of %s".formatted(verb, gid, volume));
     return new MergeProtectionResult(
         volume, gid, kept, replies.succeededServers(), replies.failures());

@@ -14,6 +14,6 @@ public record PointWithNeighbours(
     String archive,
     Point point,
     double gapSeconds,
-    Optional<ChosenPoint.GapEvidence> evidence,
+    Optional<ChosenPoint.StillValidReason> evidence,
     Optional<Point> previous,
     Optional<Point> next) {}

@@ -40,7 +40,7 @@ public record RecentPointCoverage(Instant from, Instant to, Map<String, String> 
       throws IOException, InterruptedException {
     CatalogView catalog = servers.fetchCatalog();
     Instant now = env.now();
-    var command = new Command.OutlinePoints(now.minus(SPAN), now);
+    var command = new Command.OutlinePointCoverage(now.minus(SPAN), now);
     Map<String, Map<String, String>> replies = new ConcurrentHashMap<>();
     List<Runnable> queries = new ArrayList<>();
     for (ServerRecord archive : catalog.servers(Role.ARCHIVE))
@@ -59,7 +59,7 @@ public record RecentPointCoverage(Instant from, Instant to, Map<String, String> 
 
   private static Map<String, String> outlines(ServerRpc servers, String archive, Command command) {
     try {
-      return servers.query(archive, command, Reply.PointOutlines.class).volumes();
+      return servers.query(archive, command, Reply.PointCoverageOutlines.class).volumes();
     } catch (IOException | BackstayException e) {
       LOG.debug("{} did not outline its points: {}", archive, e.toString());
     } catch (InterruptedException e) {

@@ -13,7 +13,7 @@ public record RemovalPreview(
     String volume, String archive, @JsonUnwrapped PointRemovalPreview summary) {
 
   /**
-   * @param plan a {@link Command.PlanRetention} or {@link Command.PlanRemoval}
+   * @param plan a {@link Command.PreviewRetention} or {@link Command.PreviewPointRemoval}
    */
   public static RemovalPreview query(ServerRpc servers, String volume, String archive, Command plan)
       throws BackstayException, IOException, InterruptedException {

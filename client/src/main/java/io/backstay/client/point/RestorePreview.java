@@ -11,7 +11,7 @@ import io.backstay.platform.DeviceInfo;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.Plan;
 import io.backstay.policy.RestoreArchiveChoice;
-import io.backstay.wire.Command.ExamineTarget;
+import io.backstay.wire.Command.ExamineRestoreTarget;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ServerRpc;
 import io.backstay.workflow.core.HostPath;
@@ -77,7 +77,7 @@ public record RestorePreview(
         volume,
         point.gid(),
         point.time(),
-        chosen.gap().map(ChosenPoint.Gap::seconds).orElse(null),
+        chosen.gap().map(ChosenPoint.GapToRequestedTime::seconds).orElse(null),
         plan.archive(),
         point.sizeBytes(),
         plan.host(),
@@ -93,8 +93,8 @@ public record RestorePreview(
   private static DeviceInfo inspectTarget(ServerRpc servers, RestorePlan plan)
       throws BackstayException, IOException, InterruptedException {
     String writer = plan.receiver().map(Work.RestoreReceiver::server).orElse(plan.archive());
-    ExamineTarget command =
-        new ExamineTarget(plan.volume(), plan.gid(), plan.sizeBytes(), plan.path());
+    ExamineRestoreTarget command =
+        new ExamineRestoreTarget(plan.volume(), plan.gid(), plan.sizeBytes(), plan.path());
     return servers.query(writer, command, Reply.DeviceFound.class).info();
   }
 }

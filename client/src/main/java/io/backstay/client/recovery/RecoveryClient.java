@@ -8,17 +8,17 @@ import io.backstay.client.run.RunHandle;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.wire.Command;
-import io.backstay.wire.DqliteSwapPlan;
+import io.backstay.wire.DqliteDirectorySwap;
 import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
-import io.backstay.worker.OperatorActivityTask;
+import io.backstay.worker.PrivilegedRepairTask;
 import io.backstay.worker.RecoveryApprovalClient;
 import io.backstay.worker.StartResult;
 import io.backstay.worker.TemporalRunClient;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.core.RunStatus;
 import io.backstay.workflow.dqlite.RecoverDqliteWorkflow;
-import io.backstay.workflow.recovery.OperatorActivities.RepairResult;
+import io.backstay.workflow.recovery.PrivilegedRepairActivities.RepairResult;
 import io.backstay.workflow.recovery.RecoverGroupWorkflow;
 import io.backstay.workflow.recovery.RecoverWorkflow;
 import io.backstay.workflow.restore.RestoreSourceWorkflow;
@@ -57,11 +57,11 @@ public final class RecoveryClient {
    */
   public void runOperatorSteps(RunHandle<RecoverGroupWorkflow.Result> run, ServerRepairAction steps)
       throws BackstayException, IOException, InterruptedException {
-    if (run.startMode() == StartResult.Mode.ATTACHED) {
+    if (run.startMode() == StartResult.StartedOrAttached.ATTACHED) {
       steps.run();
       return;
     }
-    Optional<OperatorActivityTask> task =
+    Optional<PrivilegedRepairTask> task =
         connection.temporalRunClient().claimOperatorTask(run.key());
     try {
       RepairResult repairs = steps.run();
@@ -70,7 +70,7 @@ public final class RecoveryClient {
       cancel(run, e);
       throw e;
     } finally {
-      task.ifPresent(OperatorActivityTask::close);
+      task.ifPresent(PrivilegedRepairTask::close);
     }
   }
 
@@ -209,7 +209,7 @@ public final class RecoveryClient {
     } else if (approvalRequest.run().equals(RecoverDqliteWorkflow.TYPE)) {
       Optional<TemporalRunClient.ActiveRun> run = recoveries().findOpenRecovery(volume);
       GrantScope exchange =
-          new GrantScope(DqliteSwapPlan.GRANT, approvalRequest.id(), Optional.empty());
+          new GrantScope(DqliteDirectorySwap.GRANT, approvalRequest.id(), Optional.empty());
       if (run.isPresent())
         new GrantIssuer(connection).issue(run.get(), volume, Optional.empty(), exchange);
     }

@@ -6,7 +6,7 @@ import io.backstay.model.PathPermission;
 import io.backstay.model.RestoreInPlaceRequest;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
-import io.backstay.policy.BucketResolver;
+import io.backstay.policy.BucketArchiveSelector;
 import io.backstay.wire.CatalogView;
 import io.backstay.workflow.core.HostPath;
 import io.backstay.workflow.core.RunInput;
@@ -48,7 +48,7 @@ public record GrantScope(String command, String target, Optional<String> server)
       case MergeWorkflow.Input merge ->
           new GrantScope("merge", merge.grantTarget(), at(merge.archive(), record));
       case SetRetentionWorkflow.Input set -> {
-        yield BucketResolver.mayBeBucket(group, set.archive())
+        yield BucketArchiveSelector.mayBeBucket(group, set.archive())
             ? new GrantScope(
                 "retain", set.bucketWork(set.archive()).grantTarget(), Optional.empty())
             : new GrantScope("retain", set.archiveWork().grantTarget(), at(set.archive(), record));

@@ -75,7 +75,7 @@ public final class RunClient {
         input instanceof RestoreWorkflow.Input restore ? withGrant(restore) : input;
     grantIssuer.permitPaths(signed);
     StartResult started = awaitTemporal().start(signed);
-    if (started.mode() == StartResult.Mode.STARTED) recordInCatalog(started.run());
+    if (started.mode() == StartResult.StartedOrAttached.STARTED) recordInCatalog(started.run());
     if (signed.needsGrant()) grant(started.run(), signed);
     return new RunHandle<>(connection, started, input.resultType());
   }
@@ -171,7 +171,8 @@ public final class RunClient {
         RunType.byName(connection.temporalRunClient().workflowType(run))
             .<Class<?>>map(RunType::resultType)
             .orElse(JsonNode.class);
-    return new RunHandle<>(connection, new StartResult(run, StartResult.Mode.ATTACHED, ""), result);
+    return new RunHandle<>(
+        connection, new StartResult(run, StartResult.StartedOrAttached.ATTACHED, ""), result);
   }
 
   /**

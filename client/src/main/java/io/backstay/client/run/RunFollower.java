@@ -71,7 +71,8 @@ final class RunFollower {
   RunOutcome follow(StartResult started) throws InterruptedException {
     String id = started.run().workflowId();
     current = started;
-    if (started.mode() == StartResult.Mode.STARTED) original = Optional.of(started.run().runId());
+    if (started.mode() == StartResult.StartedOrAttached.STARTED)
+      original = Optional.of(started.run().runId());
     // Use two threads: the worker knows the current step but may take many seconds to answer, while
     // the server knows the progress.
     PeriodicTask asking = repeat("get the status of " + id, () -> poll(current.run()));

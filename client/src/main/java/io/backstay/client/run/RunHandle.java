@@ -37,7 +37,7 @@ public final class RunHandle<R> {
   }
 
   /** Whether the run is new, or was already running with the same input. */
-  public StartResult.Mode startMode() {
+  public StartResult.StartedOrAttached startMode() {
     return started.mode();
   }
 

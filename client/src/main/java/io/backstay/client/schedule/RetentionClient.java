@@ -16,7 +16,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.VolumeRecord;
-import io.backstay.policy.BucketResolver;
+import io.backstay.policy.BucketArchiveSelector;
 import io.backstay.policy.RetentionScheduleResolver;
 import io.backstay.wire.BucketCommand;
 import io.backstay.wire.Command;
@@ -83,26 +83,27 @@ public final class RetentionClient {
     Optional<RetentionPolicy> shared =
         SharedRetentionLookup.findPolicy(new CatalogScheduleStore(servers).all(), record, at);
     return preview(
-        record, at, new Command.PlanRetention(volume, Optional.empty(), shared, listFrom));
+        record, at, new Command.PreviewRetention(volume, Optional.empty(), shared, listFrom));
   }
 
   /** What the given policy would remove now. */
   public RemovalPreview preview(
       String volume, String archive, RetentionPolicy policy, long listFrom)
       throws BackstayException, IOException, InterruptedException {
-    var plan = new Command.PlanRetention(volume, Optional.of(policy), Optional.empty(), listFrom);
+    var plan =
+        new Command.PreviewRetention(volume, Optional.of(policy), Optional.empty(), listFrom);
     VolumeRecord record = VolumeLookup.require(servers, volume);
     return preview(record, archive(record, archive), plan);
   }
 
-  private RemovalPreview preview(VolumeRecord record, String copy, Command.PlanRetention plan)
+  private RemovalPreview preview(VolumeRecord record, String copy, Command.PreviewRetention plan)
       throws BackstayException, IOException, InterruptedException {
     if (record.allArchives().contains(copy))
       return RemovalPreview.query(servers, record.volume(), copy, plan);
     var decisionList =
         servers.query(
             responsibleArchive(copy, record),
-            new BucketCommand.PlanBucketRetention(copy, plan),
+            new BucketCommand.PreviewBucketRetention(copy, plan),
             Reply.RemovalDecisionList.class);
     return new RemovalPreview(record.volume(), copy, decisionList.summary());
   }
@@ -163,7 +164,7 @@ public final class RetentionClient {
 
   private String archive(VolumeRecord record, String named)
       throws BackstayException, IOException, InterruptedException {
-    if (!BucketResolver.mayBeBucket(servers.fetchCatalog(), named))
+    if (!BucketArchiveSelector.mayBeBucket(servers.fetchCatalog(), named))
       return PointBrowser.forVolume(servers, record, named).archive();
     responsibleArchive(named, record); // Refuses an unknown name.
     return named;

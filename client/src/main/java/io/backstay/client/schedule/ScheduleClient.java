@@ -7,7 +7,7 @@ import io.backstay.client.connection.PartialResult;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ScheduleRecord;
-import io.backstay.model.VmReadPermission;
+import io.backstay.model.VmBackupReadPermission;
 import io.backstay.policy.IneffectiveSchedule;
 import io.backstay.wire.Peer;
 import io.backstay.wire.UnreachableException;
@@ -114,7 +114,8 @@ public final class ScheduleClient {
   private Map<String, Object> fields(ScheduleSpec schedule) throws IOException {
     if (schedule.kind() != ScheduledRunKind.DRILL_VM) return schedule.with();
     Map<String, Object> fields = new TreeMap<>(schedule.with());
-    var access = new VmReadPermission(connection.groupId(), schedule.volumes(), Optional.empty());
+    var access =
+        new VmBackupReadPermission(connection.groupId(), schedule.volumes(), Optional.empty());
     fields.put("grant", GrantCodec.encode(connection.signer().sign(access)));
     return fields;
   }

@@ -4,7 +4,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.Names;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.policy.OverdueChecker;
-import io.backstay.policy.RunQueue;
+import io.backstay.policy.PerServerRunLimiter;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.RunKey;
 import io.backstay.worker.RunOutcome;
@@ -46,7 +46,7 @@ public record ScheduleSummary(
         displayOptions(record.with()),
         record.volumes(),
         OverdueChecker.describeRecurrence(record.when()),
-        record.concurrency().orElse(RunQueue.CONCURRENCY_DEFAULT),
+        record.concurrency().orElse(PerServerRunLimiter.CONCURRENCY_DEFAULT),
         record.paused(),
         Optional.empty(),
         Optional.empty(),

@@ -12,7 +12,7 @@ public enum ScheduledRunKind {
   VERIFY_SOURCE("verify-source", "VerifySource"),
   DRILL("drill", "RestoreDrill"),
   DRILL_VM("drill-vm", "VmDrill"),
-  COMMON_SNAPSHOT("common-snapshot", "CommonSnapshot");
+  MULTI_VOLUME_SNAPSHOT("multi-volume-snapshot", "MultiVolumeSnapshot");
 
   private final String externalName;
 

@@ -110,12 +110,12 @@ public final class PoolClient {
    */
   public List<Reply.PoolFileInfo> listFiles(String archive, String volume, Optional<String> after)
       throws BackstayException, IOException, InterruptedException {
-    Command list = new PoolCommand.ListObjects(volume, after);
+    Command list = new PoolCommand.ListPoolFiles(volume, after);
     if (after.isEmpty()) {
       requireOperatorKey();
       requireAvailable(archive);
     }
-    return servers.query(archive, list, Reply.PoolObjects.class).objects();
+    return servers.query(archive, list, Reply.PoolFiles.class).objects();
   }
 
   /** Verifies or repairs a file, or all files of a volume. */

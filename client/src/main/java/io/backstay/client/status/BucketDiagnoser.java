@@ -129,7 +129,7 @@ record BucketDiagnoser(String bucket, SortedMap<String, BucketInfo> byArchive, I
   }
 
   private Optional<Problem> checkTampered() {
-    long hidden = checks().mapToLong(BucketInfo.CheckResult::hidden).max().orElse(0);
+    long hidden = checks().mapToLong(BucketInfo.ContentCheckResult::hidden).max().orElse(0);
     if (hidden == 0) return Optional.empty();
     return problem(
         Problem.Kind.BUCKET_TAMPERED,
@@ -151,7 +151,7 @@ record BucketDiagnoser(String bucket, SortedMap<String, BucketInfo> byArchive, I
       evidence.add(
           "lifecycle rules of %s expire or freeze its objects: %s"
               .formatted(bucket, Names.formatFirstFew(rules)));
-    long cold = checks().mapToLong(BucketInfo.CheckResult::cold).max().orElse(0);
+    long cold = checks().mapToLong(BucketInfo.ContentCheckResult::cold).max().orElse(0);
     if (cold > 0)
       evidence.add(
           "%s has %s in cold storage, which a restore cannot read"
@@ -190,7 +190,7 @@ record BucketDiagnoser(String bucket, SortedMap<String, BucketInfo> byArchive, I
         remedy);
   }
 
-  private Stream<BucketInfo.CheckResult> checks() {
+  private Stream<BucketInfo.ContentCheckResult> checks() {
     return byArchive.values().stream().flatMap(bucket -> bucket.check().stream());
   }
 

@@ -42,7 +42,7 @@ public record BucketStatus(
     long expiredBytes,
     Optional<Long> unknownBytes,
     boolean lifecycleKnown,
-    BucketInfo.Usage usage,
+    BucketInfo.BillableUsage usage,
     List<String> errors,
     List<VolumeUploads> volumes) {
   /**
@@ -93,10 +93,10 @@ public record BucketStatus(
     byArchive.forEach(
         (archive, info) -> info.copies().forEach(copy -> volumes.add(volume(archive, copy))));
     volumes.sort(Comparator.comparing(VolumeUploads::volume));
-    List<BucketInfo.CheckResult> checks =
+    List<BucketInfo.ContentCheckResult> checks =
         all.stream()
             .flatMap(bucket -> bucket.check().stream())
-            .sorted(Comparator.comparing(BucketInfo.CheckResult::time))
+            .sorted(Comparator.comparing(BucketInfo.ContentCheckResult::time))
             .toList();
     boolean isChecked = checks.size() == all.size();
     return new BucketStatus(
@@ -105,8 +105,9 @@ public record BucketStatus(
         first.lockSeconds(),
         all.stream().allMatch(BucketInfo::writable),
         List.copyOf(byArchive.keySet()),
-        checks.stream().findFirst().map(BucketInfo.CheckResult::time).filter(_ -> isChecked),
-        sum(volumes, VolumeUploads::neededBytes) + sum(checks, BucketInfo.CheckResult::groupBytes),
+        checks.stream().findFirst().map(BucketInfo.ContentCheckResult::time).filter(_ -> isChecked),
+        sum(volumes, VolumeUploads::neededBytes)
+            + sum(checks, BucketInfo.ContentCheckResult::groupBytes),
         sum(volumes, VolumeUploads::expiredBytes),
         // Each archive knows only its own share of the total, so take the others' shares off too.
         isChecked
@@ -117,7 +118,7 @@ public record BucketStatus(
                         - sum(checks, result -> result.groupBytes() + result.seriesBytes())))
             : Optional.empty(),
         isChecked && checks.stream().allMatch(result -> result.lifecycle().isPresent()),
-        new BucketInfo.Usage(
+        new BucketInfo.BillableUsage(
             first.usage().month(),
             sum(all, bucket -> bucket.usage().writes()),
             sum(all, bucket -> bucket.usage().reads()),

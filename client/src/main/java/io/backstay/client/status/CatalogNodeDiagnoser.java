@@ -5,8 +5,8 @@ import io.backstay.diagnosis.Problem.Kind;
 import io.backstay.diagnosis.Problem.Subject;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.model.ServerRecord;
+import io.backstay.wire.CatalogNodeInfo;
 import io.backstay.wire.Membership;
-import io.backstay.wire.NodeInfo;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDate;
@@ -28,7 +28,10 @@ import java.util.stream.Stream;
  * @param info the answers of the nodes, by name
  */
 record CatalogNodeDiagnoser(
-    Membership group, CatalogStatus status, Map<String, NodeInfo> info, StatusReport report) {
+    Membership group,
+    CatalogStatus status,
+    Map<String, CatalogNodeInfo> info,
+    StatusReport report) {
 
   /** Catching up takes seconds, even with a snapshot. */
   private static final Duration BEHIND_MAX = Duration.ofMinutes(1);
@@ -55,12 +58,12 @@ record CatalogNodeDiagnoser(
   private Optional<Problem> checkLeaderReachable() {
     List<String> followed =
         info.values().stream()
-            .filter(node -> node.state() == NodeInfo.State.FOLLOWER)
+            .filter(node -> node.state() == CatalogNodeInfo.State.FOLLOWER)
             .flatMap(node -> node.leader().stream())
             .toList();
     return status.nodes().stream()
         .filter(
-            node -> node.state() == CatalogStatus.NodeState.DOWN && followed.contains(node.name()))
+            node -> node.state() == CatalogStatus.NodeHealth.DOWN && followed.contains(node.name()))
         .findFirst()
         .map(leader ->
             new Problem(
@@ -88,12 +91,12 @@ record CatalogNodeDiagnoser(
     List<String> unreachable =
         status.nodes().stream()
             .filter(
-                node -> node.role().isVoter() && node.state() != CatalogStatus.NodeState.ELECTING)
+                node -> node.role().isVoter() && node.state() != CatalogStatus.NodeHealth.ELECTING)
             .map(CatalogStatus.Node::host)
             .toList();
     List<String> silent =
         status.nodes().stream()
-            .filter(node -> node.state() == CatalogStatus.NodeState.DOWN)
+            .filter(node -> node.state() == CatalogStatus.NodeHealth.DOWN)
             .map(CatalogStatus.Node::host)
             .toList();
     String recover =
@@ -118,8 +121,8 @@ record CatalogNodeDiagnoser(
   private Optional<Problem> checkLag(CatalogStatus.Node node) {
     boolean isLate =
         node.since().filter(since -> since.plus(BEHIND_MAX).isBefore(report.time())).isPresent();
-    if (node.state() == CatalogStatus.NodeState.DOWN
-        || node.state() != CatalogStatus.NodeState.DAMAGED && !isLate) return Optional.empty();
+    if (node.state() == CatalogStatus.NodeHealth.DOWN
+        || node.state() != CatalogStatus.NodeHealth.DAMAGED && !isLate) return Optional.empty();
     String found =
         node.error().map("cannot use its log: "::concat).orElse("lacks committed changes");
     return Optional.of(
@@ -137,7 +140,7 @@ record CatalogNodeDiagnoser(
 
   /** Nodes that have applied the same changes must have the same state. */
   private List<Problem> checkDivergence() {
-    Optional<NodeInfo.Details> leader = status.leader().flatMap(this::details);
+    Optional<CatalogNodeInfo.Details> leader = status.leader().flatMap(this::details);
     if (leader.isEmpty()) return List.of();
     Map<String, String> hashes = new TreeMap<>();
     for (String node : info.keySet())
@@ -164,15 +167,15 @@ record CatalogNodeDiagnoser(
         .toList();
   }
 
-  private Optional<NodeInfo.Details> details(String node) {
-    return Optional.ofNullable(info.get(node)).flatMap(NodeInfo::details);
+  private Optional<CatalogNodeInfo.Details> details(String node) {
+    return Optional.ofNullable(info.get(node)).flatMap(CatalogNodeInfo::details);
   }
 
   private List<Problem> checkClocks() {
     Map<String, Duration> offsets = new TreeMap<>();
     info.forEach((node, own) -> offsets.put(node, Duration.between(Instant.EPOCH, own.clock())));
     return status.nodes().stream()
-        .filter(node -> NodeInfo.isClockSkewed(node.name(), offsets))
+        .filter(node -> CatalogNodeInfo.isClockSkewed(node.name(), offsets))
         .map(node ->
             new Problem(
                 Kind.CLOCK_SKEWED,
@@ -258,7 +261,7 @@ record CatalogNodeDiagnoser(
   }
 
   private Optional<Problem> checkKeysColocated() {
-    List<NodeInfo.Details> all =
+    List<CatalogNodeInfo.Details> all =
         info.keySet().stream().flatMap(node -> details(node).stream()).toList();
     if (all.isEmpty() || all.stream().anyMatch(own -> own.operators() > 1)) return Optional.empty();
     return Optional.of(

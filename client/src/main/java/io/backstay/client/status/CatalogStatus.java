@@ -2,11 +2,11 @@ package io.backstay.client.status;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonValue;
-import io.backstay.model.ActiveHost;
+import io.backstay.model.ActiveTemporalHost;
 import io.backstay.model.CatalogNodeList;
 import io.backstay.model.ServerRecord;
+import io.backstay.wire.CatalogNodeInfo;
 import io.backstay.wire.Membership;
-import io.backstay.wire.NodeInfo;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
@@ -60,7 +60,7 @@ public record CatalogStatus(
   }
 
   /** A node's condition. */
-  public enum NodeState {
+  public enum NodeHealth {
     HEALTHY,
     /** The node answers, but has no leader. */
     ELECTING,
@@ -85,7 +85,7 @@ public record CatalogStatus(
       String name,
       String host,
       RaftRole role,
-      NodeState state,
+      NodeHealth state,
       Optional<Long> logIndex,
       Optional<Long> behind,
       Optional<Instant> since,
@@ -94,14 +94,14 @@ public record CatalogStatus(
   /**
    * @param info the answers of the nodes, by name
    */
-  public static CatalogStatus of(Membership group, Map<String, NodeInfo> info) {
-    Optional<NodeInfo> leader =
+  public static CatalogStatus of(Membership group, Map<String, CatalogNodeInfo> info) {
+    Optional<CatalogNodeInfo> leader =
         info.values().stream()
-            .filter(node -> node.state() == NodeInfo.State.LEADER)
-            .max(Comparator.comparingLong(NodeInfo::term));
-    Optional<NodeInfo> best =
-        leader.or(
-            () -> info.values().stream().max(Comparator.comparingLong(NodeInfo::commitIndex)));
+            .filter(node -> node.state() == CatalogNodeInfo.State.LEADER)
+            .max(Comparator.comparingLong(CatalogNodeInfo::term));
+    Optional<CatalogNodeInfo> best =
+        leader.or(() ->
+            info.values().stream().max(Comparator.comparingLong(CatalogNodeInfo::commitIndex)));
     int voters = group.list().map(CatalogNodeList::voters).orElse(1);
     List<Node> nodes =
         group.catalogNodes().stream()
@@ -118,31 +118,31 @@ public record CatalogStatus(
                         || nodes.stream().anyMatch(node -> hasPendingRoleChange(node, group)))
             .isPresent();
     return new CatalogStatus(
-        leader.map(NodeInfo::name),
-        best.map(NodeInfo::term).orElse(0L),
-        best.map(NodeInfo::commitIndex).orElse(0L),
+        leader.map(CatalogNodeInfo::name),
+        best.map(CatalogNodeInfo::term).orElse(0L),
+        best.map(CatalogNodeInfo::commitIndex).orElse(0L),
         voters,
         group.catalogNodeOnFirstHost().map(ServerRecord::host).orElse(""),
         group.catalogNodeOnActiveHost().map(ServerRecord::host).orElse(""),
         group.activeHostGeneration(),
-        group.active().flatMap(ActiveHost::external),
+        group.active().flatMap(ActiveTemporalHost::external),
         isChanging,
         nodes);
   }
 
   private static Node node(
       ServerRecord server,
-      Optional<NodeInfo> own,
-      Optional<NodeInfo> best,
-      Optional<NodeInfo> leader) {
+      Optional<CatalogNodeInfo> own,
+      Optional<CatalogNodeInfo> best,
+      Optional<CatalogNodeInfo> leader) {
     RaftRole raftRole = raftRole(server.name(), best, leader);
-    NodeState state = own.map(info -> state(info, raftRole, leader)).orElse(NodeState.DOWN);
+    NodeHealth state = own.map(info -> state(info, raftRole, leader)).orElse(NodeHealth.DOWN);
     Optional<Long> index =
         own.filter(info -> raftRole != RaftRole.SPARE && info.lastIndex() > 0)
-            .map(NodeInfo::lastIndex);
+            .map(CatalogNodeInfo::lastIndex);
     Optional<Long> behind =
         index.flatMap(last -> best.map(other -> Math.max(0, other.commitIndex() - last)));
-    Optional<NodeInfo.PeerState> seen =
+    Optional<CatalogNodeInfo.PeerState> seen =
         best.stream()
             .flatMap(info -> info.peers().stream())
             .filter(peer -> peer.name().equals(server.name()))
@@ -150,8 +150,8 @@ public record CatalogStatus(
     boolean isBehind = raftRole != RaftRole.SPARE && !behind.equals(Optional.of(0L));
     Optional<Instant> since =
         own.isEmpty()
-            ? seen.flatMap(NodeInfo.PeerState::lastAnswer)
-            : seen.flatMap(NodeInfo.PeerState::behindSince).filter(_ -> isBehind);
+            ? seen.flatMap(CatalogNodeInfo.PeerState::lastAnswer)
+            : seen.flatMap(CatalogNodeInfo.PeerState::behindSince).filter(_ -> isBehind);
     return new Node(
         server.name(),
         server.host(),
@@ -160,7 +160,7 @@ public record CatalogStatus(
         index,
         behind,
         since,
-        own.flatMap(NodeInfo::error));
+        own.flatMap(CatalogNodeInfo::error));
   }
 
   /**
@@ -170,7 +170,7 @@ public record CatalogStatus(
    * changes.
    */
   private static boolean hasPendingRoleChange(Node node, Membership group) {
-    if (node.role().isVoter() || node.state() != NodeState.HEALTHY) return false;
+    if (node.role().isVoter() || node.state() != NodeHealth.HEALTHY) return false;
     return group
         .list()
         .flatMap(list -> list.node(node.name()))
@@ -180,7 +180,7 @@ public record CatalogStatus(
 
   /** If no node knows the configuration, each one may be a voter. */
   private static RaftRole raftRole(
-      String node, Optional<NodeInfo> best, Optional<NodeInfo> leader) {
+      String node, Optional<CatalogNodeInfo> best, Optional<CatalogNodeInfo> leader) {
     if (leader.filter(info -> info.name().equals(node)).isPresent()) return RaftRole.LEADER;
     if (best.isEmpty()
         || leader.isEmpty() && best.get().voters().isEmpty()
@@ -189,12 +189,13 @@ public record CatalogStatus(
   }
 
   private static boolean containsNode(List<String> ids, String node) {
-    return ids.stream().map(NodeInfo::nodeNameOfRaftId).anyMatch(node::equals);
+    return ids.stream().map(CatalogNodeInfo::nodeNameOfRaftId).anyMatch(node::equals);
   }
 
-  private static NodeState state(NodeInfo info, RaftRole raftRole, Optional<NodeInfo> leader) {
-    if (info.state() == NodeInfo.State.DAMAGED) return NodeState.DAMAGED;
-    if (raftRole == RaftRole.SPARE || raftRole == RaftRole.LEADER) return NodeState.HEALTHY;
+  private static NodeHealth state(
+      CatalogNodeInfo info, RaftRole raftRole, Optional<CatalogNodeInfo> leader) {
+    if (info.state() == CatalogNodeInfo.State.DAMAGED) return NodeHealth.DAMAGED;
+    if (raftRole == RaftRole.SPARE || raftRole == RaftRole.LEADER) return NodeHealth.HEALTHY;
     // The leader may still list the id that the node had before it lost its files.
     boolean isListed =
         leader.isEmpty()
@@ -202,8 +203,10 @@ public record CatalogStatus(
                 .filter(id ->
                     leader.get().voters().contains(id) || leader.get().standbys().contains(id))
                 .isPresent();
-    if (info.state() == NodeInfo.State.EMPTY || !isListed) return NodeState.EMPTY;
-    return leader.isPresent() && info.leader().isPresent() ? NodeState.HEALTHY : NodeState.ELECTING;
+    if (info.state() == CatalogNodeInfo.State.EMPTY || !isListed) return NodeHealth.EMPTY;
+    return leader.isPresent() && info.leader().isPresent()
+        ? NodeHealth.HEALTHY
+        : NodeHealth.ELECTING;
   }
 
   public boolean hasMultipleVoters() {
@@ -212,7 +215,7 @@ public record CatalogStatus(
 
   public boolean isNodeReachable(String node) {
     return nodes.stream()
-        .anyMatch(listed -> listed.name().equals(node) && listed.state() != NodeState.DOWN);
+        .anyMatch(listed -> listed.name().equals(node) && listed.state() != NodeHealth.DOWN);
   }
 
   /**
@@ -223,7 +226,7 @@ public record CatalogStatus(
         && !isChanging
         && nodes.stream()
             .filter(node -> wanted.contains(node.name()))
-            .allMatch(node -> node.state() == NodeState.HEALTHY);
+            .allMatch(node -> node.state() == NodeHealth.HEALTHY);
   }
 
   /** Whether a leader answers and every node is fine. */

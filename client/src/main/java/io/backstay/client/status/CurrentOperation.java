@@ -36,7 +36,7 @@ public record CurrentOperation(
         report.waiting().map(RunWaitReason::of));
   }
 
-  static CurrentOperation of(String server, Reply.Vms.LaunchedVm launched) {
+  static CurrentOperation of(String server, Reply.Vms.LaunchedVmRestore launched) {
     Reply.VmRestoreProgress progress = launched.progress();
     String step =
         !progress.started()

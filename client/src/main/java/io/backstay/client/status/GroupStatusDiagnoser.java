@@ -2,7 +2,7 @@ package io.backstay.client.status;
 
 import io.backstay.diagnosis.CopyCondition;
 import io.backstay.diagnosis.Problem;
-import io.backstay.diagnosis.RemedyContext;
+import io.backstay.diagnosis.RemedyHostFacts;
 import io.backstay.diagnosis.UncataloguedVolume;
 import io.backstay.diagnosis.VolumeDiagnoser;
 import io.backstay.diagnosis.VolumeEvidence;
@@ -28,7 +28,7 @@ import java.util.TreeSet;
 final class GroupStatusDiagnoser {
   private final InspectedHosts hosts;
   private final StatusReport servers;
-  private final VolumeReplies replies;
+  private final VolumeInfoByServer replies;
   private final VolumeEvidence.StorageCaller storageCaller;
   private final ParallelCaller parallelCaller;
 
@@ -39,7 +39,7 @@ final class GroupStatusDiagnoser {
   GroupStatusDiagnoser(
       InspectedHosts hosts,
       StatusReport servers,
-      VolumeReplies replies,
+      VolumeInfoByServer replies,
       VolumeEvidence.StorageCaller storageCaller,
       ParallelCaller parallelCaller) {
     this.hosts = hosts;
@@ -65,8 +65,8 @@ final class GroupStatusDiagnoser {
     String catalog = host().catalog().name();
     HostInspection first = hosts.infoOf(catalog);
     ServerDiagnoser byServer = new ServerDiagnoser(servers, hosts);
-    RemedyContext remedyContext =
-        new RemedyContext(first.restores(), byServer::startSteps, first.buckets());
+    RemedyHostFacts hostFacts =
+        new RemedyHostFacts(first.restores(), byServer::startSteps, first.buckets());
     CopyCondition recordCondition =
         first.missing().containsKey(catalog) && !servers.isCatalogReplicated()
             ? CopyCondition.LOST
@@ -89,7 +89,7 @@ final class GroupStatusDiagnoser {
     List<VolumeDiagnoser> volumes =
         evidence.stream()
             .map(volumeEvidence ->
-                new VolumeDiagnoser(volumeEvidence.withFetchedDeviceInfo(paths), remedyContext))
+                new VolumeDiagnoser(volumeEvidence.withFetchedDeviceInfo(paths), hostFacts))
             .toList();
     Map<String, List<Problem>> problems = new TreeMap<>();
     for (VolumeDiagnoser volume : volumes)

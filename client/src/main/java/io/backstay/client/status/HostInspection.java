@@ -3,7 +3,7 @@ package io.backstay.client.status;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
-import io.backstay.diagnosis.RemedyContext;
+import io.backstay.diagnosis.RemedyHostFacts;
 import io.backstay.diagnosis.RemedyKind;
 import io.backstay.diagnosis.RemedyStep;
 import io.backstay.model.ErrorCode;
@@ -37,7 +37,7 @@ import java.util.Optional;
 public record HostInspection(
     Map<String, LocalProcess> processes,
     double load,
-    Map<String, MissingFiles> missing,
+    Map<String, MissingServerFiles> missing,
     List<String> lost,
     List<CrashSeries> crashes,
     List<SimulatedFailure> simulated,
@@ -93,7 +93,7 @@ public record HostInspection(
    * @param isElsewhere whether its files are probably intact on a disk that is not mounted
    * @param isOld true for a catalog whose files are older than the copies on other servers
    */
-  public record MissingFiles(ErrorInfo reason, boolean isElsewhere, boolean isOld) {
+  public record MissingServerFiles(ErrorInfo reason, boolean isElsewhere, boolean isOld) {
     /** Whether this server is a duplicate of one that is running on another host. */
     boolean isDuplicate() {
       return reason.code() == ErrorCode.ALREADY_RUNNING;
@@ -141,7 +141,7 @@ public record HostInspection(
         lastSeen,
         List.of(),
         List.of(),
-        RemedyContext.UNKNOWN.restoreDirectory(),
+        RemedyHostFacts.UNKNOWN.restoreDirectory(),
         List.of(),
         List.of());
   }

@@ -27,7 +27,7 @@ final class OperationCollector {
   private final List<BusyVolume> busy = new ArrayList<>();
   private final Map<String, Map<String, List<OperationReport>>> details = new ConcurrentHashMap<>();
 
-  OperationCollector(VolumeReplies replies) {
+  OperationCollector(VolumeInfoByServer replies) {
 
     replies
         .volumes()

@@ -117,7 +117,7 @@ public record PipelineStatus(
       long lagSeconds,
       Optional<Instant> failingSince,
       Optional<String> error) {
-    static ArchiveDelivery of(Reply.DeliveryInfo info, Instant now) {
+    static ArchiveDelivery of(Reply.DiffDeliveryInfo info, Instant now) {
       return new ArchiveDelivery(
           info.archive(),
           info.diffs(),
@@ -183,7 +183,7 @@ public record PipelineStatus(
       long diffBytes,
       Optional<Long> latestGid,
       Optional<String> missing) {
-    static DiffChainStatus of(Reply.ChainInfo info) {
+    static DiffChainStatus of(Reply.DiffChainInfo info) {
       return new DiffChainStatus(
           info.session(),
           info.pending(),

@@ -9,7 +9,7 @@ import io.backstay.diagnosis.RemedyKind;
 import io.backstay.diagnosis.RemedyStep;
 import io.backstay.diagnosis.VolumeCopy;
 import io.backstay.model.Names;
-import io.backstay.model.PoolNames;
+import io.backstay.model.PoolPathSyntax;
 import io.backstay.model.VolumeRecord;
 import io.backstay.wire.PoolInfo;
 import io.backstay.workflow.backup.FullBackupWorkflow;
@@ -99,7 +99,7 @@ record PoolDiagnoser(List<PoolStatus> pools, UnaryOperator<Problem> adaptToHost)
   private static List<String> lost(PoolStatus pool, VolumeRecord record) {
     if (pool.isUnavailable() || !record.allArchives().contains(pool.archive())) return List.of();
     return pool.info().repair().lostPaths().stream()
-        .filter(path -> path.startsWith(PoolNames.pathOf(record.volume() + "/")))
+        .filter(path -> path.startsWith(PoolPathSyntax.pathOf(record.volume() + "/")))
         .toList();
   }
 

@@ -513,7 +513,7 @@ final class ServerDiagnoser {
             .flatMap(
                 volume -> volume.remedyIfServersLost(unreachableServers(), server.name()).stream())
             .toList();
-    Optional<HostInspection.MissingFiles> missing =
+    Optional<HostInspection.MissingServerFiles> missing =
         Optional.ofNullable(localInfo.missing().get(server.name()));
     if (missing.isPresent()) {
       ErrorInfo reason = missing.get().reason();

@@ -8,7 +8,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
-import io.backstay.wire.ReplicaRepairInfo;
+import io.backstay.wire.ReplicaReplacementInfo;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.TemporalRunClient;
 import java.io.IOException;
@@ -116,8 +116,9 @@ public final class StatusClient {
   }
 
   /** The progress of new copies and of the repair of pools. */
-  public PartialResult<RepairStatus> fetchRepairStatus() throws IOException, InterruptedException {
-    return RepairStatus.of(report());
+  public PartialResult<RedundancyRepairStatus> fetchRepairStatus()
+      throws IOException, InterruptedException {
+    return RedundancyRepairStatus.of(report());
   }
 
   /** All hosts, by name. */
@@ -152,7 +153,7 @@ public final class StatusClient {
                 server.address(),
                 down(report, server).isPresent() ? StatusReport.ProcessState.DOWN : server.state(),
                 down(report, server)
-                    .flatMap(ReplicaRepairInfo.DownServer::lastSeen)
+                    .flatMap(ReplicaReplacementInfo.DownServer::lastSeen)
                     .or(server::since),
                 report.volumes().stream()
                     .filter(volume -> uses(volume).anyMatch(server.name()::equals))
@@ -161,7 +162,7 @@ public final class StatusClient {
         .toList();
   }
 
-  private static Optional<ReplicaRepairInfo.DownServer> down(
+  private static Optional<ReplicaReplacementInfo.DownServer> down(
       StatusReport report, StatusReport.Server server) {
     return report.newCopies().stream()
         .flatMap(info -> info.down().stream())

@@ -13,17 +13,17 @@ import io.backstay.model.VmVolumes;
 import io.backstay.model.VolumeRecord;
 import io.backstay.platform.Env;
 import io.backstay.platform.WakeSignal;
-import io.backstay.policy.BucketResolver;
+import io.backstay.policy.BucketArchiveSelector;
 import io.backstay.policy.OverdueChecker;
 import io.backstay.policy.PlacementPolicy;
+import io.backstay.wire.CatalogNodeInfo;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.CrashStatus;
 import io.backstay.wire.Membership;
-import io.backstay.wire.NodeInfo;
 import io.backstay.wire.NotListeningException;
 import io.backstay.wire.ProtocolVersion;
-import io.backstay.wire.ReplicaRepairInfo;
+import io.backstay.wire.ReplicaReplacementInfo;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ServerRpc;
 import io.backstay.wire.TrashEntry;
@@ -63,7 +63,7 @@ public final class StatusCollector {
   private final Map<String, Reply.Volumes> volumes = new ConcurrentHashMap<>();
   private final SortedMap<String, Reply.WorkerInfo> workers = new ConcurrentSkipListMap<>();
   private final Map<String, Reply.Vms> vms = new ConcurrentHashMap<>();
-  private final Map<String, NodeInfo> nodes = new ConcurrentHashMap<>();
+  private final Map<String, CatalogNodeInfo> nodes = new ConcurrentHashMap<>();
   private final Map<String, String> errors = new ConcurrentHashMap<>();
 
   /** Servers with no process listening at their address. */
@@ -131,8 +131,8 @@ public final class StatusCollector {
     Instant now = env.now();
     localInfo = probe.inspect(now);
     hosts = InspectedHosts.of(host, localInfo, probe.remoteHostReports(), remoteServers);
-    VolumeReplies replies =
-        new VolumeReplies(
+    VolumeInfoByServer replies =
+        new VolumeInfoByServer(
             volumes,
             localInfo.lastSeen(),
             now,
@@ -210,7 +210,7 @@ public final class StatusCollector {
     return group().catalogNodes().stream()
         .<Runnable>map(node ->
             () ->
-                CatalogClient.describeNode(rpc, node.name())
+                CatalogStatusClient.describeNode(rpc, node.name())
                     .ifPresent(own -> recordReply(() -> nodes.put(node.name(), own))))
         .toList();
   }
@@ -229,14 +229,15 @@ public final class StatusCollector {
     // If Temporal is down, the problems that workers report are only symptoms.
     if (info.containsKey(HostInspection.TEMPORAL)) problems.addAll(RunDiagnoser.diagnose(workers));
     known.ifPresent(view ->
-        problems.addAll(RunDiagnoser.diagnose(schedules, new BucketResolver(view, volumes))));
+        problems.addAll(
+            RunDiagnoser.diagnose(schedules, new BucketArchiveSelector(view, volumes))));
     newCopies()
         .flatMap(reported -> NewCopyDiagnoser.diagnose(reported, volumes::containsKey))
         .ifPresent(problems::add);
     return problems;
   }
 
-  private Optional<ReplicaRepairInfo> newCopies() {
+  private Optional<ReplicaReplacementInfo> newCopies() {
     return workers.values().stream().flatMap(worker -> worker.newCopies().stream()).findFirst();
   }
 

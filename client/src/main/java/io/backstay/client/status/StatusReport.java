@@ -10,7 +10,7 @@ import io.backstay.wire.AttachmentStatus;
 import io.backstay.wire.CatalogCopyStatus;
 import io.backstay.wire.CrashSeries;
 import io.backstay.wire.PoolInfo;
-import io.backstay.wire.ReplicaRepairInfo;
+import io.backstay.wire.ReplicaReplacementInfo;
 import io.backstay.wire.Reply;
 import io.backstay.wire.TrashEntry;
 import java.time.Instant;
@@ -52,7 +52,7 @@ public record StatusReport(
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<SimulatedFailure> simulated,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<TrashEntry> deleted,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<BucketStatus> buckets,
-    @JsonIgnore Optional<ReplicaRepairInfo> newCopies,
+    @JsonIgnore Optional<ReplicaReplacementInfo> newCopies,
     @JsonIgnore List<Problem> serverProblems) {
   /**
    * Renewal is due six months before expiry. With fewer days than this left, it must have failed.
@@ -257,7 +257,7 @@ public record StatusReport(
       List<String> archives,
       String primary,
       List<String> proxies,
-      List<Standby> standbys,
+      List<StandbyServerStatus> standbys,
       PipelineStatus hops,
       @JsonIgnore List<Problem> problems) {
     /** One line for each problem. */
@@ -295,7 +295,7 @@ public record StatusReport(
    * @param nbdUri present while the volume is served there
    * @param successor whether it is about to become the target
    */
-  public record Standby(
+  public record StandbyServerStatus(
       String storage, String state, Optional<String> nbdUri, String device, boolean successor) {
     /** Human-readable text. */
     public String description() {

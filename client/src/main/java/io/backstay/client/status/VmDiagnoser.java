@@ -161,7 +161,7 @@ record VmDiagnoser(
 
   private Optional<Problem> checkDrill(Problem.Subject subject, VmInfo vm) {
     return lastDrill(vm)
-        .filter(last -> last.getValue().outcome() == VmInfo.RehearsalResult.Outcome.FAILED)
+        .filter(last -> last.getValue().outcome() == VmInfo.BootRehearsalResult.Outcome.FAILED)
         .map(last ->
             "VM %s did not boot in its restore drill on %s at %s%s"
                 .formatted(
@@ -184,7 +184,7 @@ record VmDiagnoser(
   }
 
   /** The VM's newest drill on any host, with the storage server that ran it. */
-  private Optional<Map.Entry<String, VmInfo.RehearsalResult>> lastDrill(VmInfo vm) {
+  private Optional<Map.Entry<String, VmInfo.BootRehearsalResult>> lastDrill(VmInfo vm) {
     return replies.entrySet().stream()
         .filter(host -> host.getValue().rehearsals().containsKey(vm.prefix()))
         .map(host -> Map.entry(host.getKey(), host.getValue().rehearsals().get(vm.prefix())))

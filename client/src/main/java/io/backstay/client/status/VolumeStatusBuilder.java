@@ -6,7 +6,7 @@ import io.backstay.diagnosis.Problem;
 import io.backstay.model.Point;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ShippingSettings;
-import io.backstay.model.Standby;
+import io.backstay.model.StandbyServer;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.OverdueChecker;
@@ -23,7 +23,8 @@ import java.util.stream.Stream;
  * Combines what the servers report about one volume. Only the archive can confirm which points are
  * restorable and their age; a successful run or proxy transfer is not proof.
  */
-record VolumeStatusBuilder(VolumeRecord record, VolumeReplies replies, List<Problem> problems) {
+record VolumeStatusBuilder(
+    VolumeRecord record, VolumeInfoByServer replies, List<Problem> problems) {
 
   StatusReport.Volume build() {
     Optional<Reply.VolumeInfo> source = info(record.storage());
@@ -65,9 +66,9 @@ record VolumeStatusBuilder(VolumeRecord record, VolumeReplies replies, List<Prob
     return isDetached ? StatusReport.DETACHED : source.get().state();
   }
 
-  private StatusReport.Standby standby(Standby standby) {
+  private StatusReport.StandbyServerStatus standby(StandbyServer standby) {
     Optional<Reply.VolumeInfo> there = info(standby.storage());
-    return new StatusReport.Standby(
+    return new StatusReport.StandbyServerStatus(
         standby.storage(),
         there.map(Reply.VolumeInfo::state).orElse(StatusReport.ProcessState.UNKNOWN.name()),
         there.flatMap(Reply.VolumeInfo::log).map(Reply.LogInfo::nbdUri),
@@ -118,7 +119,7 @@ record VolumeStatusBuilder(VolumeRecord record, VolumeReplies replies, List<Prob
   private PipelineStatus.ArchiveStage archiveStage(
       String server, List<PipelineStatus.ProxyStage> proxies) {
     Optional<Point> newest = info(server).flatMap(Reply.VolumeInfo::newestPoint);
-    Optional<Reply.ChainInfo> chain = info(server).flatMap(Reply.VolumeInfo::chain);
+    Optional<Reply.DiffChainInfo> chain = info(server).flatMap(Reply.VolumeInfo::chain);
     Optional<Instant> upToDateAt = info(server).flatMap(OverdueChecker::newestRestorableTime);
     List<PipelineStatus.ArchiveDelivery> waiting =
         proxies.stream()

@@ -21,7 +21,7 @@ import io.backstay.wire.VmCommand;
 import io.backstay.workflow.backup.HashBackupWorkflow;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import io.backstay.workflow.replication.ReplicateWorkflow;
-import io.backstay.workflow.vm.VmChangeInputs;
+import io.backstay.workflow.vm.VmVolumeChangeRuns;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -193,7 +193,7 @@ public record AddVmRequest(
               .nextChanges(Names.selectorPattern(selection).asMatchPredicate());
       if (round == ROUNDS || changes.isEmpty()) return vmInventory;
       for (VmVolumeReconciler.VolumeChange change : changes)
-        runAwaiter.follow(new RunClient(connection).start(VmChangeInputs.toRunInput(change)));
+        runAwaiter.follow(new RunClient(connection).start(VmVolumeChangeRuns.toRunInput(change)));
     }
   }
 

@@ -10,8 +10,8 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.model.VmBackupReadPermission;
 import io.backstay.model.VmInfo;
-import io.backstay.model.VmReadPermission;
 import io.backstay.model.VmVolumes;
 import io.backstay.model.VolumeRecord;
 import io.backstay.wire.CatalogView;
@@ -84,7 +84,7 @@ public final class VmClient {
       VmState state,
       List<DiskSummary> disks,
       List<VmInfo.OmittedDevice> omissions,
-      Optional<VmInfo.RehearsalResult> drill) {}
+      Optional<VmInfo.BootRehearsalResult> drill) {}
 
   /** The VMs of all hosts, and those that exist only as backups. */
   public PartialResult<List<VmSummary>> list(Optional<String> on)
@@ -257,7 +257,7 @@ public final class VmClient {
             ? GroupVmInventory.storages(view, on).getFirst().name()
             : volumes.storageServer();
     var access =
-        new VmReadPermission(
+        new VmBackupReadPermission(
             connection.groupId(), Names.VM + volumes.prefix(), Optional.of(storage));
     return new VmDrillWorkflow.Input(
         volumes.definition().volume(),

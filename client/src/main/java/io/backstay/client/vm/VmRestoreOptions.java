@@ -8,7 +8,7 @@ import io.backstay.model.Names;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.SignedContent;
-import io.backstay.model.VmReadPermission;
+import io.backstay.model.VmBackupReadPermission;
 import io.backstay.model.VmRestorePreview;
 import io.backstay.model.VmRestoreRequest;
 import io.backstay.model.VmVolumes;
@@ -120,7 +120,7 @@ public record VmRestoreOptions(
         connection
             .signer()
             .sign(
-                new VmReadPermission(
+                new VmBackupReadPermission(
                     connection.groupId(),
                     Names.VM + volumes.prefix(),
                     Optional.of(storage.name())));

@@ -76,7 +76,7 @@ public final class ServedVolumeClient {
   /** Discards the log, including any changes that have not reached the archive yet. */
   public ServingState resetLog() throws BackstayException, IOException, InterruptedException {
     return ServingState.of(
-        send(new Command.ResetVolume(volume, log.map(Reply.LogInfo::session).orElse(0))));
+        send(new Command.ResetVolumeLog(volume, log.map(Reply.LogInfo::session).orElse(0))));
   }
 
   /** Resumes serving the volume, accepting the loss of its newest writes. */

@@ -69,8 +69,8 @@ final class VolumeAdopter {
       throws IOException, BackstayException, InterruptedException {
     List<VolumeRecord> records = new ArrayList<>();
     for (String server : serversWithVolume) {
-      Reply.SignedRecord signed =
-          servers.query(server, new FindVolumeRecord(volume), Reply.SignedRecord.class);
+      Reply.SignedVolumeRecord signed =
+          servers.query(server, new FindVolumeRecord(volume), Reply.SignedVolumeRecord.class);
       records.add(Cbor.decodeVolumeRecord(signed.record()));
     }
     GroupHistory own = servers.fetchCatalog().version().history();

@@ -31,7 +31,7 @@ import io.backstay.workflow.core.HostPath;
 import io.backstay.workflow.volume.AddVolumeWorkflow;
 import io.backstay.workflow.volume.DeleteVolumeWorkflow;
 import io.backstay.workflow.volume.UndeleteWorkflow;
-import io.backstay.workflow.volume.VolumeSettings;
+import io.backstay.workflow.volume.VolumeLogSettings;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -84,7 +84,7 @@ public final class VolumeClient {
     return new VolumeDetails(
         found,
         record.kind() == VolumeKind.LOGGED
-            ? Optional.of(VolumeSettings.of(record))
+            ? Optional.of(VolumeLogSettings.of(record))
             : Optional.empty(),
         newest.map(PointBrowser.NewestPoints::points),
         newest.flatMap(PointBrowser.NewestPoints::count),
@@ -239,7 +239,7 @@ public final class VolumeClient {
    */
   public record VolumeDetails(
       StatusReport.Volume volume,
-      Optional<VolumeSettings> settings,
+      Optional<VolumeLogSettings> settings,
       Optional<List<Point>> points,
       Optional<Integer> pointCount,
       List<ServerDiskUsage> disks) {}

@@ -28,9 +28,9 @@ class PointClientTest {
   private final class FakeArchives implements ServerRpc {
     @Override
     public Reply call(String server, Command command) throws IOException {
-      if (!(command instanceof Command.OutlinePoints)) return servers.call(server, command);
+      if (!(command instanceof Command.OutlinePointCoverage)) return servers.call(server, command);
       servers.call(server, new Command.ListVolumes());
-      return new Reply.PointOutlines(Map.of("log0", server, "cleared", server));
+      return new Reply.PointCoverageOutlines(Map.of("log0", server, "cleared", server));
     }
 
     @Override

@@ -36,8 +36,9 @@ class BucketDiagnoserTest {
           .primary("a0")
           .build();
 
-  private static BucketInfo.CheckResult check(Duration ago, long cold, List<String> rules) {
-    return new BucketInfo.CheckResult(NOW.minus(ago), 1000, 10, 300, 0, cold, Optional.of(rules));
+  private static BucketInfo.ContentCheckResult check(Duration ago, long cold, List<String> rules) {
+    return new BucketInfo.ContentCheckResult(
+        NOW.minus(ago), 1000, 10, 300, 0, cold, Optional.of(rules));
   }
 
   private static BucketInfo.UploadedVolume copy(
@@ -56,8 +57,8 @@ class BucketDiagnoserTest {
   }
 
   private static Reply.Volumes notified(
-      Optional<BucketInfo.CheckResult> check, BucketInfo.UploadedVolume... copies) {
-    var usage = new BucketInfo.Usage("2026-12", 1, 2, 3);
+      Optional<BucketInfo.ContentCheckResult> check, BucketInfo.UploadedVolume... copies) {
+    var usage = new BucketInfo.BillableUsage("2026-12", 1, 2, 3);
     return new Reply.Volumes(
         List.of(),
         List.of(
@@ -76,7 +77,7 @@ class BucketDiagnoserTest {
   }
 
   private static List<Problem> problems(
-      BucketInfo.CheckResult check, BucketInfo.UploadedVolume... copies) {
+      BucketInfo.ContentCheckResult check, BucketInfo.UploadedVolume... copies) {
     return BucketDiagnoser.diagnose(
         Map.of("a0", notified(Optional.of(check), copies)), Map.of("vol0", VOLUME), NOW);
   }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.backstay.client.status.CatalogStatus.Node;
-import io.backstay.client.status.CatalogStatus.NodeState;
+import io.backstay.client.status.CatalogStatus.NodeHealth;
 import io.backstay.client.status.CatalogStatus.RaftRole;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Problem.Kind;
@@ -13,8 +13,8 @@ import io.backstay.model.CatalogVersion;
 import io.backstay.model.GroupHistory;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.wire.CatalogNodeInfo;
 import io.backstay.wire.Membership;
-import io.backstay.wire.NodeInfo;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -33,21 +33,21 @@ class CatalogStatusTest {
 
   /** The answer of a healthy node whose leader is c0, until a test changes it. */
   private static final class NodeReplyBuilder {
-    NodeInfo.State state = NodeInfo.State.FOLLOWER;
+    CatalogNodeInfo.State state = CatalogNodeInfo.State.FOLLOWER;
     String idSuffix = "@1";
     Optional<String> leader = Optional.of("c0");
     List<String> voters = List.of("c0@1", "c1@1", "c2@1");
     long term = 3;
     long index = COMMITTED;
-    List<NodeInfo.PeerState> peers = List.of();
+    List<CatalogNodeInfo.PeerState> peers = List.of();
     Instant clock = NOW;
     String stateHash = "same";
     boolean notifies = true;
     int operators = 2;
 
-    NodeInfo of(String name) {
+    CatalogNodeInfo of(String name) {
       var mark = new CatalogVersion(new GroupHistory("0000000a", List.of()), index);
-      return new NodeInfo(
+      return new CatalogNodeInfo(
           name,
           state,
           Optional.of(name + idSuffix),
@@ -64,7 +64,7 @@ class CatalogStatusTest {
           clock,
           Optional.empty(),
           Optional.of(
-              new NodeInfo.Details(
+              new CatalogNodeInfo.Details(
                   term,
                   Optional.of(mark),
                   stateHash,
@@ -84,7 +84,7 @@ class CatalogStatusTest {
   private final Set<String> spares = new TreeSet<>();
 
   CatalogStatusTest() {
-    c0.state = NodeInfo.State.LEADER;
+    c0.state = CatalogNodeInfo.State.LEADER;
     Stream.of(0, 1, 2).forEach(this::addNode);
   }
 
@@ -104,8 +104,8 @@ class CatalogStatusTest {
         Optional.empty());
   }
 
-  private Map<String, NodeInfo> info() {
-    Map<String, NodeInfo> info = new TreeMap<>();
+  private Map<String, CatalogNodeInfo> info() {
+    Map<String, CatalogNodeInfo> info = new TreeMap<>();
     answers.forEach((name, replyBuilder) -> info.put(name, replyBuilder.of(name)));
     return info;
   }
@@ -184,7 +184,7 @@ class CatalogStatusTest {
 
   @Test
   void ofTwoLeadersTheOneWithTheHigherTermCounts() {
-    c1.state = NodeInfo.State.LEADER;
+    c1.state = CatalogNodeInfo.State.LEADER;
     c1.term++;
     assertThat(status().leader()).contains("c1");
     assertThat(status().term()).isEqualTo(c1.term);
@@ -194,17 +194,17 @@ class CatalogStatusTest {
   void aSilentNodeIsDownSinceItLastAnsweredTheLeader() {
     Instant last = NOW.minusSeconds(90);
     answers.remove("c2");
-    c0.peers = List.of(new NodeInfo.PeerState("c2", Optional.of(last), Optional.empty()));
+    c0.peers = List.of(new CatalogNodeInfo.PeerState("c2", Optional.of(last), Optional.empty()));
     assertThat(status().nodes())
         .extracting(Node::name, Node::state, Node::since)
-        .contains(tuple("c2", NodeState.DOWN, Optional.of(last)));
+        .contains(tuple("c2", NodeHealth.DOWN, Optional.of(last)));
     assertThat(status().isHealthy()).isFalse();
   }
 
   @Test
   void aNodeWhoseNewIdTheLeaderDoesNotListIsEmpty() {
     c2.idSuffix = "@2";
-    assertThat(status().nodes().getLast().state()).isEqualTo(NodeState.EMPTY);
+    assertThat(status().nodes().getLast().state()).isEqualTo(NodeHealth.EMPTY);
   }
 
   @Test
@@ -218,8 +218,8 @@ class CatalogStatusTest {
     assertOnlyProblem(Kind.NODE_BEHIND, "c2 lacks committed changes");
   }
 
-  private static List<NodeInfo.PeerState> behindSince(Instant since) {
-    return List.of(new NodeInfo.PeerState("c2", Optional.of(NOW), Optional.of(since)));
+  private static List<CatalogNodeInfo.PeerState> behindSince(Instant since) {
+    return List.of(new CatalogNodeInfo.PeerState("c2", Optional.of(NOW), Optional.of(since)));
   }
 
   @Test
@@ -228,7 +228,7 @@ class CatalogStatusTest {
     c1.leader = Optional.empty();
     assertThat(status().nodes())
         .extracting(Node::state)
-        .containsExactly(NodeState.DOWN, NodeState.ELECTING, NodeState.DOWN);
+        .containsExactly(NodeHealth.DOWN, NodeHealth.ELECTING, NodeHealth.DOWN);
     assertOnlyProblem(Kind.CATALOG_UNREACHABLE, "those on h0, h2 are unavailable");
   }
 

@@ -91,7 +91,8 @@ class OperationCollectorTest {
   private List<CurrentOperation> operations(Map<String, Reply.Volumes> replies) {
     OperationCollector operations =
         new OperationCollector(
-            new VolumeReplies(replies, Map.of(), NOW, OverdueChecker.NONE, PlacementPolicy.NONE));
+            new VolumeInfoByServer(
+                replies, Map.of(), NOW, OverdueChecker.NONE, PlacementPolicy.NONE));
     operations.detailQueries(new FakeServerRpc()).forEach(Runnable::run);
     return operations.all();
   }

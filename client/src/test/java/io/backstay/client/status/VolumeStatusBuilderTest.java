@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.diagnosis.CopyCondition;
 import io.backstay.diagnosis.Problem;
-import io.backstay.diagnosis.RemedyContext;
+import io.backstay.diagnosis.RemedyHostFacts;
 import io.backstay.diagnosis.VolumeDiagnoser;
 import io.backstay.diagnosis.VolumeEvidence;
 import io.backstay.fake.RecordFixtures;
@@ -64,7 +64,7 @@ class VolumeStatusBuilderTest {
       Optional<Point> newest,
       Optional<Reply.LogInfo> log,
       Optional<Reply.SpoolInfo> spool,
-      Optional<Reply.ChainInfo> chain) {
+      Optional<Reply.DiffChainInfo> chain) {
     Reply.VolumeInfo info =
         new Reply.VolumeInfo(
             "vol0",
@@ -120,7 +120,7 @@ class VolumeStatusBuilderTest {
         Optional.empty());
   }
 
-  private void proxy(String server, Reply.DeliveryInfo... deliveries) {
+  private void proxy(String server, Reply.DiffDeliveryInfo... deliveries) {
     var spool =
         new Reply.SpoolInfo(
             deliveries.length,
@@ -138,7 +138,7 @@ class VolumeStatusBuilderTest {
         upToDateAt.map(
             at -> new Point(7, ago(60), NONE, true, 4096, 10, Point.ConsistencyProof.FROZEN));
     var chain =
-        new Reply.ChainInfo(
+        new Reply.DiffChainInfo(
             Optional.of(1), List.of(), 5, 50, Optional.of(7L), upToDateAt, missing, false);
     say(server, newest, Optional.empty(), Optional.empty(), Optional.of(chain));
   }
@@ -164,11 +164,11 @@ class VolumeStatusBuilderTest {
     VolumeEvidence evidence =
         new VolumeEvidence("c0", CopyCondition.HEALTHY, record, replies, last, NOW);
     List<Problem> problems =
-        new VolumeDiagnoser(evidence, RemedyContext.UNKNOWN)
+        new VolumeDiagnoser(evidence, RemedyHostFacts.UNKNOWN)
             .problems(OverdueChecker.NONE, PlacementPolicy.NONE);
     return new VolumeStatusBuilder(
             record,
-            new VolumeReplies(replies, last, NOW, OverdueChecker.NONE, PlacementPolicy.NONE),
+            new VolumeInfoByServer(replies, last, NOW, OverdueChecker.NONE, PlacementPolicy.NONE),
             problems)
         .build();
   }
@@ -215,7 +215,7 @@ class VolumeStatusBuilderTest {
   void undeliveredDiffsAreReportedWithArchiveReasonAndAmount() {
     proxy(
         "p0",
-        new Reply.DeliveryInfo(
+        new Reply.DiffDeliveryInfo(
             "a1", 4, 4096, Optional.of(ago(70)), Optional.of(ago(65)), Optional.of("refused")));
     StatusReport.Volume volume = view();
     assertThat(volume.hops().archiveStage("a1").behindDiffs()).isEqualTo(4);
@@ -274,7 +274,7 @@ class VolumeStatusBuilderTest {
   void noAmountIsReportedForAFailingProxyWithNoBacklog() {
     proxy(
         "p0",
-        new Reply.DeliveryInfo(
+        new Reply.DiffDeliveryInfo(
             "a1", 0, 0, Optional.empty(), Optional.of(ago(65)), Optional.of("refused")));
     assertThat(view().errors())
         .containsExactly(
@@ -291,8 +291,9 @@ class VolumeStatusBuilderTest {
             "diffs waiting for a0: 1 (10 bytes), the oldest since 2026-11-21T02:58:59Z; run: backstay kick vol0");
   }
 
-  private static Reply.DeliveryInfo delivery(long seconds) {
-    return new Reply.DeliveryInfo("a0", 1, 10, Optional.of(ago(seconds)), Optional.empty(), NONE);
+  private static Reply.DiffDeliveryInfo delivery(long seconds) {
+    return new Reply.DiffDeliveryInfo(
+        "a0", 1, 10, Optional.of(ago(seconds)), Optional.empty(), NONE);
   }
 
   @Test

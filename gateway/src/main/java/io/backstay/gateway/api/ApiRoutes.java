@@ -7,7 +7,12 @@ import java.util.stream.Stream;
 /** All routes of the HTTP API. */
 public final class ApiRoutes {
   public static final List<Route> ROUTES =
-      Stream.of(SessionRoutes.ALL, StatusRoutes.ALL, PointRoutes.ALL, RunRoutes.ALL, FileRoutes.ALL)
+      Stream.of(
+              SessionRoutes.ALL,
+              StatusRoutes.ALL,
+              PointRoutes.ALL,
+              RunRoutes.ALL,
+              PointFileRoutes.ALL)
           .flatMap(List::stream)
           .toList();
 

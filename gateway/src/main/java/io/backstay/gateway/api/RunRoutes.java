@@ -9,7 +9,7 @@ import io.backstay.gateway.http.Route;
 import io.backstay.gateway.http.Route.RequiredAccess;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
-import io.backstay.model.TokenRunKind;
+import io.backstay.model.TokenPermittedRun;
 import io.backstay.wire.Command;
 import java.io.IOException;
 import java.util.List;
@@ -65,7 +65,7 @@ public final class RunRoutes {
    * @param gid the point to verify or restore; default: the newest
    */
   public record StartRequest(
-      TokenRunKind action, @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> gid) {}
+      TokenPermittedRun action, @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> gid) {}
 
   private static void list(ApiCall call)
       throws BackstayException, IOException, InterruptedException {

@@ -46,7 +46,7 @@ public final class Authenticator implements AutoCloseable {
   private final ClientConnection connection;
   private final Supplier<Optional<CatalogView>> catalog;
   private final Env env;
-  private final AuthThrottle throttle = new AuthThrottle();
+  private final SignatureCheckThrottle throttle = new SignatureCheckThrottle();
 
   /** Signing certificates of operators who have recently made a link, newest first. */
   private final SequencedSet<Bytes> certificates = new LinkedHashSet<>();
@@ -100,7 +100,7 @@ public final class Authenticator implements AutoCloseable {
     VerifiedToken verified = throttle.runThrottled(() -> signerOf(link));
     AccessToken accessToken = verified.claims();
     requireValid(accessToken);
-    if (accessToken.use() != AccessToken.Kind.LINK)
+    if (accessToken.use() != AccessToken.DeliveryMethod.LINK)
       throw accessToken.accessDenied("this is a token, not a link", "");
     if (env.now().isAfter(accessToken.issued().plus(AccessToken.LINK_VALID_FOR)))
       throw accessToken.accessDenied(
@@ -164,7 +164,7 @@ public final class Authenticator implements AutoCloseable {
           "the token is not valid", "it was not signed by a current operator of this group");
     }
     CatalogView view = requireValid(accessToken);
-    if (accessToken.use() == AccessToken.Kind.LINK
+    if (accessToken.use() == AccessToken.DeliveryMethod.LINK
         && token
             .receipt()
             .filter(receipt -> receipts.isValid(receipt, token.signedToken(), view))

@@ -45,7 +45,7 @@ public final class SurveyPoller implements AutoCloseable {
   private final Supplier<Optional<CatalogView>> catalog;
   private final Env env;
   private final WakeSignal wakeSignal;
-  private final RecentHistoryCache histories;
+  private final PointCoverageCache histories;
   private final Set<Subscription> subscriptions = ConcurrentHashMap.newKeySet();
   private volatile Optional<Result> latest = Optional.empty();
   private Optional<PeriodicTask> task = Optional.empty();
@@ -68,7 +68,7 @@ public final class SurveyPoller implements AutoCloseable {
     this.catalog = catalog;
     this.env = client.connection().env();
     this.wakeSignal = env.newSignal();
-    this.histories = new RecentHistoryCache(client);
+    this.histories = new PointCoverageCache(client);
     Gauge.builder("backstay.console.viewers", subscriptions::size)
         .description("open consoles that receive updates")
         .register(metrics);

@@ -17,7 +17,7 @@ class VolumeNameRedactorTest {
       new AccessToken(
           "0".repeat(16),
           "bob",
-          AccessToken.Kind.LINK,
+          AccessToken.DeliveryMethod.LINK,
           "bob-*",
           Instant.EPOCH,
           Map.of(AccessToken.Right.SEE, Instant.EPOCH));

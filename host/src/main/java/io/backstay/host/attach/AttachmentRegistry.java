@@ -1,7 +1,7 @@
 package io.backstay.host.attach;
 
 import io.backstay.device.ProgramRunner;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
@@ -22,12 +22,12 @@ import java.util.Optional;
 /** The attached volumes of all storage servers that a group has on this host. */
 public final class AttachmentRegistry {
   private final GroupLayout layout;
-  private final GroupFile group;
+  private final GroupConfigFile group;
   private final ProgramRunner programRunner;
   private final Env env;
 
   public AttachmentRegistry(
-      GroupLayout layout, GroupFile group, ProgramRunner programRunner, Env env) {
+      GroupLayout layout, GroupConfigFile group, ProgramRunner programRunner, Env env) {
     this.layout = layout;
     this.group = group;
     this.programRunner = programRunner;

@@ -26,7 +26,7 @@ public record AttachmentSpec(String volume, Optional<String> mountPoint, String 
               .formatted(mountOptions));
   }
 
-  public static AttachmentSpec withoutMount(String volume) {
+  public static AttachmentSpec forDeviceOnly(String volume) {
     return new AttachmentSpec(volume, Optional.empty(), "");
   }
 

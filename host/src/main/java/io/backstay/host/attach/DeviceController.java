@@ -1,8 +1,8 @@
 package io.backstay.host.attach;
 
 import io.backstay.device.DeviceUseScanner;
-import io.backstay.device.MemoryPressureGuard;
 import io.backstay.device.ProgramRunner;
+import io.backstay.device.WritebackProcessGuard;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.nbd.ContentId;
@@ -76,7 +76,7 @@ public final class DeviceController implements DeviceAttacher {
         volume,
         _ -> {
           try {
-            MemoryPressureGuard.avoidOomKiller();
+            WritebackProcessGuard.avoidOomKiller();
           } catch (IOException e) {
             LOG.warn("this server is not protected from the OOM killer: {}", e.getMessage());
           }

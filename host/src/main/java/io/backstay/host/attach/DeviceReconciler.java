@@ -125,7 +125,8 @@ final class DeviceReconciler {
       throws BackstayException, IOException, InterruptedException {
     devices.requireFreeName(volume);
     String serial = "%016x".formatted(env.random().nextLong());
-    DeviceLabel id = new DeviceLabel(devices.owner(), volume, export.contentId().value(), serial);
+    DeviceOwnerTag id =
+        new DeviceOwnerTag(devices.owner(), volume, export.contentId().value(), serial);
     AttachedDevice device = new AttachedDevice(devices.chooseDriver().createDevice(id, socket), id);
     if (!store.contains(volume)) { // It was detached in the meantime.
       devices.destroy(device);

@@ -61,12 +61,12 @@ final class DeviceRegistry {
    *
    * @throws BackstayException {@code not-authorised} without root, or {@code unsupported}
    */
-  DeviceDriver chooseDriver() throws BackstayException, IOException, InterruptedException {
+  NbdAttachBackend chooseDriver() throws BackstayException, IOException, InterruptedException {
     requireRoot();
     if (NbdNetlink.openIfAvailable().isEmpty()) programRunner.succeeds("modprobe", "nbd");
     Optional<NbdNetlink> kernel = NbdNetlink.openIfAvailable();
-    if (kernel.isPresent()) return new KernelNbdDriver(kernel.get());
-    FuseDriver fallback = new FuseDriver(programRunner);
+    if (kernel.isPresent()) return new KernelNbdBackend(kernel.get());
+    FuseLoopBackend fallback = new FuseLoopBackend(programRunner);
     if (fallback.missingPrerequisites().isEmpty()) return fallback;
     throw ErrorCode.UNSUPPORTED
         .exception("this host has no driver for attached volumes")
@@ -88,9 +88,9 @@ final class DeviceRegistry {
   }
 
   /** The driver that created this device: FUSE for a loop device, otherwise kernel NBD. */
-  DeviceDriver driverOf(AttachedDevice device) throws IOException {
-    if (device.disk().isLoop()) return new FuseDriver(programRunner);
-    return new KernelNbdDriver(
+  NbdAttachBackend driverOf(AttachedDevice device) throws IOException {
+    if (device.disk().isLoop()) return new FuseLoopBackend(programRunner);
+    return new KernelNbdBackend(
         NbdNetlink.openIfAvailable()
             .orElseThrow(() -> new IOException("the NBD driver is unavailable")));
   }
@@ -128,7 +128,7 @@ final class DeviceRegistry {
   }
 
   private static Optional<AttachedDevice> deviceOf(KernelDisk disk) throws IOException {
-    Optional<DeviceLabel> id = disk.attachmentId().flatMap(DeviceLabel::parse);
+    Optional<DeviceOwnerTag> id = disk.attachmentId().flatMap(DeviceOwnerTag::parse);
     if (id.isEmpty() || read(disk.name()).equals(tombstone(id.get()))) return Optional.empty();
     return Optional.of(new AttachedDevice(disk, id.get()));
   }
@@ -197,7 +197,7 @@ final class DeviceRegistry {
     return device.disk().name() + ".generation";
   }
 
-  private static String tombstone(DeviceLabel id) {
+  private static String tombstone(DeviceOwnerTag id) {
     return "BACKSTAY_DISCONNECTED=" + id.encode() + "\n";
   }
 

@@ -89,7 +89,7 @@ public final class LocalAttachment {
         requested.mountPoint().isPresent() ? requested : before.orElse(requested);
     if (requested.mountPoint().isPresent()) requireMountPoint(requested, before);
     try {
-      if (before.isEmpty()) store.put(AttachmentSpec.withoutMount(volume));
+      if (before.isEmpty()) store.put(AttachmentSpec.forDeviceOnly(volume));
       attachAction.attach();
       KernelDisk disk = disk().orElseThrow(() -> new IOException("the device has disappeared"));
       if (wanted.mountPoint().isPresent()) requireFileSystem();

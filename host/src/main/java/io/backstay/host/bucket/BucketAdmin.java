@@ -1,6 +1,6 @@
 package io.backstay.host.bucket;
 
-import io.backstay.bucket.BucketKey;
+import io.backstay.bucket.BucketEncryptionKey;
 import io.backstay.client.connection.BucketRpcClient;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.kit.KitKey;
@@ -14,7 +14,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.platform.Env;
-import io.backstay.policy.BucketResolver;
+import io.backstay.policy.BucketArchiveSelector;
 import io.backstay.wire.BucketCommand;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
@@ -88,7 +88,7 @@ public final class BucketAdmin {
             request.name(),
             request.address(),
             request.credentials(),
-            known.map(BucketSettings::key).orElseGet(BucketKey::generate),
+            known.map(BucketSettings::key).orElseGet(BucketEncryptionKey::generate),
             request
                 .lock()
                 .or(() ->
@@ -129,7 +129,7 @@ public final class BucketAdmin {
             .filter(settings ->
                 keyIds.isEmpty()
                     ? isAt(settings, request.address())
-                    : keyIds.contains(new BucketKey(settings.key()).id()))
+                    : keyIds.contains(new BucketEncryptionKey(settings.key()).id()))
             .min(Comparator.comparing(BucketSettings::removed));
     if (named.isPresent() && !named.equals(there))
       throw ErrorCode.ALREADY_EXISTS
@@ -154,17 +154,17 @@ public final class BucketAdmin {
       AddRequest request, Optional<BucketSettings> named, CatalogView view)
       throws BackstayException, IOException, InterruptedException {
     List<String> archives =
-        BucketResolver.allArchiveNames(view).stream()
+        BucketArchiveSelector.allArchiveNames(view).stream()
             .filter(archive ->
                 request.archives().isEmpty()
                     ? named.map(settings -> settings.isUsedBy(archive)).orElse(true)
                     : request.archives().contains(archive))
             .toList();
     if (archives.isEmpty()) return List.of();
-    var command = new BucketCommand.FindBucketKeys(request.address(), request.credentials());
+    var command = new BucketCommand.FindEncryptionKeyIds(request.address(), request.credentials());
     try {
       return new BucketRpcClient(servers)
-          .call(archives.getFirst(), command, Reply.BucketKeys.class)
+          .call(archives.getFirst(), command, Reply.EncryptionKeyIds.class)
           .keyIds();
     } catch (BackstayException e) {
       throw probeError(e.error(), archives.getFirst(), archives.size());
@@ -191,7 +191,7 @@ public final class BucketAdmin {
           .exception("a server is named %s already".formatted(request.name()))
           .next("choose another name for the bucket");
     for (String archive : request.archives())
-      if (!BucketResolver.allArchiveNames(view).contains(archive))
+      if (!BucketArchiveSelector.allArchiveNames(view).contains(archive))
         throw ErrorCode.UNKNOWN_SERVER
             .exception("there is no archive named " + archive)
             .next("to see all servers: backstay server list");
@@ -200,11 +200,11 @@ public final class BucketAdmin {
   private void probe(BucketSettings settings, CatalogView view, boolean isNew)
       throws BackstayException, IOException, InterruptedException {
     List<String> archives =
-        BucketResolver.allArchiveNames(view).stream().filter(settings::isUsedBy).toList();
+        BucketArchiveSelector.allArchiveNames(view).stream().filter(settings::isUsedBy).toList();
     for (String archive : archives) {
       try {
         new BucketRpcClient(servers)
-            .call(archive, new BucketCommand.ProbeBucket(settings), Reply.Done.class);
+            .call(archive, new BucketCommand.ProbeAndClaimBucket(settings), Reply.Done.class);
       } catch (BackstayException e) {
         // If the bucket may bear this key's mark by now, the next attempt needs the same key.
         if (isNew
@@ -288,7 +288,7 @@ public final class BucketAdmin {
     List<BucketSettings> all = BucketSettingsStore.readFromKit(kit);
     Bytes encrypted = Bytes.of(kit.encrypt(key.get(), env.random()));
     Map<String, String> missed = new TreeMap<>();
-    for (String archive : BucketResolver.allArchiveNames(servers.fetchCatalog())) {
+    for (String archive : BucketArchiveSelector.allArchiveNames(servers.fetchCatalog())) {
       List<BucketSettings> own =
           all.stream().filter(settings -> settings.isUsedBy(archive)).toList();
       try {

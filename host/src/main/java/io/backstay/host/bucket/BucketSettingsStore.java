@@ -1,6 +1,6 @@
 package io.backstay.host.bucket;
 
-import io.backstay.bucket.BucketKey;
+import io.backstay.bucket.BucketEncryptionKey;
 import io.backstay.device.FileDirectory;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.kit.RecoveryKit;
@@ -77,7 +77,7 @@ public final class BucketSettingsStore {
    * Named after the key, so that no later bucket can take the place of a key that is still needed.
    */
   private static String fileOf(BucketSettings settings) {
-    return new BucketKey(settings.key()).id() + SUFFIX;
+    return new BucketEncryptionKey(settings.key()).id() + SUFFIX;
   }
 
   static List<BucketSettings> readFromKit(RecoveryKit kit) throws IOException {

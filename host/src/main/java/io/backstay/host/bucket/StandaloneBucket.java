@@ -1,7 +1,7 @@
 package io.backstay.host.bucket;
 
+import io.backstay.bucket.BucketEncryptionKey;
 import io.backstay.bucket.BucketException;
-import io.backstay.bucket.BucketKey;
 import io.backstay.bucket.EncryptedBucket;
 import io.backstay.bucket.ObjectStore;
 import io.backstay.bucket.PieceBufferPool;
@@ -65,7 +65,7 @@ public final class StandaloneBucket implements Closeable {
     this.access = access;
     this.kit = newestKit(store, passphrase);
     this.settings = settingsIn(kit.content, store, env);
-    this.bucket = new EncryptedBucket(store, new BucketKey(settings.key()), env);
+    this.bucket = new EncryptedBucket(store, new BucketEncryptionKey(settings.key()), env);
   }
 
   /**
@@ -149,7 +149,8 @@ public final class StandaloneBucket implements Closeable {
     if (all.size() == 1) return all.getFirst();
     for (ObjectStore.Entry catalog : newestFirst(store, EncryptedBucket.CATALOGS))
       for (BucketSettings settings : all)
-        if (catalog(new EncryptedBucket(store, new BucketKey(settings.key()), env), catalog)
+        if (catalog(
+                new EncryptedBucket(store, new BucketEncryptionKey(settings.key()), env), catalog)
             .isPresent()) return settings;
     return all.stream()
         .filter(settings -> settings.address().url().equals(access.address.url()))
@@ -241,7 +242,7 @@ public final class StandaloneBucket implements Closeable {
             EncryptedBucket.PIECES + point.record().series().volume() + "/",
             entry -> {
               String name = entry.object().name();
-              if (entry.kind() != ObjectStore.Kind.DELETE_MARKER
+              if (entry.kind() != ObjectStore.EntryKind.DELETE_MARKER
                   && isTrusted(entry)
                   && entry.received().isAfter(newest.get())
                   && !recorded.contains(name.substring(0, name.lastIndexOf('/') + 1)))

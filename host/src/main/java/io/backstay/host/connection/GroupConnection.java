@@ -7,12 +7,12 @@ import io.backstay.client.connection.NoOperatorKeyException;
 import io.backstay.device.FileDirectory;
 import io.backstay.host.group.ActiveHostStatus;
 import io.backstay.host.group.CatalogCopyFinder;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.OperatorCredentials;
 import io.backstay.host.group.Version;
 import io.backstay.host.supervisor.GroupController;
-import io.backstay.model.ActiveHost;
+import io.backstay.model.ActiveTemporalHost;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ServerRecord;
@@ -76,7 +76,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
 
   /** The group's servers, accessed with the operator's certificate. */
   @Override
-  public synchronized ServerRpc serverRpc(GroupFile group) throws IOException {
+  public synchronized ServerRpc serverRpc(GroupConfigFile group) throws IOException {
     if (serverRpc.isEmpty()) {
       OperatorCredentials files = files(group);
       network =
@@ -106,7 +106,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
     return serverRpc.get();
   }
 
-  private Optional<CatalogCopy> newestCopy(GroupFile group) {
+  private Optional<CatalogCopy> newestCopy(GroupConfigFile group) {
     try {
       return new CatalogCopyFinder(layout, group.group())
           .newest()
@@ -118,12 +118,13 @@ public final class GroupConnection implements GroupController.Connector, Closeab
     }
   }
 
-  private OperatorCredentials files(GroupFile group) throws IOException {
-    if (identity.isPresent()) return OperatorCredentials.ofServer(layout, identity.get());
+  private OperatorCredentials files(GroupConfigFile group) throws IOException {
+    if (identity.isPresent())
+      return OperatorCredentials.readOnlyFromServerCertificate(layout, identity.get());
     if (group.isFirstHost()) return operatorCredentials();
     return operatorCredentials().exist()
         ? OperatorCredentials.ofRemoteOperator(layout)
-        : OperatorCredentials.ofServer(layout, group);
+        : OperatorCredentials.readOnlyFromServerCertificate(layout, group);
   }
 
   /**
@@ -132,7 +133,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
    * @throws UnreachableException with the reason if this fails
    */
   @Override
-  public X509Certificate fetchCertificate(GroupFile group, ServerRecord server)
+  public X509Certificate fetchCertificate(GroupConfigFile group, ServerRecord server)
       throws IOException, InterruptedException {
     serverRpc(group);
     try (Channel channel = dialer.orElseThrow().dial(server.name(), server.address())) {
@@ -141,7 +142,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
   }
 
   @Override
-  public Optional<String> findOtherCatalog(GroupFile group)
+  public Optional<String> findOtherCatalog(GroupConfigFile group)
       throws IOException, InterruptedException {
     serverRpc(group);
     RemoteServerClient asked = serverRpc.orElseThrow();
@@ -156,15 +157,15 @@ public final class GroupConnection implements GroupController.Connector, Closeab
   }
 
   /** The Java API of the group. The client shares these connections and opens no others. */
-  public GroupClient client(GroupFile group) {
+  public GroupClient client(GroupConfigFile group) {
     return new GroupClient(new LazyConnection(group), new LocalHostProbe(layout, group));
   }
 
   /** Connects lazily, because a command that only waits for a run may never need the servers. */
   private final class LazyConnection implements ClientConnection, ServerRpc {
-    private final GroupFile file;
+    private final GroupConfigFile file;
 
-    LazyConnection(GroupFile file) {
+    LazyConnection(GroupConfigFile file) {
       this.file = file;
     }
 
@@ -197,11 +198,11 @@ public final class GroupConnection implements GroupController.Connector, Closeab
      * The group's configuration, read again if 'temporal move' has switched the group to another
      * Temporal server since this command started.
      */
-    private GroupFile afterMove() {
-      Optional<String> named = membership().active().flatMap(ActiveHost::external);
+    private GroupConfigFile afterMove() {
+      Optional<String> named = membership().active().flatMap(ActiveTemporalHost::external);
       if (named.isEmpty() || named.equals(file.temporal().externalAddress())) return file;
       try {
-        GroupFile present = GroupFile.read(layout);
+        GroupConfigFile present = GroupConfigFile.read(layout);
         return named.equals(present.temporal().externalAddress()) ? present : file;
       } catch (IOException e) {
         return file;
@@ -242,7 +243,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
     }
   }
 
-  private void requireKey(GroupFile group) throws UnreachableException {
+  private void requireKey(GroupConfigFile group) throws UnreachableException {
     if (operatorCredentials().exist()) return;
     throw new UnreachableException(
         "this host has no operator key; run the command on host "
@@ -268,10 +269,11 @@ public final class GroupConnection implements GroupController.Connector, Closeab
    *     would retry for many seconds
    */
   @Override
-  public synchronized TemporalRunClient runClient(GroupFile group) throws UnreachableException {
+  public synchronized TemporalRunClient runClient(GroupConfigFile group)
+      throws UnreachableException {
     requireKey(group);
-    GroupFile found = withCurrentTemporalAddress(group);
-    GroupFile.TemporalEndpoint place = found.temporal();
+    GroupConfigFile found = withCurrentTemporalAddress(group);
+    GroupConfigFile.TemporalEndpoint place = found.temporal();
     if (!runClient.containsKey(place.address())) {
       requireListener(place.address());
       runClient.put(
@@ -289,7 +291,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
    * The group file with the present address of the group's own Temporal server. The first call asks
    * the catalog; later ones use the newest records that this connection has seen.
    */
-  public synchronized GroupFile withCurrentTemporalAddress(GroupFile group)
+  public synchronized GroupConfigFile withCurrentTemporalAddress(GroupConfigFile group)
       throws UnreachableException {
     try {
       boolean isFixed =

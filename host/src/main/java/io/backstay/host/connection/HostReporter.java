@@ -3,7 +3,7 @@ package io.backstay.host.connection;
 import io.backstay.client.status.HostReport;
 import io.backstay.device.ProgramRunner;
 import io.backstay.host.group.CatalogCopyFinder;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
@@ -50,7 +50,7 @@ public final class HostReporter {
   private final Set<String> missed = ConcurrentHashMap.newKeySet();
 
   private Duration pause = INITIAL_DELAY;
-  private GroupFile lastRead;
+  private GroupConfigFile lastRead;
   private Optional<GroupConnection> connection = Optional.empty();
   private Optional<PeriodicTask> listing = Optional.empty();
   private volatile Map<String, String> vms = Map.of();
@@ -58,7 +58,8 @@ public final class HostReporter {
   /**
    * @param isDefaultDirectory whether commands find the group without {@code --dir}
    */
-  public HostReporter(GroupLayout layout, GroupFile group, boolean isDefaultDirectory, Env env) {
+  public HostReporter(
+      GroupLayout layout, GroupConfigFile group, boolean isDefaultDirectory, Env env) {
     this.lastRead = group;
     this.layout = layout;
     this.isDefaultDirectory = isDefaultDirectory;
@@ -72,7 +73,7 @@ public final class HostReporter {
 
   private void report() throws IOException {
     pause = HostReport.INTERVAL;
-    GroupFile group = currentGroup();
+    GroupConfigFile group = currentGroup();
     List<String> gateways = gateways(group);
     sending.keySet().retainAll(gateways);
     missed.retainAll(gateways);
@@ -102,9 +103,9 @@ public final class HostReporter {
   }
 
   /** A damaged group file is itself worth reporting. */
-  private GroupFile currentGroup() {
+  private GroupConfigFile currentGroup() {
     try {
-      lastRead = GroupFile.read(layout);
+      lastRead = GroupConfigFile.read(layout);
     } catch (IOException e) {
       LOG.debug("using the group file as last read: {}", e.toString());
     }
@@ -112,7 +113,7 @@ public final class HostReporter {
   }
 
   /** Uses only local files. The servers keep their copies of the catalog up to date. */
-  private List<String> gateways(GroupFile group) throws IOException {
+  private List<String> gateways(GroupConfigFile group) throws IOException {
     Optional<CatalogCopyFinder.StoredCopy> copy =
         group.hosts().isPresent()
             ? new CatalogCopyFinder(layout, group.group()).newest()

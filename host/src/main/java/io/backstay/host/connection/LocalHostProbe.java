@@ -8,7 +8,7 @@ import io.backstay.host.bucket.BucketSettingsStore;
 import io.backstay.host.group.ActiveHostStatus;
 import io.backstay.host.group.CertificateExpiryCheck;
 import io.backstay.host.group.CrashLog;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupFilesChecker;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.InvitationMisuseStore;
@@ -31,16 +31,16 @@ import java.util.TreeMap;
 /** Collects facts about this host from /proc and the group's directory. */
 public final class LocalHostProbe implements HostProbe {
   private final GroupLayout layout;
-  private final GroupFile group;
+  private final GroupConfigFile group;
 
-  public LocalHostProbe(GroupLayout layout, GroupFile group) {
+  public LocalHostProbe(GroupLayout layout, GroupConfigFile group) {
     this.layout = layout;
     this.group = group;
   }
 
   @Override
   public HostProfile hostProfile() {
-    GroupFile.TemporalEndpoint place = group.temporal();
+    GroupConfigFile.TemporalEndpoint place = group.temporal();
     return new HostProfile(
         group.group(),
         layout.directory().toString(),

@@ -1,9 +1,9 @@
 package io.backstay.host.connection;
 
 import io.backstay.client.status.HostInspection;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.ServerDirectoryCheck;
+import io.backstay.host.group.LostDirectoryCheck;
 import io.backstay.host.supervisor.CatalogLossHandler;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
@@ -19,14 +19,16 @@ import java.util.Optional;
 public final class LostServerDirectories {
 
   private final String catalog;
-  private final Map<String, HostInspection.MissingFiles> missingDirectories = new LinkedHashMap<>();
+  private final Map<String, HostInspection.MissingServerFiles> missingDirectories =
+      new LinkedHashMap<>();
   private final List<String> names = new ArrayList<>();
 
   private LostServerDirectories(String catalog) {
     this.catalog = catalog;
   }
 
-  public static LostServerDirectories find(GroupLayout layout, GroupFile group) throws IOException {
+  public static LostServerDirectories find(GroupLayout layout, GroupConfigFile group)
+      throws IOException {
     LostServerDirectories lost =
         new LostServerDirectories(
             group.localCatalogNode().orElseGet(group::firstHostCatalogNode).name());
@@ -35,16 +37,17 @@ public final class LostServerDirectories {
     if (files.isPresent()) {
       boolean isUnsupported = files.get().hasUnsupportedFormat();
       boolean isRemote =
-          isUnsupported || new ServerDirectoryCheck(layout, lost.catalog).wasOnSeparateDisk();
+          isUnsupported || new LostDirectoryCheck(layout, lost.catalog).wasOnSeparateDisk();
       lost.missingDirectories.put(
           lost.catalog,
-          new HostInspection.MissingFiles(files.get().reason(), isRemote, files.get().isStale()));
+          new HostInspection.MissingServerFiles(
+              files.get().reason(), isRemote, files.get().isStale()));
       if (!isUnsupported) lost.names.add(lost.catalog);
     }
     for (ServerRecord server : group.servers()) {
       if (lost.missingDirectories.containsKey(server.name())
-          || !ServerDirectoryCheck.appliesTo(server.role())) continue;
-      ServerDirectoryCheck directory = new ServerDirectoryCheck(layout, server.name());
+          || !LostDirectoryCheck.appliesTo(server.role())) continue;
+      LostDirectoryCheck directory = new LostDirectoryCheck(layout, server.name());
       Optional<ErrorInfo> reason = directory.findStartupError();
       if (reason.isEmpty()) continue;
       boolean isRemote =
@@ -56,7 +59,7 @@ public final class LostServerDirectories {
       // A running catalog still has the deleted files open.
       if (!server.name().equals(lost.catalog))
         lost.missingDirectories.put(
-            server.name(), new HostInspection.MissingFiles(reason.get(), isRemote, false));
+            server.name(), new HostInspection.MissingServerFiles(reason.get(), isRemote, false));
     }
     return lost;
   }
@@ -65,15 +68,15 @@ public final class LostServerDirectories {
    * Whether the directory holds files that another server is missing, for example because two disks
    * were swapped. If that server still has its own files, these are just a copy.
    */
-  private static boolean isSwapped(GroupLayout layout, GroupFile group, String server)
+  private static boolean isSwapped(GroupLayout layout, GroupConfigFile group, String server)
       throws IOException {
-    Optional<String> owner = new ServerDirectoryCheck(layout, server).findOtherOwningServer();
+    Optional<String> owner = new LostDirectoryCheck(layout, server).findOtherOwningServer();
     if (owner.isEmpty()) return false;
     boolean isOfGroup =
         group.servers().stream().anyMatch(other -> other.name().equals(owner.get()));
     return !isOfGroup
         || owner.get().equals(server)
-        || new ServerDirectoryCheck(layout, owner.get()).findStartupError().isPresent();
+        || new LostDirectoryCheck(layout, owner.get()).findStartupError().isPresent();
   }
 
   /** The servers whose files are gone, not just on an unmounted disk. */
@@ -81,7 +84,7 @@ public final class LostServerDirectories {
     return List.copyOf(names);
   }
 
-  Map<String, HostInspection.MissingFiles> missingDirectories() {
+  Map<String, HostInspection.MissingServerFiles> missingDirectories() {
     return Map.copyOf(missingDirectories);
   }
 }

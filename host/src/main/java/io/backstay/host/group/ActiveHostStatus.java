@@ -2,7 +2,7 @@ package io.backstay.host.group;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import io.backstay.device.AtomicFiles;
-import io.backstay.model.ActiveHost;
+import io.backstay.model.ActiveTemporalHost;
 import io.backstay.server.ServerProcess;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -14,9 +14,10 @@ import java.util.Optional;
  * Whether this is the active host, according to the file that its catalog node keeps. Without that
  * file, the first host is active.
  */
-public record ActiveHostStatus(GroupFile group, Optional<ActiveHost> active) {
+public record ActiveHostStatus(GroupConfigFile group, Optional<ActiveTemporalHost> active) {
 
-  public static ActiveHostStatus read(GroupLayout layout, GroupFile group) throws IOException {
+  public static ActiveHostStatus read(GroupLayout layout, GroupConfigFile group)
+      throws IOException {
     Optional<Path> file =
         group
             .localCatalogNode()
@@ -28,7 +29,7 @@ public record ActiveHostStatus(GroupFile group, Optional<ActiveHost> active) {
           file.isPresent()
               ? Optional.of(
                   Cbor.jsonMapper()
-                      .readValue(AtomicFiles.readUntrusted(file.get()), ActiveHost.class))
+                      .readValue(AtomicFiles.readUntrusted(file.get()), ActiveTemporalHost.class))
               : Optional.empty());
     } catch (JsonProcessingException e) {
       return new ActiveHostStatus(
@@ -44,6 +45,6 @@ public record ActiveHostStatus(GroupFile group, Optional<ActiveHost> active) {
   public boolean runsTemporal() {
     return group.temporal().embedded()
         && isThisHostActive()
-        && active.flatMap(ActiveHost::external).isEmpty();
+        && active.flatMap(ActiveTemporalHost::external).isEmpty();
   }
 }

@@ -18,9 +18,9 @@ import java.util.Optional;
  */
 public final class CertificateExpiryCheck {
   private final GroupLayout layout;
-  private final GroupFile group;
+  private final GroupConfigFile group;
 
-  public CertificateExpiryCheck(GroupLayout layout, GroupFile group) {
+  public CertificateExpiryCheck(GroupLayout layout, GroupConfigFile group) {
     this.layout = layout;
     this.group = group;
   }

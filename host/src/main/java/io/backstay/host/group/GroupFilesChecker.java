@@ -38,7 +38,9 @@ public final class GroupFilesChecker {
 
   /** The required files that are missing or damaged. The group's server list must be intact. */
   public List<String> missingRequiredFiles() throws IOException {
-    return requiredFiles(GroupFile.read(layout)).stream().filter(name -> !isIntact(name)).toList();
+    return requiredFiles(GroupConfigFile.read(layout)).stream()
+        .filter(name -> !isIntact(name))
+        .toList();
   }
 
   /** Whether certificates have been issued. If not, the initial 'up' was interrupted. */
@@ -87,7 +89,7 @@ public final class GroupFilesChecker {
         && !hasServerFiles();
   }
 
-  private static List<String> requiredFiles(GroupFile group) {
+  private static List<String> requiredFiles(GroupConfigFile group) {
     List<String> names = new ArrayList<>(List.of("ca/ca.crt"));
     if (group.isFirstHost()) {
       names.add("ca/ca.key");

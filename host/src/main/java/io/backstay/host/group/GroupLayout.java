@@ -14,11 +14,11 @@ import java.util.Optional;
  * The files of the group on this host, under one directory that only its owner can enter:
  *
  * <pre>
- * group.json            group id, servers, ports: chosen once ({@link GroupFile})
+ * group.json            group id, servers, ports: chosen once ({@link GroupConfigFile})
  * ca/                   key and certificate of the group's CA
  * certs/NAME.crt, .key  one pair per server
  * operator/             certificate and keys of the operator
- * configs/NAME.json     what "server run --config" reads; NAME.identity and NAME.former-*: see {@link ServerDirectoryCheck}
+ * configs/NAME.json     what "server run --config" reads; NAME.identity and NAME.former-*: see {@link LostDirectoryCheck}
  * restores/             target for restores without an operator's signature
  * servers/NAME/         durable data of the server
  * temporal/             state file of the Temporal server

@@ -19,7 +19,7 @@ public final class GroupRelocationCheck {
   /** Why the group must not be started here; empty if it may be started. */
   public static Optional<ErrorInfo> check(GroupLayout layout) throws IOException {
     if (!layout.exists()) return Optional.empty();
-    Path config = layout.serverConfigFile(GroupFile.read(layout).servers().getFirst().name());
+    Path config = layout.serverConfigFile(GroupConfigFile.read(layout).servers().getFirst().name());
     if (!Files.exists(config)) return Optional.empty();
     JsonNode server = Cbor.jsonMapper().readTree(Files.readAllBytes(config));
     GroupLayout original =

@@ -55,10 +55,11 @@ public final class GroupSetup implements Closeable {
     this.free = free;
   }
 
-  public GroupFile createOrUpdateFiles(GroupOptions options) throws IOException, BackstayException {
+  public GroupConfigFile createOrUpdateFiles(GroupStartOptions options)
+      throws IOException, BackstayException {
     PoolCreator pools = planPools(options);
     layout.createDirectories();
-    GroupFile group = layout.exists() ? existing(options) : choose(options);
+    GroupConfigFile group = layout.exists() ? existing(options) : choose(options);
     pools.create(group, env);
     group = withStandbyTemporal(withConsoles(group, options.console()));
     Path caFile =
@@ -74,12 +75,14 @@ public final class GroupSetup implements Closeable {
    *
    * @param temporal starts the server once its certificate exists
    */
-  public <T> T createWithTemporal(GroupOptions options, TemporalStarter<T> temporal)
+  public <T> T createWithTemporal(GroupStartOptions options, TemporalStarter<T> temporal)
       throws IOException, BackstayException {
-    GroupFile group = createOrUpdateFiles(options);
-    GroupFile.TemporalEndpoint place = group.temporal();
+    GroupConfigFile group = createOrUpdateFiles(options);
+    GroupConfigFile.TemporalEndpoint place = group.temporal();
     group
-        .with(new GroupFile.TemporalEndpoint(place.address(), "", place.namespace(), false, true))
+        .with(
+            new GroupConfigFile.TemporalEndpoint(
+                place.address(), "", place.namespace(), false, true))
         .write(layout);
     return temporal.start(place.address(), TemporalServerSetup.tlsIdentity(layout));
   }
@@ -90,30 +93,31 @@ public final class GroupSetup implements Closeable {
   }
 
   /** Refuses console options that cannot work. Changes nothing. */
-  public void validateConsoleOptions(GroupOptions options) throws IOException, BackstayException {
+  public void validateConsoleOptions(GroupStartOptions options)
+      throws IOException, BackstayException {
     if (options.console().isEmpty()) return;
     if (!layout.exists()) {
       int gateways = options.initialServerCounts().getOrDefault(Role.GATEWAY, 0);
       options.console().requireUsable(gateways, List.of(), env.now());
       return;
     }
-    GroupFile group = GroupFile.read(layout);
+    GroupConfigFile group = GroupConfigFile.read(layout);
     int gateways = options.servers().getOrDefault(Role.GATEWAY, group.servers(Role.GATEWAY).size());
     options.console().requireUsable(gateways, List.copyOf(group.consoles().values()), env.now());
   }
 
   /** Refuses disks that cannot form the pools of the new archives. Changes nothing. */
-  public PoolCreator planPools(GroupOptions options) throws IOException, BackstayException {
+  public PoolCreator planPools(GroupStartOptions options) throws IOException, BackstayException {
     List<String> names = new ArrayList<>();
     List<ServerNameAllocator.PlannedServer> planned;
     if (layout.exists()) {
-      GroupFile group = GroupFile.read(layout);
+      GroupConfigFile group = GroupConfigFile.read(layout);
       group.servers().forEach(server -> names.add(server.name()));
       planned = missingServers(group, options);
     } else planned = new ServerNameAllocator(List.of(), Set.of()).missingServers(options.servers());
     planned.forEach(plannedServer -> names.add(plannedServer.name()));
     LinuxPoolMounts mounts = new LinuxPoolMounts(new ProgramRunner(""));
-    boolean isTest = layout.exists() ? GroupFile.read(layout).test() : options.test();
+    boolean isTest = layout.exists() ? GroupConfigFile.read(layout).test() : options.test();
     return PoolCreator.plan(
         layout,
         ServerNameAllocator.namesOfRole(Role.ARCHIVE, names),
@@ -122,12 +126,12 @@ public final class GroupSetup implements Closeable {
   }
 
   /** Whether {@link #createOrUpdateFiles} would add servers to an existing group. */
-  public boolean wouldAddServers(GroupOptions options) throws IOException, BackstayException {
-    return layout.exists() && !missingServers(GroupFile.read(layout), options).isEmpty();
+  public boolean wouldAddServers(GroupStartOptions options) throws IOException, BackstayException {
+    return layout.exists() && !missingServers(GroupConfigFile.read(layout), options).isEmpty();
   }
 
   private static List<ServerNameAllocator.PlannedServer> missingServers(
-      GroupFile group, GroupOptions options) throws BackstayException {
+      GroupConfigFile group, GroupStartOptions options) throws BackstayException {
     if (group.isFirstHost())
       return new ServerNameAllocator(group.servers(), group.reservedServerNames())
           .missingServers(options.servers());
@@ -141,16 +145,16 @@ public final class GroupSetup implements Closeable {
                 .formatted(group.host()));
   }
 
-  private static String layoutOf(GroupFile group) {
+  private static String layoutOf(GroupConfigFile group) {
     return "group %s on %s".formatted(group.group(), group.host());
   }
 
   /** Whether {@link #createOrUpdateFiles} would change the addresses of existing servers. */
-  public boolean wouldChangeAddresses(GroupOptions options) throws IOException {
-    return layout.exists() && changesAddresses(GroupFile.read(layout), options);
+  public boolean wouldChangeAddresses(GroupStartOptions options) throws IOException {
+    return layout.exists() && changesAddresses(GroupConfigFile.read(layout), options);
   }
 
-  private static boolean changesAddresses(GroupFile group, GroupOptions options) {
+  private static boolean changesAddresses(GroupConfigFile group, GroupStartOptions options) {
     return options.address().isPresent()
         && group
             .hosts()
@@ -165,7 +169,7 @@ public final class GroupSetup implements Closeable {
    *
    * @return the group's CA certificate
    */
-  public Path issueCertificates(GroupFile group) throws IOException {
+  public Path issueCertificates(GroupConfigFile group) throws IOException {
     // Never replace a lost CA, because existing certificates would no longer be accepted.
     CertificateAuthority authority =
         new GroupFilesChecker(layout).hasCertificates()
@@ -194,7 +198,7 @@ public final class GroupSetup implements Closeable {
   }
 
   /** The non-loopback names in a server's certificate, which other hosts and NBD clients use. */
-  private String[] certificateHosts(GroupFile group, String server) throws IOException {
+  private String[] certificateHosts(GroupConfigFile group, String server) throws IOException {
     return Stream.concat(
             group.hosts().map(HostNetworkConfig::address).stream(),
             NbdAddress.readFromStorageConfig(layout, server).map(NbdAddress::host).stream())
@@ -202,9 +206,10 @@ public final class GroupSetup implements Closeable {
         .toArray(String[]::new);
   }
 
-  private GroupFile existing(GroupOptions options) throws IOException, BackstayException {
-    GroupFile group = GroupFile.read(layout);
-    GroupFile.TemporalEndpoint place = group.temporal();
+  private GroupConfigFile existing(GroupStartOptions options)
+      throws IOException, BackstayException {
+    GroupConfigFile group = GroupConfigFile.read(layout);
+    GroupConfigFile.TemporalEndpoint place = group.temporal();
     boolean sameServer =
         options.temporal().isEmpty() || options.temporal().get().equals(place.address());
     boolean sameSpace =
@@ -232,7 +237,7 @@ public final class GroupSetup implements Closeable {
         .next("to create a test group: backstay up --test --dir NEW_DIRECTORY");
   }
 
-  private GroupFile choose(GroupOptions options) throws IOException, BackstayException {
+  private GroupConfigFile choose(GroupStartOptions options) throws IOException, BackstayException {
     ServerNameAllocator nobody = new ServerNameAllocator(List.of(), Set.of());
     List<ServerNameAllocator.PlannedServer> planned =
         nobody.missingServers(options.initialServerCounts());
@@ -245,9 +250,9 @@ public final class GroupSetup implements Closeable {
                   options.address().get(), options.listen(), ports.getLast()));
     String hostName =
         hosts.isEmpty() ? DEFAULT_HOST : NbdAddress.shortHostName().orElse(DEFAULT_HOST);
-    GroupFile group =
-        new GroupFile(
-            GroupFile.FORMAT,
+    GroupConfigFile group =
+        new GroupConfigFile(
+            GroupConfigFile.FORMAT,
             "g%08x".formatted(env.random().nextInt()),
             hostName,
             env.now(),
@@ -268,14 +273,14 @@ public final class GroupSetup implements Closeable {
   }
 
   /** Allocates the ports, plus one for invitations if other hosts can reach the group. */
-  private List<Integer> ports(GroupOptions options, int count) throws IOException {
+  private List<Integer> ports(GroupStartOptions options, int count) throws IOException {
     return options.address().isPresent()
         ? PortBlock.findPublicPorts(count + 1, free)
         : claim(count, free);
   }
 
   /** Changes the servers' address. Writes the group file last, so an interrupted move is redone. */
-  private GroupFile withNewAddress(GroupFile group, GroupOptions options)
+  private GroupConfigFile withNewAddress(GroupConfigFile group, GroupStartOptions options)
       throws IOException, BackstayException {
     if (!group.isFirstHost() || !changesAddresses(group, options)) return group;
     int port =
@@ -288,7 +293,7 @@ public final class GroupSetup implements Closeable {
     // Other hosts, and paths such as HOST:/PATH, need this host's real name from now on.
     String hostName =
         group.hosts().isEmpty() ? NbdAddress.shortHostName().orElse(group.host()) : group.host();
-    GroupFile moved =
+    GroupConfigFile moved =
         group.with(hosts).with(group.temporal().withAnnouncedAddress(hosts)).withHostName(hostName);
     if (!hostName.equals(group.host()))
       AtomicFiles.replace(
@@ -298,7 +303,7 @@ public final class GroupSetup implements Closeable {
     return moved;
   }
 
-  private void readdress(GroupFile moved) throws IOException {
+  private void readdress(GroupConfigFile moved) throws IOException {
     for (ServerRecord server : moved.servers()) {
       Path file = layout.serverConfigFile(server.name());
       if (!Files.exists(file)) continue;
@@ -312,14 +317,15 @@ public final class GroupSetup implements Closeable {
   }
 
   /** Writes the first host's node, which is new or has a new address, to this host's files. */
-  public void updateFirstHostNode(GroupFile group, ServerRecord firstNode) throws IOException {
-    GroupFile moved = group.withFirstHostNode(firstNode);
+  public void updateFirstHostNode(GroupConfigFile group, ServerRecord firstNode)
+      throws IOException {
+    GroupConfigFile moved = group.withFirstHostNode(firstNode);
     readdress(moved);
     moved.write(layout);
   }
 
   /** Adds servers if more were requested, or if the group was created before proxies existed. */
-  private GroupFile withAddedServers(GroupFile group, GroupOptions options)
+  private GroupConfigFile withAddedServers(GroupConfigFile group, GroupStartOptions options)
       throws IOException, BackstayException {
     List<ServerNameAllocator.PlannedServer> planned = missingServers(group, options);
     if (planned.isEmpty()) return group;
@@ -328,7 +334,7 @@ public final class GroupSetup implements Closeable {
     int count = 2 * planned.size();
     List<Integer> ports =
         group.hosts().isPresent() ? PortBlock.findPublicPorts(count, usable) : claim(count, usable);
-    GroupFile grown =
+    GroupConfigFile grown =
         group.with(
             new ServerNameAllocator(group.servers(), group.reservedServerNames())
                 .serversIncluding(
@@ -339,8 +345,8 @@ public final class GroupSetup implements Closeable {
   }
 
   /** A joined host that has a catalog node must be ready to run the group's Temporal server. */
-  private GroupFile withStandbyTemporal(GroupFile group) throws IOException {
-    GroupFile.TemporalEndpoint place = group.temporal();
+  private GroupConfigFile withStandbyTemporal(GroupConfigFile group) throws IOException {
+    GroupConfigFile.TemporalEndpoint place = group.temporal();
     if (group.isFirstHost()
         || group.localCatalogNode().isEmpty()
         || place.embedded()
@@ -350,18 +356,19 @@ public final class GroupSetup implements Closeable {
     Optional<Integer> port = rootPort(usable);
     String ui =
         "http://"
-            + GroupFile.LOOPBACK
+            + GroupConfigFile.LOOPBACK
             + (port.isPresent() ? port.get() : claim(1, usable).getFirst());
-    GroupFile changed =
+    GroupConfigFile changed =
         group.with(
-            new GroupFile.TemporalEndpoint(place.address(), ui, place.namespace(), true)
+            new GroupConfigFile.TemporalEndpoint(place.address(), ui, place.namespace(), true)
                 .withAnnouncedAddress(group.hosts().orElseThrow()));
     changed.write(layout);
     return changed;
   }
 
   /** Gives each new gateway a loopback port, and applies the options. */
-  private GroupFile withConsoles(GroupFile group, ConsoleOptions options) throws IOException {
+  private GroupConfigFile withConsoles(GroupConfigFile group, WebConsoleOptions options)
+      throws IOException {
     Set<Integer> own = group.ports();
     IntPredicate usable = port -> !own.contains(port) && free.test(port);
     Map<String, ConsoleEndpoint> consoles = new TreeMap<>();
@@ -372,11 +379,12 @@ public final class GroupSetup implements Closeable {
         Optional<Integer> port = rootPort(usable);
         current =
             new ConsoleEndpoint(
-                GroupFile.LOOPBACK + (port.isPresent() ? port.get() : claim(1, usable).getFirst()));
+                GroupConfigFile.LOOPBACK
+                    + (port.isPresent() ? port.get() : claim(1, usable).getFirst()));
       }
       consoles.put(gateway, options.applyTo(current, consoles.size()));
     }
-    GroupFile changed = group.withConsoles(consoles);
+    GroupConfigFile changed = group.withConsoles(consoles);
     if (!changed.equals(group)) changed.write(layout);
     return changed;
   }
@@ -402,8 +410,8 @@ public final class GroupSetup implements Closeable {
     for (int i = 0; i < planned.size(); i++) {
       int port = ports.get(2 * i);
       String address =
-          hosts.map(known -> known.addressWithPort(port)).orElse(GroupFile.LOOPBACK + port);
-      String metrics = GroupFile.LOOPBACK + ports.get(2 * i + 1);
+          hosts.map(known -> known.addressWithPort(port)).orElse(GroupConfigFile.LOOPBACK + port);
+      String metrics = GroupConfigFile.LOOPBACK + ports.get(2 * i + 1);
       ServerNameAllocator.PlannedServer plannedServer = planned.get(i);
       servers.add(
           new ServerRecord(plannedServer.name(), plannedServer.role(), hostName, address, metrics)
@@ -418,16 +426,16 @@ public final class GroupSetup implements Closeable {
     for (PortBlock ports : claimed) ports.close();
   }
 
-  private GroupFile.TemporalEndpoint temporal(
-      GroupOptions options, List<Integer> ports, Optional<HostNetworkConfig> hosts) {
+  private GroupConfigFile.TemporalEndpoint temporal(
+      GroupStartOptions options, List<Integer> ports, Optional<HostNetworkConfig> hosts) {
     String namespace = options.temporalNamespace();
     if (options.temporal().isPresent()) {
-      return new GroupFile.TemporalEndpoint(options.temporal().get(), "", namespace, false);
+      return new GroupConfigFile.TemporalEndpoint(options.temporal().get(), "", namespace, false);
     }
-    GroupFile.TemporalEndpoint own =
-        new GroupFile.TemporalEndpoint(
-            GroupFile.LOOPBACK + ports.get(0),
-            "http://" + GroupFile.LOOPBACK + rootPort(free).orElse(ports.get(1)),
+    GroupConfigFile.TemporalEndpoint own =
+        new GroupConfigFile.TemporalEndpoint(
+            GroupConfigFile.LOOPBACK + ports.get(0),
+            "http://" + GroupConfigFile.LOOPBACK + rootPort(free).orElse(ports.get(1)),
             namespace,
             true);
     return hosts.map(own::withAnnouncedAddress).orElse(own);
@@ -462,7 +470,10 @@ public final class GroupSetup implements Closeable {
   }
 
   private void writeConfig(
-      GroupFile group, ServerRecord server, Path caFile, Optional<ServerConfig.PoolDisks> pool)
+      GroupConfigFile group,
+      ServerRecord server,
+      Path caFile,
+      Optional<ServerConfig.PoolDisks> pool)
       throws IOException {
     Path file = layout.serverConfigFile(server.name());
     Optional<ServerConfig.Temporal> temporal =
@@ -500,8 +511,8 @@ public final class GroupSetup implements Closeable {
         file, Cbor.jsonMapper().writerWithDefaultPrettyPrinter().writeValueAsBytes(config));
   }
 
-  private ServerConfig.Temporal temporal(GroupFile group) {
-    GroupFile.TemporalEndpoint place = group.temporal();
+  private ServerConfig.Temporal temporal(GroupConfigFile group) {
+    GroupConfigFile.TemporalEndpoint place = group.temporal();
     return new ServerConfig.Temporal(
         place.address(),
         place.namespace(),
@@ -509,7 +520,7 @@ public final class GroupSetup implements Closeable {
         place
             .cluster()
             .map(name ->
-                new ServerConfig.ExternalCluster(
+                new ServerConfig.ExternalTemporalCluster(
                     name, layout.temporalClusterCaFile().toString(), place.payloadKey())),
         place.uiOrigin());
   }

@@ -140,11 +140,11 @@ public record HostNetworkConfig(
   /** The address for reaching a local server, valid even if the announced address has changed. */
   public String localAddress(String announced) {
     String host = listen.equals(WILDCARD_ADDRESS) ? "localhost" : listen;
-    return new HostPort(host, GroupFile.parsePort(announced)).toString();
+    return new HostPort(host, GroupConfigFile.parsePort(announced)).toString();
   }
 
   /** The listen address of a server that is announced at this address. */
   public String listenAddress(String announced) {
-    return new HostPort(listen, GroupFile.parsePort(announced)).toString();
+    return new HostPort(listen, GroupConfigFile.parsePort(announced)).toString();
   }
 }

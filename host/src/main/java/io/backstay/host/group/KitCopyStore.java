@@ -126,11 +126,11 @@ public final class KitCopyStore {
 
   private List<Path> directories() throws IOException {
     List<Path> places = new ArrayList<>();
-    for (ServerRecord archive : GroupFile.read(layout).servers(Role.ARCHIVE)) {
+    for (ServerRecord archive : GroupConfigFile.read(layout).servers(Role.ARCHIVE)) {
       Path directory = layout.serverDirectory(archive.name());
       boolean exists =
           Files.isDirectory(directory)
-              && new ServerDirectoryCheck(layout, archive.name()).findStartupError().isEmpty();
+              && new LostDirectoryCheck(layout, archive.name()).findStartupError().isEmpty();
       if (exists) places.add(directory.resolve(FILE));
     }
     return places;

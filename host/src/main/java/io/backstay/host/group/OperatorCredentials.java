@@ -27,8 +27,8 @@ public record OperatorCredentials(
   }
 
   /** The operator's connection to the Temporal server of the group. */
-  public TemporalClientConfig temporalClientConfig(GroupLayout layout, GroupFile group) {
-    GroupFile.TemporalEndpoint place = group.temporal();
+  public TemporalClientConfig temporalClientConfig(GroupLayout layout, GroupConfigFile group) {
+    GroupConfigFile.TemporalEndpoint place = group.temporal();
     if (!place.closed()) return TemporalClientConfig.unauthenticated(place.address());
     Path authority = place.cluster().isPresent() ? layout.temporalClusterCaFile() : ca;
     return new TemporalClientConfig(
@@ -56,14 +56,15 @@ public record OperatorCredentials(
    * A joined host has no operator, so its commands use a local server's certificate, which grants
    * read-only access.
    */
-  public static OperatorCredentials ofServer(GroupLayout layout, GroupFile group) {
+  public static OperatorCredentials readOnlyFromServerCertificate(
+      GroupLayout layout, GroupConfigFile group) {
     // A gateway's certificate allows the least, and a catalog node may be removed at any time.
     ServerRecord server =
         group.servers().stream()
             .filter(record -> record.role() != Role.GATEWAY && record.role() != Role.CATALOG)
             .findFirst()
             .orElse(group.servers().getFirst());
-    return ofServer(layout, server.name());
+    return readOnlyFromServerCertificate(layout, server.name());
   }
 
   /**
@@ -71,8 +72,8 @@ public record OperatorCredentials(
    *
    * @throws IllegalArgumentException if the host has no worker
    */
-  public static OperatorCredentials ofWorker(GroupLayout layout, GroupFile group) {
-    return ofServer(
+  public static OperatorCredentials ofWorker(GroupLayout layout, GroupConfigFile group) {
+    return readOnlyFromServerCertificate(
         layout,
         group.servers(Role.WORKER).stream()
             .findFirst()
@@ -83,7 +84,8 @@ public record OperatorCredentials(
   }
 
   /** The certificate of a server on this host. */
-  public static OperatorCredentials ofServer(GroupLayout layout, String server) {
+  public static OperatorCredentials readOnlyFromServerCertificate(
+      GroupLayout layout, String server) {
     Path certificate = layout.certificatesDirectory().resolve(server + ".crt");
     Path key = layout.certificatesDirectory().resolve(server + ".key");
     return new OperatorCredentials(
@@ -119,7 +121,7 @@ public record OperatorCredentials(
   }
 
   /** This host's identity for Temporal: the operator, or the worker of a joined host. */
-  public static OperatorCredentials forTemporalClient(GroupLayout layout, GroupFile group) {
+  public static OperatorCredentials forTemporalClient(GroupLayout layout, GroupConfigFile group) {
     return group.isFirstHost() ? ofFirstHostOperator(layout) : ofWorker(layout, group);
   }
 }

@@ -145,7 +145,7 @@ public final class PoolCreator {
   }
 
   /** Can be repeated. */
-  public void create(GroupFile group, Env env) throws IOException, BackstayException {
+  public void create(GroupConfigFile group, Env env) throws IOException, BackstayException {
     for (var pool : pools.entrySet())
       Pool.createOnBlankDisks(
           Pool.Definition.of(pool.getValue(), group.group(), pool.getKey()), mounts, env);

@@ -29,7 +29,7 @@ public record ProcessSpec(String name, List<String> command) {
 
   /** All processes that the supervisor keeps running, in startup order. */
   public static List<ProcessSpec> all(
-      GroupLayout layout, GroupFile group, ProcessLauncher launch, Optional<String> binary) {
+      GroupLayout layout, GroupConfigFile group, ProcessLauncher launch, Optional<String> binary) {
     List<ProcessSpec> members = new ArrayList<>();
     binary.ifPresent(path -> members.add(TemporalServerSetup.processSpec(layout, path)));
     for (ServerRecord server : group.servers()) {
@@ -66,7 +66,7 @@ public record ProcessSpec(String name, List<String> command) {
   }
 
   /** The names of all processes in the group, in shutdown order. */
-  public static List<String> stopOrder(GroupFile group) {
+  public static List<String> stopOrder(GroupConfigFile group) {
     List<String> names = new ArrayList<>();
     for (Role role : STOP_ORDER) {
       group.servers(role).forEach(server -> names.add(server.name()));

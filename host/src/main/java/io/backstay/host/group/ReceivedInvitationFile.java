@@ -15,7 +15,7 @@ public final class ReceivedInvitationFile {
   private ReceivedInvitationFile() {}
 
   /** The file that holds it. A gateway faces the network, so its directory does not count. */
-  public static Optional<Path> file(GroupLayout layout, GroupFile group) {
+  public static Optional<Path> file(GroupLayout layout, GroupConfigFile group) {
     return group.servers().stream()
         .filter(server -> server.role() != Role.GATEWAY)
         .map(server -> layout.serverDirectory(server.name()).resolve(ServerProcess.INVITATION))
@@ -24,7 +24,7 @@ public final class ReceivedInvitationFile {
   }
 
   /** Reads the invitation and deletes its file, so that a failed join is not repeated for ever. */
-  public static String consume(GroupLayout layout, GroupFile group) throws IOException {
+  public static String consume(GroupLayout layout, GroupConfigFile group) throws IOException {
     Path file = file(layout, group).orElseThrow(() -> new IOException("no invitation was offered"));
     try {
       return new String(AtomicFiles.readUntrusted(file), StandardCharsets.UTF_8);

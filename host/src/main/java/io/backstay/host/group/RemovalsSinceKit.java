@@ -57,7 +57,8 @@ public record RemovalsSinceKit(
 
   /** The newest records: from the catalog's own files if they exist, else from other servers. */
   private static Optional<CatalogCopy> newest(
-      GroupLayout layout, GroupFile group, SignatureVerifier signatureVerifier) throws IOException {
+      GroupLayout layout, GroupConfigFile group, SignatureVerifier signatureVerifier)
+      throws IOException {
     Optional<CatalogCopy> copy =
         new CatalogCopyFinder(layout, group.group())
             .findNewestVerified(signatureVerifier)
@@ -67,7 +68,7 @@ public record RemovalsSinceKit(
         .max(Comparator.comparingLong(catalogCopy -> catalogCopy.records().version().revision()));
   }
 
-  private static Optional<CatalogCopy> ofCatalog(GroupLayout layout, GroupFile group)
+  private static Optional<CatalogCopy> ofCatalog(GroupLayout layout, GroupConfigFile group)
       throws IOException {
     Path own = layout.catalogDirectory(group.firstHostCatalogNode().name());
     if (!Files.isDirectory(own)) return Optional.empty();
@@ -107,14 +108,14 @@ public record RemovalsSinceKit(
         kit.groupId(), Pem.parseCertificate(kit.files().get("ca/ca.crt"), "the kit's ca.crt"));
   }
 
-  private static GroupFile group(RecoveryKit kit) throws IOException {
-    return Cbor.jsonMapper().readValue(kit.files().get(GROUP), GroupFile.class);
+  private static GroupConfigFile group(RecoveryKit kit) throws IOException {
+    return Cbor.jsonMapper().readValue(kit.files().get(GROUP), GroupConfigFile.class);
   }
 
   /** The kit without the removed servers, and without their certificates. */
   public RecoveryKit applyTo(RecoveryKit kit) throws IOException {
     if (servers.isEmpty()) return kit;
-    GroupFile group = group(kit);
+    GroupConfigFile group = group(kit);
     SortedMap<String, byte[]> files = new TreeMap<>(kit.files());
     for (String server : servers) {
       group = group.withServerRemoved(server);
@@ -122,7 +123,7 @@ public record RemovalsSinceKit(
           Pattern.compile("(certs|configs)/%s(-signing)?\\..*".formatted(Pattern.quote(server)));
       files.keySet().removeIf(name -> pattern.matcher(name).matches());
     }
-    GroupFile smaller =
+    GroupConfigFile smaller =
         group.with(
             group.servers().stream().filter(server -> !servers.contains(server.name())).toList());
     files.put(GROUP, Cbor.jsonMapper().writerWithDefaultPrettyPrinter().writeValueAsBytes(smaller));

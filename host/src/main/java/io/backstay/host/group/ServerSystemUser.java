@@ -61,23 +61,24 @@ public final class ServerSystemUser {
   private static final Pattern INHERITED_VARIABLES = Pattern.compile("BACKSTAY_.*|LANG|LC_.*|TZ");
 
   private final GroupLayout layout;
-  private final GroupFile group;
+  private final GroupConfigFile group;
   private final Set<String> servers;
 
   /**
    * @param servers names of the servers that do not run as root; empty if there are none
    */
-  public ServerSystemUser(GroupLayout layout, GroupFile group, Set<String> servers) {
+  public ServerSystemUser(GroupLayout layout, GroupConfigFile group, Set<String> servers) {
     this.layout = layout;
     this.group = group;
     this.servers = servers;
   }
 
-  public GroupFile group() {
+  public GroupConfigFile group() {
     return group;
   }
 
-  public static ServerSystemUser detect(GroupLayout layout, GroupFile group) throws IOException {
+  public static ServerSystemUser detect(GroupLayout layout, GroupConfigFile group)
+      throws IOException {
     Set<String> servers = new TreeSet<>();
     ServerSystemUser user = new ServerSystemUser(layout, group, servers);
     boolean isOfPackage = HOME.equals(layout.directory().getParent()) && !group.test();
@@ -263,8 +264,8 @@ public final class ServerSystemUser {
     if (server.isEmpty()) return;
     Files.createDirectories(layout.serverDirectory(name));
     try {
-      if (ServerDirectoryCheck.appliesTo(server.get().role()))
-        new ServerDirectoryCheck(layout, name).verifyOrAssignIdentity();
+      if (LostDirectoryCheck.appliesTo(server.get().role()))
+        new LostDirectoryCheck(layout, name).verifyOrAssignIdentity();
     } catch (BackstayException e) {
       throw new IOException(e.error().toString(), e);
     }
@@ -329,7 +330,7 @@ public final class ServerSystemUser {
     if (!isGateway(server)) return server.equals(ProcessSpec.TEMPORAL);
     return ServerConfig.read(layout.serverConfigFile(server))
         .web()
-        .filter(web -> GroupFile.parsePort(web.listen()) < FIRST_OPEN_PORT)
+        .filter(web -> GroupConfigFile.parsePort(web.listen()) < FIRST_OPEN_PORT)
         .isPresent();
   }
 }

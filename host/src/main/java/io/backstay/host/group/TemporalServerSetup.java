@@ -75,9 +75,9 @@ public final class TemporalServerSetup {
    *
    * @return the group, with a secret path for the web UI
    */
-  static GroupFile configure(GroupLayout layout, GroupFile group) throws IOException {
+  static GroupConfigFile configure(GroupLayout layout, GroupConfigFile group) throws IOException {
     TemporalClientConfig.TlsIdentity tlsIdentity = tlsIdentity(layout);
-    GroupFile closed = withSecretPath(layout, group, tlsIdentity.key());
+    GroupConfigFile closed = withSecretPath(layout, group, tlsIdentity.key());
     String address = closed.temporal().address();
     configure(
         layout,
@@ -97,7 +97,7 @@ public final class TemporalServerSetup {
    */
   public static void configure(
       GroupLayout layout,
-      GroupFile.TemporalEndpoint place,
+      GroupConfigFile.TemporalEndpoint place,
       String listen,
       TemporalClientConfig.TlsIdentity tlsIdentity,
       Path members)
@@ -123,15 +123,15 @@ public final class TemporalServerSetup {
    * The secret path of the web UI. A browser has no certificate, so anybody who knows the link has
    * an operator's rights. The link is stable, so it can be bookmarked.
    */
-  private static GroupFile withSecretPath(GroupLayout layout, GroupFile group, Path key)
+  private static GroupConfigFile withSecretPath(GroupLayout layout, GroupConfigFile group, Path key)
       throws IOException {
-    GroupFile.TemporalEndpoint place = group.temporal();
+    GroupConfigFile.TemporalEndpoint place = group.temporal();
     if (!URI.create(place.uiUrl()).getPath().isEmpty()) return group;
     String pem = new String(AtomicFiles.readUntrusted(key), StandardCharsets.US_ASCII);
     String secret = Cbor.hash("web UI " + pem).substring(0, SECRET_DIGITS);
-    GroupFile closed =
+    GroupConfigFile closed =
         group.with(
-            new GroupFile.TemporalEndpoint(
+            new GroupConfigFile.TemporalEndpoint(
                 place.address(), place.uiUrl() + "/" + secret, place.namespace(), true));
     closed.write(layout);
     return closed;

@@ -4,7 +4,7 @@ import io.backstay.authority.SignatureVerifier;
 import io.backstay.device.FileDirectory;
 import io.backstay.host.connection.GroupConnection;
 import io.backstay.host.group.CatalogCopyFinder;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.kit.RecoveryKit;
 import io.backstay.model.Role;
@@ -43,7 +43,7 @@ public final class CatalogCopyFetcher {
 
   /** Stores the newest copy as the operator's copy, if it is newer than every copy on this host. */
   public void fetch(GroupLayout layout) throws IOException, InterruptedException {
-    Optional<CatalogCopy> here = newestIn(layout, GroupFile.read(layout).group());
+    Optional<CatalogCopy> here = newestIn(layout, GroupConfigFile.read(layout).group());
     if (here.isPresent()) storeNewestOfSameHistory(copies(layout, here.get()), here.get(), layout);
   }
 
@@ -118,7 +118,7 @@ public final class CatalogCopyFetcher {
 
   private List<CatalogCopy> copies(GroupLayout keys, CatalogCopy known)
       throws IOException, InterruptedException {
-    GroupFile group = GroupFile.read(keys);
+    GroupConfigFile group = GroupConfigFile.read(keys);
     List<ServerRecord> others =
         known.records().servers().stream()
             .filter(server -> !group.hasLocalServer(server.name()))

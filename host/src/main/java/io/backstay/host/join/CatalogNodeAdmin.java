@@ -3,9 +3,9 @@ package io.backstay.host.join;
 import io.backstay.client.status.CatalogStatus;
 import io.backstay.client.status.StatusReport;
 import io.backstay.host.LocalGroup;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.CatalogNodeListEditor;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.NodeListEditor;
 import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogNodeList;
 import io.backstay.model.ErrorCode;
@@ -46,9 +46,9 @@ public final class CatalogNodeAdmin {
 
   private final LocalGroup local;
   private final GroupLayout layout;
-  private final GroupFile group;
+  private final GroupConfigFile group;
   private final ServerRpc servers;
-  private final NodeListEditor lists;
+  private final CatalogNodeListEditor lists;
   private final Env env;
   private final Consumer<String> onProgress;
 
@@ -68,13 +68,13 @@ public final class CatalogNodeAdmin {
               "run the command on %s. If that host is lost, first run 'backstay kit restore' on a host with a node"
                   .formatted(group.firstHostCatalogNode().addressHost()));
     this.servers = local.connection().serverRpc(group);
-    this.lists = new NodeListEditor(layout, group);
+    this.lists = new CatalogNodeListEditor(layout, group);
     this.env = env;
     this.onProgress = onProgress;
   }
 
   /** What a new node does while three others vote. */
-  public enum ReserveRole {
+  public enum NonVoterRole {
     STANDBY,
     SPARE
   }
@@ -83,10 +83,10 @@ public final class CatalogNodeAdmin {
    * Gives each of these hosts a node and a worker. Returns once every new node has its role and is
    * healthy.
    */
-  public CatalogStatus add(Set<String> hosts, ReserveRole reserveRole)
+  public CatalogStatus add(Set<String> hosts, NonVoterRole reserveRole)
       throws BackstayException, IOException, InterruptedException {
     String attempted = "add catalog nodes on " + String.join(", ", hosts);
-    Membership known = NodeListEditor.readMembership(servers);
+    Membership known = CatalogNodeListEditor.readMembership(servers);
     requireHosts(known, hosts, attempted);
     requireCount(known, hosts, attempted);
     requireUpgraded(hosts, attempted);
@@ -98,10 +98,10 @@ public final class CatalogNodeAdmin {
           attempted,
           "%s has not started its node; on that host, see logs/join.out in the group's directory"
               .formatted(host),
-          () -> nodeOn(NodeListEditor.readMembership(servers), host).isPresent());
+          () -> nodeOn(CatalogNodeListEditor.readMembership(servers), host).isPresent());
     }
 
-    Membership enrolled = NodeListEditor.readMembership(servers);
+    Membership enrolled = CatalogNodeListEditor.readMembership(servers);
     Set<String> named =
         hosts.stream()
             .map(host -> nodeOn(enrolled, host).orElseThrow().name())
@@ -115,7 +115,7 @@ public final class CatalogNodeAdmin {
                 list.nodes().stream()
                     .map(node ->
                         named.contains(node.name())
-                            ? node.withSpare(reserveRole == ReserveRole.SPARE)
+                            ? node.withSpare(reserveRole == NonVoterRole.SPARE)
                             : node)
                     .toList()));
     onProgress.accept("waiting for the nodes to catch up");
@@ -233,7 +233,7 @@ public final class CatalogNodeAdmin {
   public CatalogStatus remove(Set<String> hosts)
       throws BackstayException, IOException, InterruptedException {
     String attempted = "remove the catalog nodes on " + String.join(", ", hosts);
-    Membership known = NodeListEditor.readMembership(servers);
+    Membership known = CatalogNodeListEditor.readMembership(servers);
     List<String> leaving =
         known.servers().stream()
             .filter(server -> server.role() == Role.CATALOG && hosts.contains(server.host()))

@@ -8,9 +8,9 @@ import io.backstay.device.FileDirectory;
 import io.backstay.diagnosis.Problem;
 import io.backstay.host.LocalGroup;
 import io.backstay.host.group.CatalogCopyFinder;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.host.supervisor.CatalogLossHandler;
 import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogVersion;
@@ -19,10 +19,10 @@ import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.platform.Env;
 import io.backstay.server.CatalogCopy;
+import io.backstay.wire.CatalogNodeInfo;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Membership;
-import io.backstay.wire.NodeInfo;
 import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
@@ -88,14 +88,15 @@ public final class CatalogRecovery {
    *     not named as lost
    */
   public Plan plan(Options options) throws BackstayException, IOException, InterruptedException {
-    GroupFile group = requireFirstHost();
+    GroupConfigFile group = requireFirstHost();
     ServerRpc servers = local.connection().serverRpc(group);
     Optional<CatalogView> view = view(servers);
     Membership known = view.map(CatalogView::membership).orElse(Membership.UNKNOWN);
     List<ServerRecord> others =
         known.catalogNodes().stream().filter(node -> !group.hasLocalServer(node.name())).toList();
     requireHosts(options, known, group);
-    Map<String, NodeInfo> nodes = new TreeMap<>(local.client(group).catalog().describeNode(known));
+    Map<String, CatalogNodeInfo> nodes =
+        new TreeMap<>(local.client(group).catalog().describeNode(known));
     if (options.without().isEmpty()) requireNoLeader(nodes.values());
     requireNamed(options, others, nodes);
 
@@ -159,11 +160,11 @@ public final class CatalogRecovery {
     }
   }
 
-  private SignatureVerifier authority(GroupFile group) throws IOException {
+  private SignatureVerifier authority(GroupConfigFile group) throws IOException {
     return SignatureVerifier.load(group.group(), local.layout().caDirectory().resolve("ca.crt"));
   }
 
-  private CatalogCopy read(Path file, GroupFile group) throws IOException, BackstayException {
+  private CatalogCopy read(Path file, GroupConfigFile group) throws IOException, BackstayException {
     byte[] content = Files.readAllBytes(file);
     CatalogCopy.requireSupportedFormat(content, file.toString());
     List<CatalogCopy> copy =
@@ -182,10 +183,10 @@ public final class CatalogRecovery {
    * may have a higher revision from an entry that was never committed.
    */
   private void keepNewestNode(
-      GroupFile group,
+      GroupConfigFile group,
       Map<String, CatalogCopy> copies,
       List<ServerRecord> others,
-      Map<String, NodeInfo> nodes)
+      Map<String, CatalogNodeInfo> nodes)
       throws IOException {
     record Log(String node, long term, long index) {}
     List<Log> logs = new ArrayList<>();
@@ -203,12 +204,12 @@ public final class CatalogRecovery {
       onProgress.accept("the files of %s cannot be used: %s".formatted(own, e.getMessage()));
     }
     for (ServerRecord node : others) {
-      NodeInfo info = nodes.get(node.name());
+      CatalogNodeInfo info = nodes.get(node.name());
       if (info != null && copies.containsKey(node.name()))
         logs.add(
             new Log(
                 node.name(),
-                info.details().map(NodeInfo.Details::lastTerm).orElse(0L),
+                info.details().map(CatalogNodeInfo.Details::lastTerm).orElse(0L),
                 info.lastIndex()));
     }
     logs.stream()
@@ -230,8 +231,8 @@ public final class CatalogRecovery {
             until, unheard.isEmpty() ? "" : " that reached only " + String.join(" and ", unheard));
   }
 
-  private GroupFile requireFirstHost() throws BackstayException, IOException {
-    GroupFile group = local.readGroupFile();
+  private GroupConfigFile requireFirstHost() throws BackstayException, IOException {
+    GroupConfigFile group = local.readGroupFile();
     if (group.isFirstHost()) return group;
     throw ErrorCode.WRONG_STATE
         .exception("a recovery needs the group's keys, which only the first host has")
@@ -241,7 +242,7 @@ public final class CatalogRecovery {
                 .formatted(group.firstHostCatalogNode().addressHost()));
   }
 
-  private static void requireHosts(Options options, Membership known, GroupFile group)
+  private static void requireHosts(Options options, Membership known, GroupConfigFile group)
       throws BackstayException {
     for (String host : Stream.concat(options.lost().stream(), options.without().stream()).toList())
       if (host.equals(group.host())
@@ -254,10 +255,10 @@ public final class CatalogRecovery {
   }
 
   /** A leader that refuses all changes, because a server knows a later state, does not count. */
-  private static void requireNoLeader(Collection<NodeInfo> nodes) throws BackstayException {
-    for (NodeInfo node : nodes)
-      if (node.state() == NodeInfo.State.LEADER
-          && node.details().filter(NodeInfo.Details::isOld).isEmpty())
+  private static void requireNoLeader(Collection<CatalogNodeInfo> nodes) throws BackstayException {
+    for (CatalogNodeInfo node : nodes)
+      if (node.state() == CatalogNodeInfo.State.LEADER
+          && node.details().filter(CatalogNodeInfo.Details::isOld).isEmpty())
         throw ErrorCode.WRONG_STATE
             .exception("the catalog works, so there is nothing to recover")
             .attempted("recover the catalog")
@@ -268,7 +269,7 @@ public final class CatalogRecovery {
 
   /** Two silent nodes may be a working majority on the other side of a network failure. */
   private static void requireNamed(
-      Options options, List<ServerRecord> others, Map<String, NodeInfo> nodes)
+      Options options, List<ServerRecord> others, Map<String, CatalogNodeInfo> nodes)
       throws BackstayException {
     List<String> unreachable =
         others.stream()
@@ -293,7 +294,7 @@ public final class CatalogRecovery {
    */
   public List<String> run(Plan plan) throws BackstayException, IOException, InterruptedException {
     GroupLayout layout = local.layout();
-    GroupFile group = local.readGroupFile();
+    GroupConfigFile group = local.readGroupFile();
     if (plan.copy().isPresent())
       plan.copy().get().store(FileDirectory.openOrCreate(layout.operatorDirectory()));
     else
@@ -304,7 +305,7 @@ public final class CatalogRecovery {
             StandardCopyOption.REPLACE_EXISTING);
     local.controller().beginCatalogHistory(plan.copy(), onProgress);
     local.close();
-    local.controller().up(GroupOptions.DEFAULT, local.connection(), onProgress);
+    local.controller().up(GroupStartOptions.DEFAULT, local.connection(), onProgress);
     // The records of lost nodes stay, so that those can connect and learn that they were replaced.
     for (String node : plan.distrusted())
       local

@@ -3,7 +3,7 @@ package io.backstay.host.join;
 import io.backstay.authority.PeerUri;
 import io.backstay.authority.Pem;
 import io.backstay.host.bucket.BucketAdmin;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.OperatorStore;
 import io.backstay.host.kit.KitKey;
@@ -17,8 +17,8 @@ import io.backstay.model.ServerRecord;
 import io.backstay.model.SignedContent;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.platform.Env;
+import io.backstay.wire.CatalogNodeInfo;
 import io.backstay.wire.Command;
-import io.backstay.wire.NodeInfo;
 import io.backstay.wire.ServerRpc;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
@@ -51,7 +51,7 @@ public final class CredentialDistributor {
   }
 
   public void run() throws IOException, InterruptedException {
-    GroupFile group = GroupFile.read(layout);
+    GroupConfigFile group = GroupConfigFile.read(layout);
     CertificateAuthority authority =
         CertificateAuthority.open(layout.caDirectory(), group.group(), env);
     Optional<KitKey> key = KitKey.read(layout.directory());
@@ -76,7 +76,7 @@ public final class CredentialDistributor {
         if (server.role() == Role.CATALOG) renewTemporal(servers, server, authority);
         // A gateway faces the network, and a stolen kit allows guessing the passphrase offline.
         if (kit.isPresent() && server.role() != Role.GATEWAY)
-          send(servers, server, new Command.StoreKit(kit.get()));
+          send(servers, server, new Command.StoreRecoveryKit(kit.get()));
       } catch (IOException e) {
         LOG.warn("{} on {} is unreachable: {}", server.name(), server.host(), e.getMessage());
       } catch (BackstayException e) {
@@ -102,9 +102,9 @@ public final class CredentialDistributor {
             .map(CatalogNodeList.Node::temporalKey);
     Optional<Bytes> pem =
         servers
-            .query(node.name(), new Command.DescribeNode(true), NodeInfo.class)
+            .query(node.name(), new Command.DescribeCatalogNode(true), CatalogNodeInfo.class)
             .details()
-            .flatMap(NodeInfo.Details::temporalCertificate);
+            .flatMap(CatalogNodeInfo.Details::temporalCertificate);
     if (pem.isEmpty()) return;
     X509Certificate old =
         Pem.parseCertificate(pem.get().toArray(), "the certificate of Temporal on " + node.host());

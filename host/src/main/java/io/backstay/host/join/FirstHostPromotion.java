@@ -2,10 +2,10 @@ package io.backstay.host.join;
 
 import io.backstay.host.connection.GroupConnection;
 import io.backstay.host.group.CatalogCopyFinder;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.CatalogNodeListEditor;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
-import io.backstay.host.group.NodeListEditor;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.host.kit.KitKey;
 import io.backstay.host.kit.RecoveryKit;
 import io.backstay.host.supervisor.GroupController;
@@ -47,7 +47,7 @@ public final class FirstHostPromotion {
   /** Whether this host has a node, and is not the first host. */
   public static boolean isPossible(GroupLayout layout) throws IOException {
     return FirstHostTakeover.isPossible(layout)
-        && GroupFile.read(layout).localCatalogNode().isPresent();
+        && GroupConfigFile.read(layout).localCatalogNode().isPresent();
   }
 
   /**
@@ -61,7 +61,7 @@ public final class FirstHostPromotion {
    */
   public Result run(KitKey key, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
-    GroupFile joined = GroupFile.read(layout);
+    GroupConfigFile joined = GroupConfigFile.read(layout);
     Optional<CatalogCopyFinder.StoredCopy> copy =
         new CatalogCopyFinder(layout, joined.group()).findNewestVerified();
     Membership known =
@@ -84,13 +84,14 @@ public final class FirstHostPromotion {
     key.write(layout.directory());
     boolean hasLeader = claim(joined, known.list().map(CatalogNodeList::authority));
 
-    GroupFile former = Cbor.jsonMapper().readValue(kit.files().get("group.json"), GroupFile.class);
+    GroupConfigFile former =
+        Cbor.jsonMapper().readValue(kit.files().get("group.json"), GroupConfigFile.class);
     processes.prepareJoin(
         joined.asSuccessorOf(
             former, known.servers().stream().map(ServerRecord::name).collect(Collectors.toSet())),
         onProgress);
     try (GroupConnection connection = new GroupConnection(layout, env)) {
-      processes.up(GroupOptions.DEFAULT, connection, onProgress);
+      processes.up(GroupStartOptions.DEFAULT, connection, onProgress);
     }
     return new Result(files, hasLeader);
   }
@@ -101,13 +102,13 @@ public final class FirstHostPromotion {
    * @param lost the node that this host believes to be the first host's
    * @return false if no leader answers
    */
-  private boolean claim(GroupFile group, Optional<String> lost)
+  private boolean claim(GroupConfigFile group, Optional<String> lost)
       throws IOException, InterruptedException, BackstayException {
     String own = group.localCatalogNode().orElseThrow().name();
     try (GroupConnection connection = new GroupConnection(layout, env)) {
       ServerRpc servers = connection.serverRpc(group);
       servers.fetchCatalog();
-      new NodeListEditor(layout, group)
+      new CatalogNodeListEditor(layout, group)
           .update(
               servers,
               list ->
@@ -115,7 +116,7 @@ public final class FirstHostPromotion {
                       ? list.nextVersionWithNodes(list.voters(), own, list.nodes())
                       : list);
       ServerRecord first =
-          NodeListEditor.readMembership(servers).catalogNodeOnFirstHost().orElseThrow();
+          CatalogNodeListEditor.readMembership(servers).catalogNodeOnFirstHost().orElseThrow();
       if (first.name().equals(own)) return true;
       throw ErrorCode.WRONG_STATE
           .exception("%s is the first host now".formatted(first.host()))

@@ -5,9 +5,9 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.backstay.device.AtomicFiles;
 import io.backstay.host.connection.GroupConnection;
 import io.backstay.host.group.CatalogCopyFinder;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.host.group.HostNetworkConfig;
 import io.backstay.host.kit.KitKey;
 import io.backstay.host.kit.KitSourceFile;
@@ -55,7 +55,8 @@ public final class FirstHostTakeover {
 
   /** Whether this host joined a group that was created on another host. */
   public static boolean isPossible(GroupLayout layout) throws IOException {
-    return KitSourceFile.isIntact(layout.groupFile()) && !GroupFile.read(layout).isFirstHost();
+    return KitSourceFile.isIntact(layout.groupFile())
+        && !GroupConfigFile.read(layout).isFirstHost();
   }
 
   /**
@@ -68,10 +69,11 @@ public final class FirstHostTakeover {
    */
   public int run(KitKey key, GroupController.Connector connection, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
-    GroupFile joined = GroupFile.read(layout);
+    GroupConfigFile joined = GroupConfigFile.read(layout);
     requireFirstHostLost(joined);
     requireNoNode(joined);
-    GroupFile lost = Cbor.jsonMapper().readValue(kit.files().get(GROUP), GroupFile.class);
+    GroupConfigFile lost =
+        Cbor.jsonMapper().readValue(kit.files().get(GROUP), GroupConfigFile.class);
     try (var _ = claim(joined, lost)) {
       int files = convert(joined, lost, onProgress);
       key.write(layout.directory());
@@ -80,7 +82,7 @@ public final class FirstHostTakeover {
     }
   }
 
-  private TakeoverLock claim(GroupFile joined, GroupFile lost)
+  private TakeoverLock claim(GroupConfigFile joined, GroupConfigFile lost)
       throws IOException, InterruptedException, BackstayException {
     String own = joined.hosts().orElseThrow().address();
     Set<String> others = new TreeSet<>();
@@ -90,26 +92,26 @@ public final class FirstHostTakeover {
     others.removeAll(List.of(own, joined.firstHostCatalogNode().addressHost()));
     int port = lost.hosts().orElseThrow().invitationPort();
     return TakeoverLock.acquire(
-        own, others, port, GroupFile.parsePort(joined.firstHostCatalogNode().address()), env);
+        own, others, port, GroupConfigFile.parsePort(joined.firstHostCatalogNode().address()), env);
   }
 
   /** The other lost servers start only when an operator confirms that their files are gone. */
   private void start(GroupController.Connector connection, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
-    CatalogLossHandler catalog = new CatalogLossHandler(layout, GroupFile.read(layout));
+    CatalogLossHandler catalog = new CatalogLossHandler(layout, GroupConfigFile.read(layout));
     if (catalog.detectLossIfStopped().isPresent() || catalog.exportLocalState(env.now()).isEmpty())
       catalog.beginHistoryFromNewestCopy();
     try {
-      processes.up(GroupOptions.DEFAULT, connection, onProgress);
+      processes.up(GroupStartOptions.DEFAULT, connection, onProgress);
     } catch (BackstayException e) {
       if (e.error().code() != ErrorCode.CORRUPT) throw e;
     }
   }
 
   /** The group file is written last, so that an interrupted conversion is redone. */
-  private int convert(GroupFile joined, GroupFile lost, Consumer<String> onProgress)
+  private int convert(GroupConfigFile joined, GroupConfigFile lost, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
-    GroupFile here = lost.takenOverBy(joined);
+    GroupConfigFile here = lost.takenOverBy(joined);
     onProgress.accept(
         "this host is taking over from " + joined.firstHostCatalogNode().addressHost());
     processes.down(onProgress); // the servers must switch to a different catalog
@@ -131,7 +133,7 @@ public final class FirstHostTakeover {
     return restored.size() + 1;
   }
 
-  static void requireFirstHostLost(GroupFile joined) throws BackstayException {
+  static void requireFirstHostLost(GroupConfigFile joined) throws BackstayException {
     String catalog = joined.firstHostCatalogNode().address();
     if (!GroupConnection.isListening(catalog)) return;
     throw ErrorCode.WRONG_STATE
@@ -142,7 +144,7 @@ public final class FirstHostTakeover {
   }
 
   /** A node has a newer state than any copy, and the others may still have a leader. */
-  private void requireNoNode(GroupFile joined) throws IOException, BackstayException {
+  private void requireNoNode(GroupConfigFile joined) throws IOException, BackstayException {
     for (CatalogCopyFinder.StoredCopy copy :
         new CatalogCopyFinder(layout, joined.group()).newest().stream().toList())
       for (ServerRecord node : copy.copy().records().membership().catalogNodes())
@@ -155,7 +157,7 @@ public final class FirstHostTakeover {
               .next("ssh %s backstay kit restore".formatted(node.addressHost()));
   }
 
-  private String formerDirectory(GroupFile lost) throws IOException {
+  private String formerDirectory(GroupConfigFile lost) throws IOException {
     JsonNode catalog =
         Cbor.jsonMapper()
             .readTree(kit.files().get(CONFIGS + lost.firstHostCatalogNode().name() + ".json"));
@@ -165,7 +167,7 @@ public final class FirstHostTakeover {
         .toString();
   }
 
-  private void adapt(String name, String former, GroupFile here) throws IOException {
+  private void adapt(String name, String former, GroupConfigFile here) throws IOException {
     Path file = layout.directory().resolve(name);
     String text = Files.readString(file);
     if (!former.isEmpty()) text = text.replace(former, layout.directory().toString());

@@ -1,7 +1,7 @@
 package io.backstay.host.join;
 
 import io.backstay.device.AtomicFiles;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.HostNetworkConfig;
 import io.backstay.model.Names;
@@ -65,7 +65,7 @@ public record Invitation(
    */
   public static String issue(
       GroupLayout layout,
-      GroupFile group,
+      GroupConfigFile group,
       String host,
       String address,
       Map<String, Role> servers,

@@ -1,6 +1,6 @@
 package io.backstay.host.join;
 
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
 import java.util.List;
@@ -28,7 +28,7 @@ public record JoinResponse(
    */
   public record HostBootstrap(
       String group,
-      GroupFile.TemporalEndpoint temporal,
+      GroupConfigFile.TemporalEndpoint temporal,
       boolean test,
       String authority,
       Optional<String> cluster,

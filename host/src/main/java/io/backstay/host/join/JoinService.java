@@ -2,11 +2,11 @@ package io.backstay.host.join;
 
 import io.backstay.authority.PeerUri;
 import io.backstay.authority.Pem;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.CatalogNodeListEditor;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.HostNetworkConfig;
 import io.backstay.host.group.InvitationMisuseStore;
-import io.backstay.host.group.NodeListEditor;
 import io.backstay.host.group.OperatorStore;
 import io.backstay.host.group.ProcessSpec;
 import io.backstay.host.kit.KitKey;
@@ -67,7 +67,7 @@ public final class JoinService {
 
   /** Serves join requests until no invitations remain or the group is stopped. */
   public void serve(BooleanSupplier isGroupRunning) throws IOException, InterruptedException {
-    GroupFile group = GroupFile.read(layout);
+    GroupConfigFile group = GroupConfigFile.read(layout);
     HostNetworkConfig hosts = group.hosts().orElseThrow();
     Path certificates = layout.certificatesDirectory();
     String catalog = group.firstHostCatalogNode().name();
@@ -109,7 +109,7 @@ public final class JoinService {
     Invitation invitation = invitation(request);
     Map<String, PublicKey> keys = keys(invitation, request);
     invitation = bindInvitation(invitation, keys);
-    GroupFile group = GroupFile.read(layout);
+    GroupConfigFile group = GroupConfigFile.read(layout);
     List<ServerRecord> own = records(invitation, request);
     if (!request.serving()) {
       LOG.info("{}: certificates for {}", invitation.host(), keys.keySet());
@@ -122,7 +122,7 @@ public final class JoinService {
         write(servers, server.withKey(PeerUri.keyHash(keys.get(server.name()))));
       for (ServerRecord node : own)
         if (node.role() == Role.CATALOG)
-          new NodeListEditor(layout, group)
+          new CatalogNodeListEditor(layout, group)
               .enrol(
                   servers,
                   new CatalogNodeList.Node(
@@ -223,14 +223,17 @@ public final class JoinService {
                   server.getValue(),
                   invitation.host(),
                   new HostPort(invitation.address(), ports.port()).toString(),
-                  GroupFile.LOOPBACK + ports.metricsPort())
+                  GroupConfigFile.LOOPBACK + ports.metricsPort())
               .withLabels(invitation.labels()));
     }
     return records;
   }
 
   private JoinResponse.HostBootstrap welcome(
-      GroupFile group, Invitation invitation, Map<String, PublicKey> keys, List<ServerRecord> own)
+      GroupConfigFile group,
+      Invitation invitation,
+      Map<String, PublicKey> keys,
+      List<ServerRecord> own)
       throws IOException, InterruptedException {
     CertificateAuthority authority =
         CertificateAuthority.open(layout.caDirectory(), group.group(), env);
@@ -265,7 +268,7 @@ public final class JoinService {
     return new String(pem, StandardCharsets.US_ASCII);
   }
 
-  private Map<String, String> unreachableServers(GroupFile group, List<ServerRecord> own)
+  private Map<String, String> unreachableServers(GroupConfigFile group, List<ServerRecord> own)
       throws InterruptedException {
     Map<String, String> unreached = new TreeMap<>();
     for (ServerRecord server : own) {

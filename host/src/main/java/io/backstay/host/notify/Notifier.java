@@ -47,7 +47,7 @@ public final class Notifier {
   }
 
   /** Which findings this host reports. */
-  public enum Scope {
+  public enum FindingScope {
     ALL,
     /**
      * Another host reports new findings. This one only reports the end of those that it has sent.
@@ -58,12 +58,12 @@ public final class Notifier {
   /**
    * @return number of notifications sent
    */
-  public int notifyOfChangedFindings(Scope scope)
+  public int notifyOfChangedFindings(FindingScope scope)
       throws IOException, InterruptedException, BackstayException {
     Map<String, Finding> notified = read();
-    if (scope == Scope.ONLY_NOTIFIED && notified.isEmpty()) return 0;
+    if (scope == FindingScope.ONLY_NOTIFIED && notified.isEmpty()) return 0;
     Map<String, Finding> first = byId(source.fetch());
-    if (scope == Scope.ONLY_NOTIFIED) first.keySet().retainAll(notified.keySet());
+    if (scope == FindingScope.ONLY_NOTIFIED) first.keySet().retainAll(notified.keySet());
     if (first.keySet().equals(notified.keySet())) return 0;
     env.sleep(RECHECK_DELAY);
     DoctorReport report = source.fetch();

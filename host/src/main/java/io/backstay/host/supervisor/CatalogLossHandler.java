@@ -6,10 +6,10 @@ import io.backstay.catalog.RaftFiles;
 import io.backstay.device.FileDirectory;
 import io.backstay.device.PathHandle;
 import io.backstay.host.group.CatalogCopyFinder;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.CatalogNodeListEditor;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.NodeListEditor;
-import io.backstay.host.group.ServerDirectoryCheck;
+import io.backstay.host.group.LostDirectoryCheck;
 import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.ErrorCode;
@@ -38,11 +38,11 @@ import java.util.Optional;
 public final class CatalogLossHandler {
 
   private final GroupLayout layout;
-  private final GroupFile group;
+  private final GroupConfigFile group;
   private final CatalogCopyFinder copies;
   private final String name;
 
-  public CatalogLossHandler(GroupLayout layout, GroupFile group) {
+  public CatalogLossHandler(GroupLayout layout, GroupConfigFile group) {
     this.layout = layout;
     this.group = group;
     this.copies = new CatalogCopyFinder(layout, group.group());
@@ -71,13 +71,11 @@ public final class CatalogLossHandler {
   /** Empty if nothing is lost, if the group is new, or if another host runs the catalog. */
   public Optional<Loss> checkForLostFiles() throws IOException {
     if (!group.hasLocalServer(name)) return Optional.empty();
-    Optional<ErrorInfo> unsupported = new ServerDirectoryCheck(layout, name).checkFormat();
+    Optional<ErrorInfo> unsupported = new LostDirectoryCheck(layout, name).checkFormat();
     if (unsupported.isPresent()) return unsupported.map(CatalogLossHandler::loss);
     Path kept = directory();
     if (usesRaft() || isEmpty() && isReplicated())
-      return new ServerDirectoryCheck(layout, name)
-          .findStartupError()
-          .map(CatalogLossHandler::loss);
+      return new LostDirectoryCheck(layout, name).findStartupError().map(CatalogLossHandler::loss);
     try {
       boolean exists =
           Files.isDirectory(kept)
@@ -92,9 +90,7 @@ public final class CatalogLossHandler {
     }
     List<Path> files = copies.files();
     if (files.isEmpty())
-      return new ServerDirectoryCheck(layout, name)
-          .findStartupError()
-          .map(CatalogLossHandler::loss);
+      return new LostDirectoryCheck(layout, name).findStartupError().map(CatalogLossHandler::loss);
     return Optional.of(
         loss(
             error(
@@ -124,11 +120,11 @@ public final class CatalogLossHandler {
 
   /** Call before the node starts, so that an empty one does not begin a catalog of its own. */
   public void prepareNodeStart() throws IOException {
-    if (new ServerDirectoryCheck(layout, name).checkFormat().isPresent()) return;
+    if (new LostDirectoryCheck(layout, name).checkFormat().isPresent()) return;
     if (group.hasLocalServer(name)
         && isEmpty()
         && isReplicated()
-        && new ServerDirectoryCheck(layout, name).findStartupError().isEmpty()) createEmpty();
+        && new LostDirectoryCheck(layout, name).findStartupError().isEmpty()) createEmpty();
     // Other nodes learn who the members are from the first host. Its own node needs a copy.
     Path server = layout.serverDirectory(name);
     if (group.isFirstHost() && usesRaft() && !Files.exists(server.resolve(CatalogCopy.FILE)))
@@ -211,7 +207,7 @@ public final class CatalogLossHandler {
     requireSupportedFormat();
     Optional<SignedContent> nodes = Optional.empty();
     if (copy.isPresent() && copy.get().records().nodes().isPresent()) {
-      NodeListEditor lists = new NodeListEditor(layout, group);
+      CatalogNodeListEditor lists = new CatalogNodeListEditor(layout, group);
       nodes =
           Optional.of(
               lists.sign(

@@ -1,6 +1,6 @@
 package io.backstay.host.supervisor;
 
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupSetup;
 import io.backstay.platform.Env;
@@ -25,11 +25,11 @@ final class CertificateRenewer {
   private static final Logger LOG = LoggerFactory.getLogger(CertificateRenewer.class);
 
   private final GroupLayout layout;
-  private final GroupFile group;
+  private final GroupConfigFile group;
   private final Env env;
   private Instant due = Instant.MIN;
 
-  CertificateRenewer(GroupLayout layout, GroupFile group, Env env) {
+  CertificateRenewer(GroupLayout layout, GroupConfigFile group, Env env) {
     this.layout = layout;
     this.group = group;
     this.env = env;

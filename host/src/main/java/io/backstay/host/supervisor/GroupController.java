@@ -6,17 +6,17 @@ import io.backstay.device.AtomicFiles;
 import io.backstay.device.DirectoryOwnerCheck;
 import io.backstay.device.ProgramRunner;
 import io.backstay.host.attach.AttachmentRegistry;
+import io.backstay.host.group.CatalogNodeListEditor;
 import io.backstay.host.group.CertificateExpiryCheck;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupFilesChecker;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.GroupRelocationCheck;
 import io.backstay.host.group.GroupSetup;
-import io.backstay.host.group.NodeListEditor;
+import io.backstay.host.group.GroupStartOptions;
+import io.backstay.host.group.LostDirectoryCheck;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.host.group.ProcessSpec;
-import io.backstay.host.group.ServerDirectoryCheck;
 import io.backstay.host.group.ServerNameAllocator;
 import io.backstay.host.group.SystemdSlices;
 import io.backstay.host.group.TemporalServerSetup;
@@ -73,28 +73,29 @@ public final class GroupController {
 
   /** Connects to the group's servers and to Temporal, once the operator's certificate exists. */
   public interface Connector {
-    ServerRpc serverRpc(GroupFile group) throws IOException;
+    ServerRpc serverRpc(GroupConfigFile group) throws IOException;
 
     /**
      * @throws UnreachableException if nothing is listening at Temporal's address
      */
-    TemporalRunClient runClient(GroupFile group) throws UnreachableException;
+    TemporalRunClient runClient(GroupConfigFile group) throws UnreachableException;
 
     /**
      * Connects to a server at its address, even if it is not in the catalog.
      *
      * @return the server's certificate
      */
-    X509Certificate fetchCertificate(GroupFile group, ServerRecord server)
+    X509Certificate fetchCertificate(GroupConfigFile group, ServerRecord server)
         throws IOException, InterruptedException;
 
-    default void requireReachable(GroupFile group, ServerRecord server)
+    default void requireReachable(GroupConfigFile group, ServerRecord server)
         throws IOException, InterruptedException {
       fetchCertificate(group, server);
     }
 
     /** The address of another catalog of this group that responds while ours is down, if any. */
-    Optional<String> findOtherCatalog(GroupFile group) throws IOException, InterruptedException;
+    Optional<String> findOtherCatalog(GroupConfigFile group)
+        throws IOException, InterruptedException;
   }
 
   /**
@@ -102,27 +103,28 @@ public final class GroupController {
    *
    * @param onProgress receives progress messages
    */
-  public GroupFile up(GroupOptions options, Connector connector, Consumer<String> onProgress)
+  public GroupConfigFile up(
+      GroupStartOptions options, Connector connector, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     DirectoryOwnerCheck.requireSecure(layout.directory());
     new GroupFilesChecker(layout).restore(onProgress);
-    if (layout.exists()) requireServers(GroupFile.read(layout));
+    if (layout.exists()) requireServers(GroupConfigFile.read(layout));
     Optional<ErrorInfo> elsewhere = GroupRelocationCheck.check(layout);
     if (elsewhere.isPresent()) throw new BackstayException(elsewhere.get());
     layout.createDirectories();
     try (DirectoryLock change = acquireChangeLock(onProgress);
         GroupSetup setup = new GroupSetup(layout, env)) {
       setup.validateConsoleOptions(options);
-      if (setup.wouldChangeAddresses(options) && isRunning(GroupFile.read(layout)))
+      if (setup.wouldChangeAddresses(options) && isRunning(GroupConfigFile.read(layout)))
         throw stillRunningError();
       // Disks that turn out to belong to another pool must leave an existing group as it is.
-      if (layout.exists()) setup.planPools(options).create(GroupFile.read(layout), env);
+      if (layout.exists()) setup.planPools(options).create(GroupConfigFile.read(layout), env);
       // The old supervisor knows only the existing servers. Stop it before the group changes, so
       // that no supervisor ever manages fewer servers than the group has. The servers keep running.
       if (setup.wouldAddServers(options) || isSupervisorOld()) stopSupervisor(onProgress);
       Map<String, ConsoleEndpoint> consoles =
-          layout.exists() ? GroupFile.read(layout).consoles() : Map.of();
-      GroupFile group = setup.createOrUpdateFiles(options);
+          layout.exists() ? GroupConfigFile.read(layout).consoles() : Map.of();
+      GroupConfigFile group = setup.createOrUpdateFiles(options);
       stopMovedGateways(consoles, group, onProgress);
       new CertificateExpiryCheck(layout, group).requireValid(env.now());
       new CatalogLossHandler(layout, group).prepareNodeStart();
@@ -161,7 +163,7 @@ public final class GroupController {
 
   /** The supervisor restarts them at their new addresses. */
   private void stopMovedGateways(
-      Map<String, ConsoleEndpoint> before, GroupFile group, Consumer<String> onProgress)
+      Map<String, ConsoleEndpoint> before, GroupConfigFile group, Consumer<String> onProgress)
       throws InterruptedException {
     List<String> moved =
         before.keySet().stream()
@@ -176,9 +178,9 @@ public final class GroupController {
    * set.
    */
   private void awaitGateways(
-      GroupFile group,
+      GroupConfigFile group,
       Set<String> absent,
-      GroupOptions options,
+      GroupStartOptions options,
       Connector connector,
       Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
@@ -195,7 +197,7 @@ public final class GroupController {
     }
   }
 
-  private void requireServers(GroupFile group) throws BackstayException {
+  private void requireServers(GroupConfigFile group) throws BackstayException {
     if (!group.isOperatorHost()) return;
     throw ErrorCode.WRONG_STATE
         .exception("there is nothing to start")
@@ -210,7 +212,7 @@ public final class GroupController {
    * While this host was offline, another host may have taken over. Starting here would leave the
    * group with two active catalogs.
    */
-  private void requireNotReplaced(GroupFile group, Connector connector)
+  private void requireNotReplaced(GroupConfigFile group, Connector connector)
       throws IOException, InterruptedException, BackstayException {
     boolean hasOthers = group.hosts().filter(hosts -> !hosts.given().isEmpty()).isPresent();
     if (!hasOthers || !group.isFirstHost() || isRunning(group)) return;
@@ -239,11 +241,13 @@ public final class GroupController {
    * Announces this host's new address while its servers are running. Works only on the first host.
    * The servers listen on all addresses.
    */
-  public GroupFile announceAddress(String address, Connector connector, Consumer<String> onProgress)
+  public GroupConfigFile announceAddress(
+      String address, Connector connector, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     try (DirectoryLock change = acquireChangeLock(onProgress);
         GroupSetup setup = new GroupSetup(layout, env)) {
-      GroupFile group = setup.createOrUpdateFiles(GroupOptions.DEFAULT.withAddress(address));
+      GroupConfigFile group =
+          setup.createOrUpdateFiles(GroupStartOptions.DEFAULT.withAddress(address));
       seedCatalog(group, connector.serverRpc(group));
       // The supervisor restarts the workers, which read Temporal's address only at startup.
       List<String> workers = group.servers(Role.WORKER).stream().map(ServerRecord::name).toList();
@@ -259,12 +263,12 @@ public final class GroupController {
    *
    * @param joined the group file, listing all of this host's servers
    */
-  public void prepareJoin(GroupFile joined, Consumer<String> onProgress)
+  public void prepareJoin(GroupConfigFile joined, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     try (DirectoryLock change = acquireChangeLock(onProgress)) {
       stopSupervisor(onProgress); // The next supervisor will manage all servers.
       List<ServerRecord> former =
-          layout.exists() ? GroupFile.read(layout).servers() : List.<ServerRecord>of();
+          layout.exists() ? GroupConfigFile.read(layout).servers() : List.<ServerRecord>of();
       new ProcessStopper(processes, env)
           .stopInOrder(
               former.stream()
@@ -286,7 +290,7 @@ public final class GroupController {
       Map<Role, Integer> requested, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     try (DirectoryLock change = acquireChangeLock(onProgress)) {
-      GroupFile group = GroupFile.read(layout);
+      GroupConfigFile group = GroupConfigFile.read(layout);
       ServerNameAllocator nameAllocator =
           new ServerNameAllocator(group.servers(), group.reservedServerNames());
       Map<String, Role> named = new TreeMap<>();
@@ -303,7 +307,7 @@ public final class GroupController {
    * Stops a Temporal server of an earlier version. Also stops the workers, because they would not
    * find the new server.
    */
-  private void stopOldTemporal(GroupFile group, Consumer<String> onProgress)
+  private void stopOldTemporal(GroupConfigFile group, Consumer<String> onProgress)
       throws InterruptedException {
     if (processes.find(ProcessSpec.TEMPORAL).isEmpty()) return;
     List<String> names =
@@ -318,10 +322,10 @@ public final class GroupController {
    * @param authority CA certificate of that server, in PEM
    */
   public void switchTemporalServer(
-      GroupFile.TemporalEndpoint place, byte[] authority, Consumer<String> onProgress)
+      GroupConfigFile.TemporalEndpoint place, byte[] authority, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     try (DirectoryLock change = acquireChangeLock(onProgress)) {
-      GroupFile group = GroupFile.read(layout);
+      GroupConfigFile group = GroupConfigFile.read(layout);
       stopSupervisor(onProgress); // The next supervisor will not restart the previous server.
       ProcessStopper stop = new ProcessStopper(processes, env);
       stop.stopInOrder(
@@ -338,7 +342,7 @@ public final class GroupController {
   public void beginCatalogHistory(Optional<CatalogCopy> copy, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     try (DirectoryLock change = acquireChangeLock(onProgress)) {
-      GroupFile group = GroupFile.read(layout);
+      GroupConfigFile group = GroupConfigFile.read(layout);
       stopSupervisor(onProgress);
       killProcess(group.firstHostCatalogNode().name());
       new CatalogLossHandler(layout, group).beginHistoryFrom(copy);
@@ -346,12 +350,12 @@ public final class GroupController {
   }
 
   /** Servers that cannot start because their files are missing. All others are started. */
-  private Map<String, ErrorInfo> serversWithoutFiles(GroupFile group) throws IOException {
+  private Map<String, ErrorInfo> serversWithoutFiles(GroupConfigFile group) throws IOException {
     Map<String, ErrorInfo> missing = new TreeMap<>();
     for (ServerRecord server : group.servers()) {
-      if (!ServerDirectoryCheck.appliesTo(server.role())
-          || processes.find(server.name()).isPresent()) continue;
-      new ServerDirectoryCheck(layout, server.name())
+      if (!LostDirectoryCheck.appliesTo(server.role()) || processes.find(server.name()).isPresent())
+        continue;
+      new LostDirectoryCheck(layout, server.name())
           .findStartupError()
           .ifPresent(reason -> missing.put(server.name(), reason));
     }
@@ -454,9 +458,9 @@ public final class GroupController {
   }
 
   private void awaitServing(
-      GroupFile group, Set<String> missing, Connector connector, Consumer<String> onProgress)
+      GroupConfigFile group, Set<String> missing, Connector connector, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
-    GroupFile started =
+    GroupConfigFile started =
         group.with(
             group.servers().stream()
                 .filter(server -> server.role() != Role.GATEWAY && !missing.contains(server.name()))
@@ -483,7 +487,7 @@ public final class GroupController {
     seedCatalog(group, servers);
     readiness.awaitServers(role -> role != Role.CATALOG && role != Role.WORKER, onProgress);
     readiness.awaitTemporal(
-        NodeListEditor.readMembership(servers).activeHostGeneration(), onProgress);
+        CatalogNodeListEditor.readMembership(servers).activeHostGeneration(), onProgress);
     readiness.awaitServers(role -> role == Role.WORKER, onProgress);
     readiness.awaitWorkerPolling(ignored -> {});
   }
@@ -492,7 +496,7 @@ public final class GroupController {
    * Adds new and changed servers to the catalog. The catalog's own record is written last, because
    * once that record exists, only servers listed in the catalog belong to the group.
    */
-  private void seedCatalog(GroupFile group, ServerRpc servers)
+  private void seedCatalog(GroupConfigFile group, ServerRpc servers)
       throws IOException, InterruptedException, BackstayException {
     servers.fetchCatalog(); // The catalog may have begun a new history, with other nodes.
     Reply.CatalogRecords records =
@@ -523,7 +527,7 @@ public final class GroupController {
       servers.callExpectingSuccess(ServerRpc.CATALOG, new Command.WriteServer(wanted, version));
     }
     // Lost keys are generated anew.
-    NodeListEditor lists = new NodeListEditor(layout, group);
+    CatalogNodeListEditor lists = new CatalogNodeListEditor(layout, group);
     if (nodes.isPresent()) lists.enrol(servers, lists.localNode());
   }
 
@@ -556,7 +560,7 @@ public final class GroupController {
       Collection<String> servers, Connector connector, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     try (DirectoryLock change = acquireChangeLock(onProgress)) {
-      GroupFile group = GroupFile.read(layout);
+      GroupConfigFile group = GroupConfigFile.read(layout);
       startSupervisor(Optional.empty(), onProgress);
       for (String name : ProcessSpec.stopOrder(group)) {
         if (!servers.contains(name)) continue;
@@ -574,9 +578,9 @@ public final class GroupController {
   }
 
   private void awaitServing(
-      GroupFile group, String server, Connector connector, Consumer<String> onProgress)
+      GroupConfigFile group, String server, Connector connector, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
-    GroupFile alone =
+    GroupConfigFile alone =
         group.with(
             group.servers().stream().filter(record -> record.name().equals(server)).toList());
     ReadinessWaiter readiness =
@@ -587,7 +591,7 @@ public final class GroupController {
   }
 
   /** Whether any of the group's processes is running. */
-  public boolean isRunning(GroupFile group) {
+  public boolean isRunning(GroupConfigFile group) {
     return processes.find(ProcessSpec.SUPERVISOR).isPresent()
         || ProcessSpec.stopOrder(group).stream().anyMatch(name -> processes.find(name).isPresent());
   }
@@ -599,7 +603,7 @@ public final class GroupController {
    */
   public List<String> down(Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
-    GroupFile group = GroupFile.read(layout);
+    GroupConfigFile group = GroupConfigFile.read(layout);
     try (DirectoryLock change = acquireChangeLock(onProgress)) {
       ProcessStopper stop = new ProcessStopper(processes, env);
       List<String> left =
@@ -612,7 +616,7 @@ public final class GroupController {
   /** Kills all the group's processes immediately. Used to clean up after a demo was killed. */
   public void killProcess() throws IOException, InterruptedException {
     List<String> names = new ArrayList<>(List.of(ProcessSpec.SUPERVISOR));
-    if (layout.exists()) names.addAll(ProcessSpec.stopOrder(GroupFile.read(layout)));
+    if (layout.exists()) names.addAll(ProcessSpec.stopOrder(GroupConfigFile.read(layout)));
     for (String name : names) killProcess(name);
   }
 

@@ -1,7 +1,7 @@
 package io.backstay.host.supervisor;
 
 import io.backstay.client.status.SimulatedFailure;
-import io.backstay.device.MemoryPressureGuard;
+import io.backstay.device.WritebackProcessGuard;
 import io.backstay.host.group.CrashLog;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.ProcessLauncher;
@@ -172,14 +172,14 @@ final class ProcessWatchdog {
       // If the process keeps failing to start, systemd may be the cause, so try without a slice.
       // A process that keeps getting killed stays in its slice, so that its limits still apply.
       boolean withoutSlice = backoff.isCrashLooping() && failedToStart;
-      MemoryPressureGuard.ProcessStarter starter =
+      WritebackProcessGuard.ProcessStarter starter =
           () ->
               launch.startDetached(
                   withoutSlice ? command : slices.wrapCommand(spec.name(), command),
                   layout.directory(),
                   layout.processOutputFile(spec.name()));
       Process process =
-          isStorage() ? MemoryPressureGuard.startProcessAsIoFlusher(starter) : starter.start();
+          isStorage() ? WritebackProcessGuard.startProcessAsIoFlusher(starter) : starter.start();
       child = Optional.of(process);
       running = processes.register(spec.name(), process.pid());
       LOG.info("{} started (pid {})", spec.name(), process.pid());

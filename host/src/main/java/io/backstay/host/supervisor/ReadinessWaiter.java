@@ -1,10 +1,10 @@
 package io.backstay.host.supervisor;
 
 import io.backstay.client.status.HostInspection;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
+import io.backstay.host.group.LostDirectoryCheck;
 import io.backstay.host.group.ProcessSpec;
-import io.backstay.host.group.ServerDirectoryCheck;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
@@ -51,7 +51,7 @@ final class ReadinessWaiter {
   }
 
   private final GroupLayout layout;
-  private final GroupFile group;
+  private final GroupConfigFile group;
   private final ServerRpc servers;
   private final TemporalConnector temporal;
   private final Env env;
@@ -61,7 +61,11 @@ final class ReadinessWaiter {
   }
 
   ReadinessWaiter(
-      GroupLayout layout, GroupFile group, ServerRpc servers, TemporalConnector temporal, Env env) {
+      GroupLayout layout,
+      GroupConfigFile group,
+      ServerRpc servers,
+      TemporalConnector temporal,
+      Env env) {
     this.layout = layout;
     this.group = group;
     this.servers = servers;
@@ -72,7 +76,7 @@ final class ReadinessWaiter {
   /** Waits until other hosts can connect to the servers on a newly joined host. */
   static void awaitReachable(
       GroupLayout layout,
-      GroupFile group,
+      GroupConfigFile group,
       GroupController.Connector connector,
       Env env,
       Consumer<String> onProgress)
@@ -94,7 +98,7 @@ final class ReadinessWaiter {
   /** Gives up as soon as the gateway exits, instead of waiting for its restarts. */
   static void awaitGateway(
       GroupLayout layout,
-      GroupFile group,
+      GroupConfigFile group,
       ServerRecord gateway,
       GroupController.Connector connector,
       Env env,
@@ -112,7 +116,7 @@ final class ReadinessWaiter {
     readiness.await(List.of(new Check(gateway.name(), probe, false)), onProgress);
   }
 
-  private static String localAddress(GroupFile group, ServerRecord server) {
+  private static String localAddress(GroupConfigFile group, ServerRecord server) {
     return group.hosts().orElseThrow().localAddress(server.address());
   }
 
@@ -200,7 +204,7 @@ final class ReadinessWaiter {
   /** The server may have exited because it is a stale copy of a server on another host. */
   private void requireStartable(String server) throws BackstayException {
     try {
-      Optional<ErrorInfo> reason = new ServerDirectoryCheck(layout, server).findStartupError();
+      Optional<ErrorInfo> reason = new LostDirectoryCheck(layout, server).findStartupError();
       if (reason.isPresent()) throw new BackstayException(reason.get());
     } catch (IOException e) {
       throw new UncheckedIOException(e);

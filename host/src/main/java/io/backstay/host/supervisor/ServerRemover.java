@@ -1,6 +1,6 @@
 package io.backstay.host.supervisor;
 
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.model.BackstayException;
 import io.backstay.wire.Command;
@@ -27,8 +27,8 @@ final class ServerRemover {
 
   List<String> remove(String server, ServerRpc servers, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
-    GroupFile group = GroupFile.read(layout);
-    GroupFile removing = group.withServerRemoved(server);
+    GroupConfigFile group = GroupConfigFile.read(layout);
+    GroupConfigFile removing = group.withServerRemoved(server);
     if (group.hasLocalServer(server)) removing.write(layout);
     Reply reply = servers.call(ServerRpc.CATALOG, new Command.RemoveServer(server));
     if (reply instanceof Reply.Refused refused) {

@@ -1,12 +1,12 @@
 package io.backstay.host.supervisor;
 
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.KitCopyStore;
+import io.backstay.host.group.LostDirectoryCheck;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.host.group.ProcessSpec;
 import io.backstay.host.group.ReceivedInvitationFile;
-import io.backstay.host.group.ServerDirectoryCheck;
 import io.backstay.host.group.ServerSystemUser;
 import io.backstay.host.group.TaskFailureFile;
 import io.backstay.host.group.TemporalServerSetup;
@@ -107,7 +107,7 @@ public final class Supervisor {
   }
 
   private void supervise() throws IOException, InterruptedException {
-    GroupFile group = GroupFile.read(layout);
+    GroupConfigFile group = GroupConfigFile.read(layout);
     Optional<String> binary =
         group.temporal().embedded() ? TemporalServerSetup.recordedBinary(layout) : Optional.empty();
     ServerSystemUser user = ServerSystemUser.detect(layout, group);
@@ -144,7 +144,8 @@ public final class Supervisor {
             () -> hasOtherHosts(layout) || Files.isDirectory(layout.bucketsDirectory()),
             "server",
             "upkeep");
-    GroupFileUpdater role = new GroupFileUpdater(layout, new ProcessStopper(processes, time), time);
+    GroupConfigUpdater role =
+        new GroupConfigUpdater(layout, new ProcessStopper(processes, time), time);
     // Joining replaces this supervisor, and the next one must have the same lifetime.
     List<String> joining = new ArrayList<>(List.of("join", "--offered"));
     ownerPid.ifPresent(pid -> joining.addAll(List.of("--while", Long.toString(pid))));
@@ -197,10 +198,10 @@ public final class Supervisor {
           new PeriodicTask(
               time,
               "follow the catalog",
-              GroupFileUpdater.POLL_INTERVAL,
+              GroupConfigUpdater.POLL_INTERVAL,
               () -> {
                 role.poll();
-                isFirst.set(GroupFile.read(layout).isFirstHost());
+                isFirst.set(GroupConfigFile.read(layout).isFirstHost());
               }));
       add.accept("accept an invitation", join::startIfDue);
     }
@@ -238,11 +239,14 @@ public final class Supervisor {
   }
 
   private static boolean hasOtherHosts(GroupLayout layout) throws IOException {
-    return GroupFile.read(layout).hosts().filter(hosts -> !hosts.given().isEmpty()).isPresent();
+    return GroupConfigFile.read(layout)
+        .hosts()
+        .filter(hosts -> !hosts.given().isEmpty())
+        .isPresent();
   }
 
   /** {@link ServerRemover} deletes a server's configuration before it stops the server. */
-  private boolean isRemoved(String process, GroupFile group) {
+  private boolean isRemoved(String process, GroupConfigFile group) {
     // Temporal goes with the host's catalog node.
     String server =
         process.equals(ProcessSpec.TEMPORAL)
@@ -252,7 +256,10 @@ public final class Supervisor {
   }
 
   private ProcessWatchdog.PreStartHook preStartHook(
-      ProcessSpec processSpec, GroupFile group, Optional<String> binary, ServerSystemUser user) {
+      ProcessSpec processSpec,
+      GroupConfigFile group,
+      Optional<String> binary,
+      ServerSystemUser user) {
     String name = processSpec.name();
     if (name.equals(ProcessSpec.TEMPORAL)) {
       TemporalDatabaseRecovery database =
@@ -273,7 +280,7 @@ public final class Supervisor {
               ? new CatalogLossHandler(layout, group)
                   .checkForLostFiles()
                   .map(CatalogLossHandler.Loss::reason)
-              : new ServerDirectoryCheck(layout, name).findStartupError();
+              : new LostDirectoryCheck(layout, name).findStartupError();
       if (missing.isPresent()) throw new IOException(missing.get().toString());
     };
   }

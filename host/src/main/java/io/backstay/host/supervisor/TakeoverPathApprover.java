@@ -1,7 +1,7 @@
 package io.backstay.host.supervisor;
 
 import io.backstay.authority.SignatureVerifier;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.OperatorCredentials;
 import io.backstay.host.group.OperatorStore;
@@ -37,7 +37,7 @@ final class TakeoverPathApprover {
    * @return signed permissions that the catalog is missing
    */
   static List<Command> signPermissions(
-      GroupLayout layout, GroupFile group, Reply.CatalogRecords records) throws IOException {
+      GroupLayout layout, GroupConfigFile group, Reply.CatalogRecords records) throws IOException {
     // Without this check, a compromised catalog could get any host's paths signed for this host.
     if (!Files.exists(layout.formerHostNameFile())) return List.of();
     String lost = Files.readString(layout.formerHostNameFile());

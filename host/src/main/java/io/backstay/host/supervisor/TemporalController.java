@@ -3,10 +3,10 @@ package io.backstay.host.supervisor;
 import io.backstay.device.AtomicFiles;
 import io.backstay.device.FileDirectory;
 import io.backstay.host.group.ActiveHostStatus;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.ProcessSpec;
-import io.backstay.model.ActiveHost;
+import io.backstay.model.ActiveTemporalHost;
 import io.backstay.platform.Env;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -23,14 +23,14 @@ final class TemporalController {
   private static final Logger LOG = LoggerFactory.getLogger(TemporalController.class);
 
   private final GroupLayout layout;
-  private final GroupFile group;
+  private final GroupConfigFile group;
   private final ProcessWatchdog keeper;
   private final ProcessRegistry processes;
   private final Env env;
 
   TemporalController(
       GroupLayout layout,
-      GroupFile group,
+      GroupConfigFile group,
       ProcessWatchdog keeper,
       ProcessRegistry processes,
       Env env) {
@@ -47,7 +47,7 @@ final class TemporalController {
       stop();
       return;
     }
-    long generation = role.active().map(ActiveHost::generation).orElse(generation(layout));
+    long generation = role.active().map(ActiveTemporalHost::generation).orElse(generation(layout));
     if (generation != generation(layout)) {
       stop();
       // The database goes first, so that no crash leaves it under the new generation.

@@ -1,6 +1,6 @@
 package io.backstay.host.supervisor;
 
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.PortBlock;
 import io.backstay.host.group.ProcessLauncher;
@@ -38,7 +38,7 @@ final class TemporalDatabaseRecovery {
   private final GroupLayout layout;
   private final ProcessLauncher launch;
   private final ServerSystemUser user;
-  private final GroupFile.TemporalEndpoint endpoint;
+  private final GroupConfigFile.TemporalEndpoint endpoint;
   private final String binary;
   private final Env env;
 
@@ -46,7 +46,7 @@ final class TemporalDatabaseRecovery {
       GroupLayout layout,
       ProcessLauncher launch,
       ServerSystemUser user,
-      GroupFile.TemporalEndpoint endpoint,
+      GroupConfigFile.TemporalEndpoint endpoint,
       String binary,
       Env env) {
     this.layout = layout;
@@ -108,7 +108,7 @@ final class TemporalDatabaseRecovery {
     Files.createDirectories(trial.temporalDirectory());
     Files.createDirectories(trial.serverConfigFile(ProcessSpec.TEMPORAL).getParent());
     try (PortBlock ports = PortBlock.choose(1, env.random(), PortBlock::isFree)) {
-      GroupFile.TemporalEndpoint at = endpoint.withAddress(ports.list().getFirst());
+      GroupConfigFile.TemporalEndpoint at = endpoint.withAddress(ports.list().getFirst());
       TemporalClientConfig.TlsIdentity identity = TemporalServerSetup.tlsIdentity(layout);
       TemporalServerSetup.configure(
           trial, at, at.address(), identity, trial.temporalDirectory().resolve("members"));
@@ -138,7 +138,9 @@ final class TemporalDatabaseRecovery {
   }
 
   private boolean isServing(
-      GroupLayout trial, GroupFile.TemporalEndpoint at, TemporalClientConfig.TlsIdentity identity)
+      GroupLayout trial,
+      GroupConfigFile.TemporalEndpoint at,
+      TemporalClientConfig.TlsIdentity identity)
       throws IOException, InterruptedException {
     Process server = start(TemporalServerSetup.processSpec(trial, binary).command());
     TemporalClientConfig access = new TemporalClientConfig(at.address(), Optional.of(identity));

@@ -96,11 +96,11 @@ class InspectedHostsTest {
   }
 
   private static HostInspection hostInfo(List<String> lost, List<CrashSeries> crashes) {
-    Map<String, HostInspection.MissingFiles> missing = new HashMap<>();
+    Map<String, HostInspection.MissingServerFiles> missing = new HashMap<>();
     for (String name : lost)
       missing.put(
           name,
-          new HostInspection.MissingFiles(
+          new HostInspection.MissingServerFiles(
               ErrorInfo.of(ErrorCode.CORRUPT, "the directory is empty"), false, false));
     return new HostInspection(
         Map.of(),
@@ -162,7 +162,7 @@ class InspectedHostsTest {
         new HostInspection(
             Map.of(),
             0,
-            Map.of("a1", new HostInspection.MissingFiles(reason, false, false)),
+            Map.of("a1", new HostInspection.MissingServerFiles(reason, false, false)),
             List.of(),
             List.of(),
             List.of(),

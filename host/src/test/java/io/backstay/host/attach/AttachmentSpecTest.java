@@ -22,9 +22,9 @@ class AttachmentSpecTest {
 
   @Test
   void aBackendIdentifierSurvivesTheKernelAndOtherIdentifiersAreIgnored() {
-    DeviceLabel id = new DeviceLabel("0a1b2c3d", "my-db_1", "0123456789ab", "00ff");
-    assertThat(DeviceLabel.parse(id.encode())).contains(id);
-    assertThat(DeviceLabel.parse(id.encode() + " (deleted)")).isEmpty();
-    assertThat(DeviceLabel.parse("rbd:pool:image:1:2")).isEmpty();
+    DeviceOwnerTag id = new DeviceOwnerTag("0a1b2c3d", "my-db_1", "0123456789ab", "00ff");
+    assertThat(DeviceOwnerTag.parse(id.encode())).contains(id);
+    assertThat(DeviceOwnerTag.parse(id.encode() + " (deleted)")).isEmpty();
+    assertThat(DeviceOwnerTag.parse("rbd:pool:image:1:2")).isEmpty();
   }
 }

@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.bucket.BucketKey;
-import io.backstay.bucket.BucketProbe;
+import io.backstay.bucket.BucketCapabilityProbe;
+import io.backstay.bucket.BucketEncryptionKey;
 import io.backstay.bucket.EncryptedBucket;
 import io.backstay.bucket.ObjectStore;
 import io.backstay.bucket.PointIndex;
@@ -120,8 +120,9 @@ class BucketFormatIT {
     try (ObjectStore store =
         ObjectStore.open(BucketAddress.of(older.toString()), Optional.empty(), Env.system())) {
       EncryptedBucket bucket =
-          new EncryptedBucket(store, new BucketKey(BucketKey.generate()), Env.system());
-      assertThatThrownBy(() -> new BucketProbe(bucket).probeAndWriteMarker(Duration.ZERO))
+          new EncryptedBucket(
+              store, new BucketEncryptionKey(BucketEncryptionKey.generate()), Env.system());
+      assertThatThrownBy(() -> new BucketCapabilityProbe(bucket).probeAndWriteMarker(Duration.ZERO))
           .hasMessageContaining("in an older format");
       assertThatThrownBy(bucket::requireMarker)
           .hasMessageContaining("does not contain this group's copy");

@@ -3,8 +3,8 @@ package io.backstay.host.bucket;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.backstay.authority.Signer;
-import io.backstay.bucket.BucketKey;
-import io.backstay.bucket.BucketProbe;
+import io.backstay.bucket.BucketCapabilityProbe;
+import io.backstay.bucket.BucketEncryptionKey;
 import io.backstay.bucket.ChangeSource;
 import io.backstay.bucket.EncryptedBucket;
 import io.backstay.bucket.ExtentSink;
@@ -16,10 +16,10 @@ import io.backstay.bucket.PointRecord;
 import io.backstay.bucket.SeriesName;
 import io.backstay.device.PathHandle;
 import io.backstay.fake.RecordFixtures;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.GroupSetup;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.host.kit.KitKey;
 import io.backstay.host.kit.RecoveryKit;
 import io.backstay.model.BucketAddress;
@@ -65,16 +65,16 @@ final class BucketRecorder {
     }
     Files.createDirectory(target);
     Env env = Env.system();
-    GroupFile group;
+    GroupConfigFile group;
     try (GroupSetup setup = new GroupSetup(layout, env)) {
-      group = setup.createOrUpdateFiles(GroupOptions.DEFAULT);
+      group = setup.createOrUpdateFiles(GroupStartOptions.DEFAULT);
     }
     var settings =
         new BucketSettings(
             "offsite",
             BucketAddress.of("/mnt/offsite"),
             Optional.empty(),
-            BucketKey.generate(),
+            BucketEncryptionKey.generate(),
             Duration.ZERO,
             List.of(),
             HISTORY,
@@ -87,8 +87,9 @@ final class BucketRecorder {
 
     try (ObjectStore store =
         ObjectStore.open(BucketAddress.of(target.toString()), Optional.empty(), env)) {
-      EncryptedBucket bucket = new EncryptedBucket(store, new BucketKey(settings.key()), env);
-      new BucketProbe(bucket).probeAndWriteMarker(Duration.ZERO);
+      EncryptedBucket bucket =
+          new EncryptedBucket(store, new BucketEncryptionKey(settings.key()), env);
+      new BucketCapabilityProbe(bucket).probeAndWriteMarker(Duration.ZERO);
       String writer = bucket.newId() + "/";
       store.put(
           EncryptedBucket.KITS + writer + bucket.newId(), ByteBuffer.wrap(kit), Optional.empty());
@@ -101,7 +102,7 @@ final class BucketRecorder {
     }
   }
 
-  private static CatalogCopy catalog(GroupLayout layout, GroupFile group) throws IOException {
+  private static CatalogCopy catalog(GroupLayout layout, GroupConfigFile group) throws IOException {
     Signer signer =
         Signer.load(
             layout.certificatesDirectory().resolve("c0-signing.key"),

@@ -2,9 +2,9 @@ package io.backstay.host.connection;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.ServerDirectoryCheck;
+import io.backstay.host.group.LostDirectoryCheck;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import java.nio.file.Files;
@@ -20,13 +20,13 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** No server starts empty while its files have merely been moved (rule P1). */
 class LostServerDirectoriesTest {
-  private static final GroupFile GROUP =
-      new GroupFile(
-          GroupFile.FORMAT,
+  private static final GroupConfigFile GROUP =
+      new GroupConfigFile(
+          GroupConfigFile.FORMAT,
           "g",
           "n0",
           Instant.EPOCH,
-          new GroupFile.TemporalEndpoint("t:1", "", "n", false),
+          new GroupConfigFile.TemporalEndpoint("t:1", "", "n", false),
           List.of(
               new ServerRecord("c0", Role.CATALOG, "n0", "c0:1", ""),
               new ServerRecord("a0", Role.ARCHIVE, "n0", "a0:1", ""),
@@ -44,7 +44,7 @@ class LostServerDirectoriesTest {
     layout = new GroupLayout(directory);
     layout.createDirectories();
     for (ServerRecord server : GROUP.servers()) {
-      new ServerDirectoryCheck(layout, server.name()).verifyOrAssignIdentity();
+      new LostDirectoryCheck(layout, server.name()).verifyOrAssignIdentity();
       Files.createDirectories(layout.serverDirectory(server.name()).resolve("archive/volumes/v"));
     }
   }

@@ -29,12 +29,12 @@ class CertificateExpiryCheckTest {
     GroupLayout layout = new GroupLayout(directory);
     CertificateAuthority.create(layout.caDirectory(), "g1", new FixedClockEnv(JOINED))
         .issue("a1", Role.ARCHIVE, layout.certificatesDirectory());
-    GroupFile group =
-        GroupFile.forJoiningHost(
+    GroupConfigFile group =
+        GroupConfigFile.forJoiningHost(
                 "g1",
                 "h2",
                 JOINED,
-                new GroupFile.TemporalEndpoint("h1:17700", "", "backstay", false, true),
+                new GroupConfigFile.TemporalEndpoint("h1:17700", "", "backstay", false, true),
                 false,
                 HostNetworkConfig.forJoiningHost("h2", HostNetworkConfig.WILDCARD_ADDRESS, CATALOG))
             .with(List.of(new ServerRecord("a1", Role.ARCHIVE, "h2", "h2:17750", "")));

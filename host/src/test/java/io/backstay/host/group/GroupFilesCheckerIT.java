@@ -38,19 +38,19 @@ import org.junit.jupiter.api.io.TempDir;
 class GroupFilesCheckerIT {
   @TempDir private Path directory;
   private GroupLayout layout;
-  private GroupFile group;
+  private GroupConfigFile group;
 
   @BeforeEach
   void make() throws Exception {
     layout = new GroupLayout(directory);
     assertThat(new GroupFilesChecker(layout).brokenFiles()).isEmpty();
-    group = setUp(GroupOptions.DEFAULT);
+    group = setUp(GroupStartOptions.DEFAULT);
     for (String archive : List.of("a0", "a1"))
       Files.createDirectories(layout.serverDirectory(archive));
     new KitCopyStore(layout, Env.system()).updateIfDue();
   }
 
-  private GroupFile setUp(GroupOptions options) throws Exception {
+  private GroupConfigFile setUp(GroupStartOptions options) throws Exception {
     try (GroupSetup setup = new GroupSetup(layout, Env.system())) {
       return setup.createOrUpdateFiles(options);
     }
@@ -70,7 +70,7 @@ class GroupFilesCheckerIT {
   /** Restores files as 'up' does. */
   private void restore() throws Exception {
     new GroupFilesChecker(layout).restore(_ -> {});
-    assertThat(setUp(GroupOptions.DEFAULT)).isEqualTo(group);
+    assertThat(setUp(GroupStartOptions.DEFAULT)).isEqualTo(group);
     assertThat(new GroupFilesChecker(layout).brokenFiles()).isEmpty();
   }
 
@@ -132,7 +132,7 @@ class GroupFilesCheckerIT {
       assertThatThrownBy(() -> new GroupFilesChecker(layout).restore(_ -> {}))
           .hasMessageContaining(name + " is missing or damaged");
       if (!name.equals("group.json"))
-        assertThatThrownBy(() -> setUp(GroupOptions.DEFAULT)).isInstanceOf(IOException.class);
+        assertThatThrownBy(() -> setUp(GroupStartOptions.DEFAULT)).isInstanceOf(IOException.class);
       Files.write(file, content);
     }
     assertThat(layout.caDirectory().resolve("ca.crt")).hasContent(authority);
@@ -141,7 +141,7 @@ class GroupFilesCheckerIT {
   /** Rule U11: an old kit cannot bring back a removed server. */
   @Test
   void filesRemovedSinceTheCopyDoNotCountAsMissing() throws Exception {
-    GroupFile larger = setUp(GroupOptions.DEFAULT.with(Role.ARCHIVE, 2));
+    GroupConfigFile larger = setUp(GroupStartOptions.DEFAULT.with(Role.ARCHIVE, 2));
     larger.withServerRemoved("a1").write(layout);
     for (String file :
         List.of("configs/a1.json", "certs/a1.crt", "certs/a1.key", "configs/a0.json"))
@@ -153,7 +153,7 @@ class GroupFilesCheckerIT {
   /** Rule U11: this holds even if only an archive's disk and an old kit are left. */
   @Test
   void anOldKitDoesNotRestoreRemovedServersOrVolumes(@TempDir Path other) throws Exception {
-    GroupFile larger = setUp(GroupOptions.DEFAULT.with(Role.ARCHIVE, 2));
+    GroupConfigFile larger = setUp(GroupStartOptions.DEFAULT.with(Role.ARCHIVE, 2));
     know(layout.operatorDirectory(), 5, larger.servers(), "vol0", "old");
     RecoveryKit old = RecoveryKit.fromGroupDirectory(directory, Instant.now());
     know(layout.serverDirectory("a0"), 7, group.servers(), "vol0");
@@ -164,8 +164,8 @@ class GroupFilesCheckerIT {
     assertThat(since.servers()).containsExactly("a1");
     assertThat(since.volumes()).containsExactly("old");
     since.applyTo(old).restore(directory);
-    assertThat(GroupFile.read(layout).servers()).isEqualTo(group.servers());
-    assertThat(GroupFile.read(layout).reservedServerNames()).contains("a1");
+    assertThat(GroupConfigFile.read(layout).servers()).isEqualTo(group.servers());
+    assertThat(GroupConfigFile.read(layout).reservedServerNames()).contains("a1");
     assertThat(layout.certificatesDirectory().resolve("a1.crt")).doesNotExist();
     assertThat(new GroupFilesChecker(layout).brokenFiles()).isEmpty();
   }
@@ -218,7 +218,7 @@ class GroupFilesCheckerIT {
       Files.write(
           layout.certificatesDirectory().resolve("a0" + ending),
           Files.readAllBytes(layout.certificatesDirectory().resolve("s0" + ending)));
-    setUp(GroupOptions.DEFAULT);
+    setUp(GroupStartOptions.DEFAULT);
     assertThat(Files.readString(layout.certificatesDirectory().resolve("a0.crt")))
         .isNotEqualTo(Files.readString(layout.certificatesDirectory().resolve("s0.crt")));
   }
@@ -263,7 +263,7 @@ class GroupFilesCheckerIT {
     assertThat(at("a0").files()).doesNotContainKey("configs/a1.json");
     assertThat(layout.serverDirectory("a0").resolve("earlier-recovery.kit")).exists();
 
-    setUp(GroupOptions.DEFAULT.with(Role.ARCHIVE, 2));
+    setUp(GroupStartOptions.DEFAULT.with(Role.ARCHIVE, 2));
     new KitCopyStore(layout, Env.system()).updateIfDue();
     for (String archive : List.of("a0", "a1"))
       assertThat(at(archive).files()).containsKey("configs/a1.json");

@@ -28,9 +28,10 @@ class GroupRelocationCheckTest {
     made = new GroupLayout(parent.resolve("made"));
     other = new GroupLayout(parent.resolve("other"));
     made.createDirectories();
-    var temporal = new GroupFile.TemporalEndpoint("t:1", "", "n", true);
+    var temporal = new GroupConfigFile.TemporalEndpoint("t:1", "", "n", true);
     var catalog = new ServerRecord("c0", Role.CATALOG, "n0", "c0:1", "");
-    new GroupFile(GroupFile.FORMAT,
+    new GroupConfigFile(
+            GroupConfigFile.FORMAT,
             "g",
             "n0",
             Instant.EPOCH,

@@ -45,7 +45,7 @@ class GroupSetupIT {
     return new GroupLayout(directory.resolve("group"));
   }
 
-  private GroupFile make(GroupOptions options) throws Exception {
+  private GroupConfigFile make(GroupStartOptions options) throws Exception {
     return new GroupSetup(layout(), Env.system(), port -> true).createOrUpdateFiles(options);
   }
 
@@ -61,7 +61,7 @@ class GroupSetupIT {
 
   @Test
   void aGroupHasOneServerOfEachRole() throws Exception {
-    GroupFile group = make(GroupOptions.DEFAULT);
+    GroupConfigFile group = make(GroupStartOptions.DEFAULT);
     assertThat(group.servers())
         .extracting(ServerRecord::name)
         .containsExactly("c0", "s0", "p0", "a0", "w0");
@@ -69,9 +69,9 @@ class GroupSetupIT {
     assertThat(group.temporal().embedded()).isTrue();
   }
 
-  private static GroupOptions console(String listen, String url) {
-    return GroupOptions.DEFAULT.with(
-        new ConsoleOptions(
+  private static GroupStartOptions console(String listen, String url) {
+    return GroupStartOptions.DEFAULT.with(
+        new WebConsoleOptions(
             true,
             Optional.ofNullable(listen),
             Optional.ofNullable(url),
@@ -82,7 +82,7 @@ class GroupSetupIT {
   /** Rule W1. */
   @Test
   void aNewGroupGetsAGatewayOnLoopbackThatDoesNotComeBackOnceRemoved() throws Exception {
-    GroupFile group = make(console(null, null));
+    GroupConfigFile group = make(console(null, null));
     ConsoleEndpoint web = ServerConfig.read(layout().serverConfigFile("g0")).web().orElseThrow();
     assertThat(web.origin()).startsWith("http://127.0.0.1:");
     assertThat(make(console(null, null)).consoles()).isEqualTo(Map.of("g0", web));
@@ -90,7 +90,8 @@ class GroupSetupIT {
     group.withServerRemoved("g0").with(group.servers().subList(0, 5)).write(layout());
 
     assertThat(make(console(null, null)).servers(Role.GATEWAY)).isEmpty();
-    assertThat(make(GroupOptions.DEFAULT.with(Role.GATEWAY, 1)).consoles()).containsOnlyKeys("g1");
+    assertThat(make(GroupStartOptions.DEFAULT.with(Role.GATEWAY, 1)).consoles())
+        .containsOnlyKeys("g1");
   }
 
   @Test
@@ -113,7 +114,7 @@ class GroupSetupIT {
         ServerSocket other = new ServerSocket(0)) {
       assertThatThrownBy(() -> setup.validateConsoleOptions(console("0.0.0.0:8080", null)))
           .hasMessageContaining("plain HTTP");
-      for (GroupOptions options :
+      for (GroupStartOptions options :
           List.of(
               console("127.0.0.1:" + other.getLocalPort(), null),
               console(null, "https://backup.example.org").with(Role.GATEWAY, 0)))
@@ -125,18 +126,18 @@ class GroupSetupIT {
 
   @Test
   void repeatingTheSetupChangesNothing() throws Exception {
-    GroupFile first = make(GroupOptions.DEFAULT);
+    GroupConfigFile first = make(GroupStartOptions.DEFAULT);
     Map<String, String> before = everything();
-    assertThat(make(GroupOptions.DEFAULT)).as("rule K8").isEqualTo(first);
+    assertThat(make(GroupStartOptions.DEFAULT)).as("rule K8").isEqualTo(first);
     assertThat(everything()).isEqualTo(before);
   }
 
   @Test
   void anInterruptedSetupIsCompleted() throws Exception {
-    make(GroupOptions.DEFAULT);
+    make(GroupStartOptions.DEFAULT);
     Files.delete(layout().serverConfigFile("a0"));
     Files.delete(layout().certificatesDirectory().resolve("s0.crt"));
-    make(GroupOptions.DEFAULT);
+    make(GroupStartOptions.DEFAULT);
     assertThat(layout().serverConfigFile("a0")).exists();
     assertThat(layout().certificatesDirectory().resolve("s0.crt")).exists();
   }
@@ -146,8 +147,8 @@ class GroupSetupIT {
   void aGroupThatWasOffForTwoYearsGetsValidCertificates() throws Exception {
     Instant now = Env.system().now();
     new GroupSetup(layout(), new FixedClockEnv(now.minus(Duration.ofDays(730))), port -> true)
-        .createOrUpdateFiles(GroupOptions.DEFAULT);
-    make(GroupOptions.DEFAULT);
+        .createOrUpdateFiles(GroupStartOptions.DEFAULT);
+    make(GroupStartOptions.DEFAULT);
     try (Stream<Path> files = Files.walk(directory)) {
       for (Path file : files.filter(path -> path.toString().endsWith(".crt")).toList())
         Pem.parseCertificate(Files.readAllBytes(file), file.toString()).checkValidity();
@@ -157,8 +158,8 @@ class GroupSetupIT {
   /** Rule N9. */
   @Test
   void otherHostsReachTheTemporalServerOfAGroupWithAnAddress() throws Exception {
-    make(GroupOptions.DEFAULT);
-    GroupFile group = make(at("localhost"));
+    make(GroupStartOptions.DEFAULT);
+    GroupConfigFile group = make(at("localhost"));
     assertThat(group.temporal().address()).startsWith("localhost:");
     assertThat(Files.readString(layout().serverConfigFile("temporal"))).contains("\"0.0.0.0:");
     assertThat(
@@ -168,8 +169,8 @@ class GroupSetupIT {
         .hasMessageContaining("'temporal' cannot be used as a host address");
   }
 
-  private static GroupOptions at(String address) {
-    return new GroupOptions(
+  private static GroupStartOptions at(String address) {
+    return new GroupStartOptions(
         Optional.empty(),
         Optional.empty(),
         Optional.empty(),
@@ -180,8 +181,8 @@ class GroupSetupIT {
         HostNetworkConfig.WILDCARD_ADDRESS);
   }
 
-  private static GroupOptions servers(Role role, int number) {
-    return new GroupOptions(
+  private static GroupStartOptions servers(Role role, int number) {
+    return new GroupStartOptions(
         Optional.empty(),
         Optional.empty(),
         Optional.empty(),
@@ -190,16 +191,16 @@ class GroupSetupIT {
         false);
   }
 
-  private static List<String> names(GroupFile group) {
+  private static List<String> names(GroupConfigFile group) {
     return group.servers().stream().map(ServerRecord::name).toList();
   }
 
   @Test
   void aGroupIsCreatedWithTheRequestedNumberOfServers() throws Exception {
     Map<Role, Integer> two = Map.of(Role.STORAGE, 2, Role.PROXY, 2, Role.ARCHIVE, 9);
-    GroupFile group =
+    GroupConfigFile group =
         make(
-            new GroupOptions(
+            new GroupStartOptions(
                 Optional.empty(), Optional.empty(), Optional.empty(), two, Map.of(), false));
     assertThat(names(group))
         .startsWith("c0", "s0", "s1", "p0", "p1", "a0", "a1")
@@ -211,11 +212,11 @@ class GroupSetupIT {
   /** Rule R7. */
   @Test
   void labelsApplyToTheAddedServers() throws Exception {
-    make(GroupOptions.DEFAULT);
+    make(GroupStartOptions.DEFAULT);
     Map<Role, Integer> two = Map.of(Role.ARCHIVE, 2);
-    GroupFile group =
+    GroupConfigFile group =
         make(
-            new GroupOptions(
+            new GroupStartOptions(
                 Optional.empty(),
                 Optional.empty(),
                 Optional.empty(),
@@ -229,14 +230,14 @@ class GroupSetupIT {
 
   @Test
   void addingServersLeavesExistingServersUnchanged() throws Exception {
-    GroupFile before = make(GroupOptions.DEFAULT);
-    GroupFile after = make(servers(Role.PROXY, 2));
+    GroupConfigFile before = make(GroupStartOptions.DEFAULT);
+    GroupConfigFile after = make(servers(Role.PROXY, 2));
     assertThat(names(after)).containsExactly("c0", "s0", "p0", "p1", "a0", "w0");
     assertThat(after.servers()).containsAll(before.servers());
     assertThat(after.ports()).hasSize(before.ports().size() + 2);
     assertThat(layout().serverConfigFile("p1")).exists();
     assertThat(layout().certificatesDirectory().resolve("p1.crt")).exists();
-    assertThat(make(GroupOptions.DEFAULT))
+    assertThat(make(GroupStartOptions.DEFAULT))
         .as("rule K8: a number once given stays")
         .isEqualTo(after);
   }
@@ -244,12 +245,12 @@ class GroupSetupIT {
   /** The ports of the first group look free, because nothing listens there while it is down. */
   @Test
   void anAddedServerGetsNoPortThatTheGroupAlreadyUses() throws Exception {
-    Set<Integer> before = makeByChance(GroupOptions.DEFAULT).ports();
+    Set<Integer> before = makeByChance(GroupStartOptions.DEFAULT).ports();
     Set<Integer> after = makeByChance(servers(Role.PROXY, 2)).ports();
     assertThat(after).as("the same chance offers the same ports").hasSize(before.size() + 2);
   }
 
-  private GroupFile makeByChance(GroupOptions options) throws Exception {
+  private GroupConfigFile makeByChance(GroupStartOptions options) throws Exception {
     ManualEnv time = new ManualEnv(Instant.parse("2026-11-21T03:00:00Z"), 1);
     try (GroupSetup setup = new GroupSetup(layout(), time, port -> true)) {
       return setup.createOrUpdateFiles(options);
@@ -258,23 +259,25 @@ class GroupSetupIT {
 
   @Test
   void reducingTheNumberOfServersIsRefused() throws Exception {
-    GroupFile group = make(servers(Role.ARCHIVE, 2));
+    GroupConfigFile group = make(servers(Role.ARCHIVE, 2));
     assertThatThrownBy(() -> make(servers(Role.ARCHIVE, 1)))
         .asInstanceOf(InstanceOfAssertFactories.type(BackstayException.class))
         .satisfies(e -> assertThat(e.error().code()).isEqualTo(ErrorCode.WRONG_STATE))
         .satisfies(e -> assertThat(e.error().found()).isEqualTo("a0, a1"));
-    assertThat(make(GroupOptions.DEFAULT)).isEqualTo(group);
+    assertThat(make(GroupStartOptions.DEFAULT)).isEqualTo(group);
   }
 
   @Test
   void aGroupFromAReleaseWithoutProxiesGetsAProxy() throws Exception {
-    GroupFile made = make(GroupOptions.DEFAULT);
+    GroupConfigFile made = make(GroupStartOptions.DEFAULT);
     made.with(made.servers().stream().filter(server -> server.role() != Role.PROXY).toList())
         .write(layout());
     try (GroupSetup setup = new GroupSetup(layout(), Env.system(), port -> true)) {
-      assertThat(setup.wouldAddServers(GroupOptions.DEFAULT)).isTrue();
-      assertThat(names(setup.createOrUpdateFiles(GroupOptions.DEFAULT))).contains("p0").hasSize(5);
-      assertThat(setup.wouldAddServers(GroupOptions.DEFAULT)).isFalse();
+      assertThat(setup.wouldAddServers(GroupStartOptions.DEFAULT)).isTrue();
+      assertThat(names(setup.createOrUpdateFiles(GroupStartOptions.DEFAULT)))
+          .contains("p0")
+          .hasSize(5);
+      assertThat(setup.wouldAddServers(GroupStartOptions.DEFAULT)).isFalse();
     }
   }
 
@@ -289,7 +292,7 @@ class GroupSetupIT {
     Path file = layout().serverConfigFile("s0");
     ObjectNode config = (ObjectNode) Cbor.jsonMapper().readTree(file.toFile());
     Files.writeString(file, config.put("nbdListen", nbdListen).toString());
-    make(GroupOptions.DEFAULT);
+    make(GroupStartOptions.DEFAULT);
     Path certificate = layout().certificatesDirectory().resolve("s0.crt");
     return Pem.parseCertificate(Files.readAllBytes(certificate), "s0.crt")
         .getSubjectAlternativeNames();
@@ -297,7 +300,7 @@ class GroupSetupIT {
 
   @Test
   void aStorageCertificateNamesTheAddressForNbdClients() throws Exception {
-    make(GroupOptions.DEFAULT);
+    make(GroupStartOptions.DEFAULT);
     String own = Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
     assertThat(namesOfTheStorage("[::]:10809"))
         .as("rule K5")
@@ -310,12 +313,12 @@ class GroupSetupIT {
   }
 
   private String group() throws Exception {
-    return GroupFile.read(layout()).group();
+    return GroupConfigFile.read(layout()).group();
   }
 
   @Test
   void theConfigurationOfAServerNamesItsFilesAndTheCatalog() throws Exception {
-    GroupFile group = make(GroupOptions.DEFAULT);
+    GroupConfigFile group = make(GroupStartOptions.DEFAULT);
     ServerConfig config =
         Cbor.jsonMapper()
             .readValue(Files.readAllBytes(layout().serverConfigFile("w0")), ServerConfig.class);
@@ -329,7 +332,7 @@ class GroupSetupIT {
 
   @Test
   void onlyTheOwnerMayReadKeysOrEnterTheDirectory() throws Exception {
-    make(GroupOptions.DEFAULT);
+    make(GroupStartOptions.DEFAULT);
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(layout().directory())))
         .isEqualTo("rwx------");
     try (Stream<Path> walk = Files.walk(directory)) {
@@ -343,7 +346,7 @@ class GroupSetupIT {
 
   @Test
   void theOperatorCanSignAGrantThatTheGroupAccepts() throws Exception {
-    GroupFile group = make(GroupOptions.DEFAULT);
+    GroupConfigFile group = make(GroupStartOptions.DEFAULT);
     OperatorCredentials operator = OperatorCredentials.ofFirstHostOperator(layout());
     Signer signer = operator.signing().load();
     Instant now = Env.system().now();
@@ -366,9 +369,10 @@ class GroupSetupIT {
 
   @Test
   void aDifferentTemporalServerIsRefused() throws Exception {
-    make(GroupOptions.DEFAULT);
-    GroupOptions another =
-        new GroupOptions(Optional.of("temporal.example:7233"), Optional.empty(), Optional.empty());
+    make(GroupStartOptions.DEFAULT);
+    GroupStartOptions another =
+        new GroupStartOptions(
+            Optional.of("temporal.example:7233"), Optional.empty(), Optional.empty());
     assertThatThrownBy(() -> make(another))
         .isInstanceOf(BackstayException.class)
         .hasMessageContaining("chosen when the group was created");
@@ -376,9 +380,9 @@ class GroupSetupIT {
 
   @Test
   void anExternalTemporalServerIsNotRunByTheGroup() throws Exception {
-    GroupFile group =
+    GroupConfigFile group =
         make(
-            new GroupOptions(
+            new GroupStartOptions(
                 Optional.of("temporal.example:7233"), Optional.of("backups"), Optional.empty()));
     assertThat(group.temporal().embedded()).isFalse();
     assertThat(group.temporal().namespace()).isEqualTo("backups");

@@ -31,8 +31,8 @@ class PoolCreatorIT {
     paths = disks.mount(2, 64);
   }
 
-  private static GroupOptions options(int archives, List<String> given) {
-    return GroupOptions.DEFAULT
+  private static GroupStartOptions options(int archives, List<String> given) {
+    return GroupStartOptions.DEFAULT
         .with(Role.ARCHIVE, archives)
         .with(
             new PoolDiskOptions(
@@ -42,11 +42,11 @@ class PoolCreatorIT {
                 Optional.of(MIRROR)));
   }
 
-  private void make(GroupOptions options) throws Exception {
+  private void make(GroupStartOptions options) throws Exception {
     new GroupSetup(layout, Env.system(), _ -> true).createOrUpdateFiles(options);
   }
 
-  private void assertRefused(GroupOptions options, String reason) {
+  private void assertRefused(GroupStartOptions options, String reason) {
     assertThatThrownBy(() -> make(options))
         .isInstanceOfSatisfying(
             BackstayException.class, e -> assertThat(e.error().toString()).contains(reason));
@@ -68,7 +68,7 @@ class PoolCreatorIT {
 
   @Test
   void onlyANewArchiveGetsAPool() throws Exception {
-    make(GroupOptions.DEFAULT);
+    make(GroupStartOptions.DEFAULT);
     assertRefused(options(1, paths), "a0 already exists without a pool");
 
     make(options(2, paths));

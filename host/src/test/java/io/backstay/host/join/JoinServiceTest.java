@@ -7,10 +7,10 @@ import static org.assertj.core.api.Assertions.tuple;
 import io.backstay.authority.PeerUri;
 import io.backstay.authority.Pem;
 import io.backstay.fake.RecordFixtures;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.GroupSetup;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.host.group.HostNetworkConfig;
 import io.backstay.host.kit.KitKey;
 import io.backstay.host.supervisor.GroupController;
@@ -58,23 +58,23 @@ class JoinServiceTest {
   private final List<ServerRecord> written = new CopyOnWriteArrayList<>();
   private Optional<String> unreachable = Optional.empty();
   private GroupLayout layout;
-  private GroupFile group;
+  private GroupConfigFile group;
   private String fingerprint;
 
   /** A catalog that records its commands, and connections that may fail. */
   private final class FakeCatalog implements GroupController.Connector, ServerRpc {
     @Override
-    public ServerRpc serverRpc(GroupFile file) {
+    public ServerRpc serverRpc(GroupConfigFile file) {
       return this;
     }
 
     @Override
-    public TemporalRunClient runClient(GroupFile file) {
+    public TemporalRunClient runClient(GroupConfigFile file) {
       throw new AssertionError("no run is needed");
     }
 
     @Override
-    public X509Certificate fetchCertificate(GroupFile file, ServerRecord server)
+    public X509Certificate fetchCertificate(GroupConfigFile file, ServerRecord server)
         throws IOException {
       if (unreachable.isPresent()) throw new IOException(unreachable.get());
       return CertificateAuthority.open(layout.caDirectory(), group.group(), Env.system())
@@ -82,7 +82,7 @@ class JoinServiceTest {
     }
 
     @Override
-    public Optional<String> findOtherCatalog(GroupFile file) {
+    public Optional<String> findOtherCatalog(GroupConfigFile file) {
       return Optional.empty();
     }
 
@@ -118,8 +118,8 @@ class JoinServiceTest {
   @BeforeEach
   void aHostIsInvited() throws Exception {
     layout = new GroupLayout(directory.resolve("first"));
-    GroupOptions reached =
-        new GroupOptions(
+    GroupStartOptions reached =
+        new GroupStartOptions(
             Optional.empty(),
             Optional.empty(),
             Optional.empty(),

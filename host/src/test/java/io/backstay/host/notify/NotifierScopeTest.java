@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.client.status.DoctorReport;
 import io.backstay.client.status.Finding;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.notify.Notifier.Scope;
+import io.backstay.host.notify.Notifier.FindingScope;
 import io.backstay.platform.Env;
 import io.backstay.platform.ForwardingEnv;
 import io.backstay.wire.Cbor;
@@ -25,7 +25,7 @@ class NotifierScopeTest {
   @TempDir private Path directory;
 
   /** One round while these servers are unreachable. Returns the text of each notification. */
-  private List<String> round(Scope scope, String... unreachable) throws Exception {
+  private List<String> round(FindingScope scope, String... unreachable) throws Exception {
     GroupLayout layout = new GroupLayout(directory);
     Files.createDirectories(layout.notifiedFindingsFile().getParent());
     Path sent = Files.writeString(directory.resolve("sent"), "");
@@ -65,8 +65,8 @@ class NotifierScopeTest {
 
   @Test
   void aNewFindingIsSentOnlyOnceTheHostIsActive() throws Exception {
-    assertThat(round(Scope.ONLY_NOTIFIED, "a0")).isEmpty();
-    assertThat(round(Scope.ALL, "a0"))
+    assertThat(round(FindingScope.ONLY_NOTIFIED, "a0")).isEmpty();
+    assertThat(round(FindingScope.ALL, "a0"))
         .singleElement()
         .asString()
         .contains("a0 unreachable: no answer");
@@ -74,11 +74,11 @@ class NotifierScopeTest {
 
   @Test
   void aFormerlyActiveHostReportsOnlyTheEndOfItsOwnFindings() throws Exception {
-    assertThat(round(Scope.ALL, "a0")).hasSize(1);
+    assertThat(round(FindingScope.ALL, "a0")).hasSize(1);
 
-    assertThat(round(Scope.ONLY_NOTIFIED, "a0", "a1")).isEmpty();
-    assertThat(round(Scope.ONLY_NOTIFIED, "a1"))
+    assertThat(round(FindingScope.ONLY_NOTIFIED, "a0", "a1")).isEmpty();
+    assertThat(round(FindingScope.ONLY_NOTIFIED, "a1"))
         .containsExactly("Backstay a0 unreachable: resolved");
-    assertThat(round(Scope.ONLY_NOTIFIED)).isEmpty();
+    assertThat(round(FindingScope.ONLY_NOTIFIED)).isEmpty();
   }
 }

@@ -65,7 +65,7 @@ class NotifierTest {
             () ->
                 new DoctorReport(
                     NOON, polls.poll().stream().map(NotifierTest::finding).toList(), List.of()))
-        .notifyOfChangedFindings(Notifier.Scope.ALL);
+        .notifyOfChangedFindings(Notifier.FindingScope.ALL);
   }
 
   /** A clock on which every sleep returns immediately. */

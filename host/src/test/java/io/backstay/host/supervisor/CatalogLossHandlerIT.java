@@ -8,10 +8,10 @@ import io.backstay.catalog.CatalogService;
 import io.backstay.catalog.RecordSigner;
 import io.backstay.device.FileDirectory;
 import io.backstay.fake.RecordFixtures;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.GroupSetup;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.GroupHistory;
@@ -40,7 +40,7 @@ class CatalogLossHandlerIT {
 
   @TempDir private Path directory;
   private GroupLayout layout;
-  private GroupFile group;
+  private GroupConfigFile group;
   private Path catalogDirectory;
   private GroupHistory history = GroupHistory.initial(new Random(1));
 
@@ -48,7 +48,7 @@ class CatalogLossHandlerIT {
   void make() throws Exception {
     layout = new GroupLayout(directory);
     try (GroupSetup setup = new GroupSetup(layout, Env.system())) {
-      group = setup.createOrUpdateFiles(GroupOptions.DEFAULT);
+      group = setup.createOrUpdateFiles(GroupStartOptions.DEFAULT);
     }
     catalogDirectory = Files.createDirectories(layout.serverDirectory("c0").resolve("catalog"));
   }

@@ -3,10 +3,10 @@ package io.backstay.host.supervisor;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.authority.Pem;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.GroupSetup;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.host.group.OperatorCredentials;
 import io.backstay.pki.FixedClockEnv;
 import io.backstay.platform.Env;
@@ -60,9 +60,9 @@ class CertificateRenewerIT {
   @BeforeEach
   void makeGroup() throws Exception {
     layout = new GroupLayout(directory.resolve("group"));
-    GroupFile group =
+    GroupConfigFile group =
         new GroupSetup(layout, new FixedClockEnv(MADE), port -> true)
-            .createOrUpdateFiles(GroupOptions.DEFAULT);
+            .createOrUpdateFiles(GroupStartOptions.DEFAULT);
     renewal = new CertificateRenewer(layout, group, clock);
   }
 

@@ -3,10 +3,10 @@ package io.backstay.host.supervisor;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.GroupSetup;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Role;
@@ -38,7 +38,7 @@ class ServerRemoverTest {
 
   private List<String> up(int archives) throws Exception {
     var options =
-        new GroupOptions(
+        new GroupStartOptions(
             Optional.empty(),
             Optional.empty(),
             Optional.empty(),
@@ -85,14 +85,14 @@ class ServerRemoverTest {
     assertThatThrownBy(() -> remove(new Reply.Refused(refused)))
         .isInstanceOf(BackstayException.class);
     assertThat(up(2)).containsExactly("a0", "a1");
-    assertThat(GroupFile.read(layout).removed()).isEmpty();
+    assertThat(GroupConfigFile.read(layout).removed()).isEmpty();
   }
 
   /** The catalog may already have removed the server, so 'up' must not add it again. */
   @Test
   void anInterruptedRemovalIsCompletedByTheNextOne() throws Exception {
     assertThatThrownBy(() -> remove(null)).isInstanceOf(IOException.class);
-    assertThat(GroupFile.read(layout).removed()).containsExactly("a0");
+    assertThat(GroupConfigFile.read(layout).removed()).containsExactly("a0");
     remove(new Reply.Done());
     assertThat(up(1)).containsExactly("a1");
   }

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.authority.PeerUri;
 import io.backstay.authority.SignatureVerifier;
 import io.backstay.authority.Signer;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.GroupSetup;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.host.group.OperatorCredentials;
 import io.backstay.host.group.OperatorStore;
 import io.backstay.model.CatalogVersion;
@@ -35,13 +35,13 @@ import org.junit.jupiter.api.io.TempDir;
 class TakeoverPathApproverTest {
   @TempDir private Path directory;
   private GroupLayout layout;
-  private GroupFile group;
+  private GroupConfigFile group;
 
   @BeforeEach
   void make() throws Exception {
     layout = new GroupLayout(directory);
     try (GroupSetup setup = new GroupSetup(layout, Env.system())) {
-      group = setup.createOrUpdateFiles(GroupOptions.DEFAULT);
+      group = setup.createOrUpdateFiles(GroupStartOptions.DEFAULT);
     }
   }
 

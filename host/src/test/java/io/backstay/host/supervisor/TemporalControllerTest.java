@@ -3,12 +3,12 @@ package io.backstay.host.supervisor;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.host.group.ActiveHostStatus;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.host.group.ProcessSpec;
 import io.backstay.host.group.ServerSystemUser;
-import io.backstay.model.ActiveHost;
+import io.backstay.model.ActiveTemporalHost;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.platform.Env;
@@ -29,13 +29,13 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Temporal runs only on the active host, and each generation begins empty (rule C12). */
 class TemporalControllerTest {
-  private static final GroupFile GROUP =
-      new GroupFile(
-          GroupFile.FORMAT,
+  private static final GroupConfigFile GROUP =
+      new GroupConfigFile(
+          GroupConfigFile.FORMAT,
           "g",
           "h0",
           Instant.EPOCH,
-          new GroupFile.TemporalEndpoint("127.0.0.1:2", "", "g", true),
+          new GroupConfigFile.TemporalEndpoint("127.0.0.1:2", "", "g", true),
           List.of(new ServerRecord("c0", Role.CATALOG, "h0", "127.0.0.1:1", "")),
           Set.of(),
           false,
@@ -53,7 +53,7 @@ class TemporalControllerTest {
     Files.writeString(layout.temporalDatabaseFile(), "runs");
   }
 
-  private void activate(ActiveHost host) throws IOException {
+  private void activate(ActiveTemporalHost host) throws IOException {
     Files.write(
         layout.serverDirectory("c0").resolve(ServerProcess.ACTIVE_HOST),
         Cbor.jsonMapper().writeValueAsBytes(host));
@@ -87,21 +87,21 @@ class TemporalControllerTest {
 
   @Test
   void temporalIsNotStartedWhileAnotherHostIsActive() throws Exception {
-    activate(new ActiveHost("c1", 1, Optional.empty()));
+    activate(new ActiveTemporalHost("c1", 1, Optional.empty()));
     assertThat(ActiveHostStatus.read(layout, GROUP).isThisHostActive()).isFalse();
     assertThat(startsTemporal()).isFalse();
   }
 
   @Test
   void theActiveHostStartsNoTemporalIfTheGroupUsesAnExternalOne() throws Exception {
-    activate(new ActiveHost("c0", 1, Optional.of("cluster:7233/g")));
+    activate(new ActiveTemporalHost("c0", 1, Optional.of("cluster:7233/g")));
     assertThat(ActiveHostStatus.read(layout, GROUP).isThisHostActive()).isTrue();
     assertThat(startsTemporal()).isFalse();
   }
 
   @Test
   void aNewGenerationQuarantinesTheDatabaseOnce() throws Exception {
-    activate(new ActiveHost("c0", 2, Optional.empty()));
+    activate(new ActiveTemporalHost("c0", 2, Optional.empty()));
     assertThat(startsTemporal()).isTrue();
     assertThat(layout.temporalDatabaseFile()).doesNotExist();
     assertThat(layout.temporalDirectory().resolve("former.db")).hasContent("runs");

@@ -3,10 +3,10 @@ package io.backstay.host.supervisor;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
-import io.backstay.host.group.GroupOptions;
 import io.backstay.host.group.GroupSetup;
+import io.backstay.host.group.GroupStartOptions;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.host.group.ServerSystemUser;
 import io.backstay.platform.Env;
@@ -27,13 +27,13 @@ import org.junit.jupiter.api.io.TempDir;
 class TemporalDatabaseRecoveryTest {
   @TempDir private Path directory;
   private GroupLayout layout;
-  private GroupFile group;
+  private GroupConfigFile group;
 
   @BeforeEach
   void createGroup() throws Exception {
     layout = new GroupLayout(directory.resolve("group"));
     try (GroupSetup setup = new GroupSetup(layout, Env.system())) {
-      group = setup.createOrUpdateFiles(GroupOptions.DEFAULT);
+      group = setup.createOrUpdateFiles(GroupStartOptions.DEFAULT);
     }
   }
 

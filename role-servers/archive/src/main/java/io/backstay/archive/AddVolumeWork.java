@@ -1,7 +1,7 @@
 package io.backstay.archive;
 
 import io.backstay.archive.bucket.BucketRegistry;
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.repair.MetadataRebuilder;
 import io.backstay.archive.retention.VolumeTrash;
 import io.backstay.model.BackstayException;
@@ -25,17 +25,17 @@ import org.slf4j.LoggerFactory;
  * Adds a volume to this archive. If the volume was deleted earlier, its points are undeleted. If
  * its metadata was lost, its existing images are reused.
  */
-final class AddVolumeWork implements OperationTask<ArchiveVolume, Work.AddVolume> {
+final class AddVolumeWork implements OperationTask<ArchiveVolumeMetadata, Work.AddVolume> {
   private static final Logger LOG = LoggerFactory.getLogger(AddVolumeWork.class);
 
   private final ServerContext context;
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final VolumeTrash deleted;
   private final BucketRegistry buckets;
 
   AddVolumeWork(
       ServerContext context,
-      VolumeMetadataStore<ArchiveVolume> store,
+      VolumeMetadataStore<ArchiveVolumeMetadata> store,
       VolumeTrash deleted,
       BucketRegistry buckets) {
     this.context = context;
@@ -44,13 +44,14 @@ final class AddVolumeWork implements OperationTask<ArchiveVolume, Work.AddVolume
     this.buckets = buckets;
   }
 
-  static boolean hasSameRecord(ArchiveVolume before, Work.AddVolume add) {
+  static boolean hasSameRecord(ArchiveVolumeMetadata before, Work.AddVolume add) {
     return before.signed().isPresent()
         && before.signed().get().content().equals(add.record().content());
   }
 
   @Override
-  public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, Work.AddVolume add)
+  public ArchiveVolumeMetadata admit(
+      ArchiveVolumeMetadata before, Command.StartOperation start, Work.AddVolume add)
       throws BackstayException {
     VolumeRecord record = context.recordVerifier().verify(add.record());
     String server = context.config().name();
@@ -63,12 +64,12 @@ final class AddVolumeWork implements OperationTask<ArchiveVolume, Work.AddVolume
   }
 
   @Override
-  public Completion<ArchiveVolume> attempt(RunningOperation operation, Work.AddVolume add)
+  public Completion<ArchiveVolumeMetadata> attempt(RunningOperation operation, Work.AddVolume add)
       throws BackstayException, IOException {
     VolumeRecord record = context.recordVerifier().verify(add.record());
-    if (store.get(operation.volume()).state() == ArchiveVolume.State.CLEAR)
+    if (store.get(operation.volume()).state() == ArchiveVolumeMetadata.State.CLEAR)
       deleted.undelete(add.record(), record);
-    Optional<ArchiveVolume> found =
+    Optional<ArchiveVolumeMetadata> found =
         rebuildMetadata(store.get(operation.volume()), add.record(), record);
     // A bucket may still have points that this archive has lost, and their gids must not be issued
     // again. Each of them is below the epoch, because each backup took an epoch of its own.
@@ -85,8 +86,8 @@ final class AddVolumeWork implements OperationTask<ArchiveVolume, Work.AddVolume
   }
 
   /** Finds the files of a volume that lost its metadata. A new volume has none. */
-  private Optional<ArchiveVolume> rebuildMetadata(
-      ArchiveVolume volume, SignedContent signed, VolumeRecord record) throws IOException {
+  private Optional<ArchiveVolumeMetadata> rebuildMetadata(
+      ArchiveVolumeMetadata volume, SignedContent signed, VolumeRecord record) throws IOException {
     if (!volume.hasNeverStoredData()) return Optional.empty();
     MetadataRebuilder.Result result =
         MetadataRebuilder.rebuild(

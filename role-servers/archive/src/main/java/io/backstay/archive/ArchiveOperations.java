@@ -2,7 +2,7 @@ package io.backstay.archive;
 
 import io.backstay.archive.bucket.BucketRegistry;
 import io.backstay.archive.bucket.BucketTaskRunner;
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.ingest.ImageIngestService;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.DiffStoreRegistry;
@@ -49,9 +49,9 @@ import java.util.Collection;
 import java.util.List;
 
 /** The operations of an archive. {@link #taskFor} lists them. */
-public final class ArchiveOperations implements OperationHandler<ArchiveVolume> {
+public final class ArchiveOperations implements OperationHandler<ArchiveVolumeMetadata> {
   private final ServerContext context;
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final ImageIngestService ingestService;
   private final AddVolumeWork addWork;
   private final UpdateVolumeWork<Work.Resize> resizeWork;
@@ -75,7 +75,7 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
 
   public ArchiveOperations(
       ServerContext context,
-      VolumeMetadataStore<ArchiveVolume> store,
+      VolumeMetadataStore<ArchiveVolumeMetadata> store,
       ImageIngestService ingestService,
       RestoreTargetService targets,
       DiffStoreRegistry diffStores,
@@ -139,7 +139,7 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
   }
 
   @Override
-  public BoundTask<ArchiveVolume, ?> taskFor(Work work) throws BackstayException {
+  public BoundTask<ArchiveVolumeMetadata, ?> taskFor(Work work) throws BackstayException {
     if (!(work instanceof Work.ArchiveWork here))
       throw OperationHandler.unsupportedError("an archive", work);
     return switch (here) {
@@ -168,9 +168,9 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
   }
 
   /** Shows the effect of a merge or an apply, without changing anything. */
-  Reply.RemovalDecisionList planRemoval(Command.PlanRemoval plan)
+  Reply.RemovalDecisionList planRemoval(Command.PreviewPointRemoval plan)
       throws BackstayException, IOException {
-    ArchiveVolume volume = locks.withRequiredLocks(store.get(plan.volume()));
+    ArchiveVolumeMetadata volume = locks.withRequiredLocks(store.get(plan.volume()));
     Iterable<PointRemovalDecision> decisions =
         switch (plan.work()) {
           case Work.Merge merge -> mergeWork.previewPointRemovals(volume, merge);
@@ -191,14 +191,14 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
   }
 
   @Override
-  public ArchiveVolume admit(
-      ArchiveVolume before, Command.StartOperation start, Collection<OperationKind> running)
+  public ArchiveVolumeMetadata admit(
+      ArchiveVolumeMetadata before, Command.StartOperation start, Collection<OperationKind> running)
       throws BackstayException, IOException {
-    BoundTask<ArchiveVolume, ?> boundTask = taskFor(start.work());
+    BoundTask<ArchiveVolumeMetadata, ?> boundTask = taskFor(start.work());
     if (start.work() instanceof Work.AddVolume add && AddVolumeWork.hasSameRecord(before, add))
       return before;
     if (before.isDeleted()) requireAllowedWhenDeleted(start);
-    ArchiveVolume.TABLE.requireAllowedTransition(
+    ArchiveVolumeMetadata.TABLE.requireAllowedTransition(
         start.volume(), before.state(), start.work().kind(), runningKinds(start, running));
     boolean mayDestroy =
         switch (start.work().kind()) {
@@ -231,8 +231,8 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolume> 
   }
 
   @Override
-  public ArchiveVolume onParked(ArchiveVolume before, LedgerEntry entry) {
-    Instant until = context.holdClock().now().plus(ArchiveVolume.HOLD_AFTER_PARKING);
+  public ArchiveVolumeMetadata onParked(ArchiveVolumeMetadata before, LedgerEntry entry) {
+    Instant until = context.holdClock().now().plus(ArchiveVolumeMetadata.HOLD_AFTER_PARKING);
     return before.holds().stream()
         .filter(hold -> hold.operation().equals(entry.operation()))
         .findFirst()

@@ -2,7 +2,7 @@ package io.backstay.archive;
 
 import io.backstay.archive.export.PointProvider;
 import io.backstay.archive.export.PointReader;
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.PointImage;
 import io.backstay.archive.points.PointResolver;
 import io.backstay.model.BackstayException;
@@ -24,11 +24,13 @@ final class ArchivePointProvider implements PointProvider {
   private static final Duration HOLD_DURATION = Duration.ofDays(36_500);
 
   private final ServerContext context;
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final PointResolver points;
 
   ArchivePointProvider(
-      ServerContext context, VolumeMetadataStore<ArchiveVolume> store, PointResolver points) {
+      ServerContext context,
+      VolumeMetadataStore<ArchiveVolumeMetadata> store,
+      PointResolver points) {
     this.context = context;
     this.store = store;
     this.points = points;
@@ -67,7 +69,7 @@ final class ArchivePointProvider implements PointProvider {
 
   @Override
   public PointReader openHeldPoint(String volume, long gid) throws BackstayException, IOException {
-    ArchiveVolume known = store.get(volume);
+    ArchiveVolumeMetadata known = store.get(volume);
     require(known, gid);
     return new ImageReader(points.open(volume, gid));
   }
@@ -100,7 +102,8 @@ final class ArchivePointProvider implements PointProvider {
     }
   }
 
-  private void require(ArchiveVolume volume, long gid) throws BackstayException, IOException {
+  private void require(ArchiveVolumeMetadata volume, long gid)
+      throws BackstayException, IOException {
     if (volume.record().isEmpty())
       throw ErrorCode.UNKNOWN_VOLUME.exception("no volume " + volume.volume() + " is kept here");
     points.restorablePoints(volume).require(gid, "export point " + gid);

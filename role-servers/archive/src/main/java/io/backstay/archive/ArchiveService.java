@@ -3,9 +3,9 @@ package io.backstay.archive;
 import io.backstay.archive.bucket.BucketMetrics;
 import io.backstay.archive.bucket.BucketRegistry;
 import io.backstay.archive.export.PointExportRegistry;
-import io.backstay.archive.export.RemoteReadService;
-import io.backstay.archive.files.FileService;
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.export.VmRestoreReadService;
+import io.backstay.archive.files.FileDownloadService;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.ingest.DiffIngest;
 import io.backstay.archive.ingest.ImageIngestService;
 import io.backstay.archive.ingest.SessionNegotiator;
@@ -22,8 +22,8 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.Hold;
 import io.backstay.model.Point;
 import io.backstay.model.Role;
+import io.backstay.model.VmBackupReadPermission;
 import io.backstay.model.VmDisk;
-import io.backstay.model.VmReadPermission;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.nbd.ExportPublisher;
@@ -44,16 +44,16 @@ import io.backstay.wire.CatalogView;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
 import io.backstay.wire.CrashStatus;
-import io.backstay.wire.FindLastWrites;
 import io.backstay.wire.FindNewestCut;
 import io.backstay.wire.Message;
 import io.backstay.wire.NewestCut;
 import io.backstay.wire.Peer;
 import io.backstay.wire.PoolCommand;
-import io.backstay.wire.ReadBlocks;
-import io.backstay.wire.RemoteReadCommand;
+import io.backstay.wire.ReadBlocksForHeal;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
+import io.backstay.wire.SampleLastArchivedWrites;
+import io.backstay.wire.VmRestoreReadCommand;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MultiGauge;
 import io.micrometer.core.instrument.Tags;
@@ -73,7 +73,7 @@ import java.util.function.ToDoubleFunction;
  */
 public final class ArchiveService implements RoleService {
   private final ServerContext context;
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final CommandAuthoriser rights;
   private final ImageIngestService ingestService;
   private final DiffStoreRegistry diffStores;
@@ -85,12 +85,12 @@ public final class ArchiveService implements RoleService {
   private final PointResolver points;
   private final PointCommandHandler pointCommands;
   private final ArchiveOperations role;
-  private final OperationExecutor<ArchiveVolume> operations;
+  private final OperationExecutor<ArchiveVolumeMetadata> operations;
   private final RestoreTargetService targets;
   private final PeriodicTask restoreExpiry;
   private final Optional<PointExportRegistry> exports;
-  private final Optional<FileService> files;
-  private final RemoteReadService remoteReads;
+  private final Optional<FileDownloadService> files;
+  private final VmRestoreReadService remoteReads;
   private final Optional<SharedMemoryStore> memories;
 
   /** Creates an archive that serves no exports. */
@@ -112,7 +112,7 @@ public final class ArchiveService implements RoleService {
       ServerContext context,
       SharedMemoryStore memories,
       ExportPublisher endpoint,
-      FileService.HostServices host)
+      FileDownloadService.HostServices host)
       throws IOException {
     this(context, Optional.of(new ExportContext(memories, endpoint, Optional.of(host))));
   }
@@ -120,7 +120,7 @@ public final class ArchiveService implements RoleService {
   private record ExportContext(
       SharedMemoryStore memories,
       ExportPublisher endpoint,
-      Optional<FileService.HostServices> host) {}
+      Optional<FileDownloadService.HostServices> host) {}
 
   private ArchiveService(ServerContext context, Optional<ExportContext> exportContext)
       throws IOException {
@@ -129,8 +129,8 @@ public final class ArchiveService implements RoleService {
         new VolumeMetadataStore<>(
             context.dataDirectory(),
             PooledArchive.indexCacheDirectory(context),
-            ArchiveVolume.class,
-            ArchiveVolume::empty);
+            ArchiveVolumeMetadata.class,
+            ArchiveVolumeMetadata::empty);
     this.rights = new CommandAuthoriser(context.servers(), volume -> store.get(volume).record());
     this.diffStores = new DiffStoreRegistry(store, context.env());
     this.targets = new RestoreTargetService(context);
@@ -164,7 +164,7 @@ public final class ArchiveService implements RoleService {
         new OperationExecutor<>(context, store, role, new DestroyAuthoriser(context.servers()));
     this.trashPurger = new TrashPurger(context, store, deleted, operations);
     this.remoteReads =
-        new RemoteReadService(new ArchivePointProvider(context, store, points), context.env());
+        new VmRestoreReadService(new ArchivePointProvider(context, store, points), context.env());
     this.memories = exportContext.map(ExportContext::memories);
     this.exports =
         exportContext.isEmpty() ? Optional.empty() : Optional.of(exports(exportContext.get()));
@@ -172,7 +172,7 @@ public final class ArchiveService implements RoleService {
         exportContext
             .flatMap(ExportContext::host)
             .map(host ->
-                new FileService(
+                new FileDownloadService(
                     context,
                     host,
                     exports.orElseThrow(),
@@ -208,7 +208,7 @@ public final class ArchiveService implements RoleService {
     targets.pruneOldRecords();
     restoreExpiry.start();
     diffStores.openAllAtStartup();
-    for (ArchiveVolume volume : store.all()) points.checkFilesIfDue(volume.volume());
+    for (ArchiveVolumeMetadata volume : store.all()) points.checkFilesIfDue(volume.volume());
     if (exports.isPresent()) exports.get().recoverAtStartup();
     if (files.isPresent()) files.get().start();
     remoteReads.releaseHoldsAtStartup();
@@ -274,7 +274,7 @@ public final class ArchiveService implements RoleService {
   private List<MultiGauge.Row<?>> rows(
       Predicate<VolumeRecord> which, ToDoubleFunction<Point> value) {
     List<MultiGauge.Row<?>> rows = new ArrayList<>();
-    for (ArchiveVolume volume : store.all()) {
+    for (ArchiveVolumeMetadata volume : store.all()) {
       if (volume.isDeleted() || volume.record().filter(which).isEmpty()) continue;
       Tags tags = Tags.of("volume", volume.volume());
       pointCommands
@@ -286,7 +286,7 @@ public final class ArchiveService implements RoleService {
 
   private List<MultiGauge.Row<?>> verifiedAges() {
     List<MultiGauge.Row<?>> rows = new ArrayList<>();
-    for (ArchiveVolume volume : store.all())
+    for (ArchiveVolumeMetadata volume : store.all())
       DamageAssessor.newestVerifiedPointTime(volume)
           .ifPresent(time ->
               rows.add(
@@ -296,7 +296,7 @@ public final class ArchiveService implements RoleService {
 
   private List<MultiGauge.Row<?>> storedBytes() {
     List<MultiGauge.Row<?>> rows = new ArrayList<>();
-    for (ArchiveVolume volume : store.all()) {
+    for (ArchiveVolumeMetadata volume : store.all()) {
       Tags tags = Tags.of("volume", volume.volume());
       pointCommands
           .storedBytes(volume)
@@ -316,13 +316,14 @@ public final class ArchiveService implements RoleService {
     context.crashLoopBreaker().recordCleanShutdown();
     staleVolumes.stop();
     trashPurger.stop();
-    files.ifPresent(FileService::stop);
+    files.ifPresent(FileDownloadService::stop);
     remoteReads.stop();
     if (exports.isPresent()) exports.get().stop();
     operations.suspendAllOperations();
     scrubber.stop();
     buckets.stop();
-    for (ArchiveVolume volume : store.all()) ingestService.stopTransferAndWait(volume.volume());
+    for (ArchiveVolumeMetadata volume : store.all())
+      ingestService.stopTransferAndWait(volume.volume());
     diffStores.stop();
   }
 
@@ -355,7 +356,7 @@ public final class ArchiveService implements RoleService {
   private Reply execute(Peer peer, Command command)
       throws BackstayException, IOException, InterruptedException {
     return switch (command) {
-      case Command.ForOperations operation -> operations.handle(operation);
+      case Command.ForVolumeServers operation -> operations.handle(operation);
       case Command.ListVolumes list ->
           new Reply.Volumes(
               store.all().stream()
@@ -365,13 +366,13 @@ public final class ArchiveService implements RoleService {
               buckets.bucketInfos(list::includesVolume));
       case BucketCommand aboutBucket -> buckets.handle(aboutBucket);
       case Command.ListPoints list -> pointCommands.list(list);
-      case RemoteReadCommand remoteRead -> serveRemoteRead(peer, remoteRead);
+      case VmRestoreReadCommand remoteRead -> serveRemoteRead(peer, remoteRead);
       case Command.SummarizePoints sum -> pointCommands.summarize(sum);
-      case Command.OutlinePoints outline -> pointCommands.outline(outline);
-      case Command.ExamineTarget target -> targets.examineTarget(target);
+      case Command.OutlinePointCoverage outline -> pointCommands.outline(outline);
+      case Command.ExamineRestoreTarget target -> targets.examineTarget(target);
       case Command.FindRestoreRoot(long sizeBytes) -> targets.findRestoreRoot(sizeBytes);
-      case Command.PlanRetention plan -> role.retainWork().previewRetention(plan);
-      case Command.PlanRemoval plan -> role.planRemoval(plan);
+      case Command.PreviewRetention plan -> role.retainWork().previewRetention(plan);
+      case Command.PreviewPointRemoval plan -> role.planRemoval(plan);
       case Command.TakeHold hold -> {
         pointCommands.takeHold(
             new Command.TakeHold(
@@ -384,7 +385,7 @@ public final class ArchiveService implements RoleService {
         store.update(release.volume(), before -> before.withoutHold(holder));
         yield new Reply.Done();
       }
-      case Command.KeepSnapshot keep -> {
+      case Command.SetMergeProtection keep -> {
         pointCommands.setKept(keep);
         yield new Reply.Done();
       }
@@ -393,11 +394,12 @@ public final class ArchiveService implements RoleService {
             undelete.volume(), before -> DeletePointWork.undelete(before, undelete.gid()));
         yield new Reply.Done();
       }
-      case ReadBlocks read -> new HealReadService(store, diffStores, points).read(read);
-      case Command.NegotiateSession agree ->
+      case ReadBlocksForHeal read -> new HealReadService(store, diffStores, points).read(read);
+      case Command.NegotiateLogSession agree ->
           new SessionNegotiator(store, diffStores, new EpochValidator(context.servers()))
               .negotiate(peer, agree);
-      case FindLastWrites find -> new LastWriteFinder(diffStores, points).find(find.volume());
+      case SampleLastArchivedWrites find ->
+          new LastWriteFinder(diffStores, points).find(find.volume());
       case FindNewestCut find -> new NewestCut(diffStores.newestCut(find.volume(), find.session()));
       case Command.OpenExport open -> new Reply.Exports(List.of(exports().openExport(open)));
       case Command.CloseExport close -> {
@@ -411,9 +413,9 @@ public final class ArchiveService implements RoleService {
     };
   }
 
-  private Reply serveRemoteRead(Peer peer, RemoteReadCommand remoteRead)
+  private Reply serveRemoteRead(Peer peer, VmRestoreReadCommand remoteRead)
       throws BackstayException, IOException, InterruptedException {
-    VmReadPermission access = context.grantVerifier().verifyVmAccess(remoteRead.access());
+    VmBackupReadPermission access = context.grantVerifier().verifyVmAccess(remoteRead.access());
     // The catalog decides whose volume it is, because a replica's record may be outdated.
     if (access.storage().isEmpty()) rights.requireAssignedToVolume(peer, remoteRead.volume());
     access.requireAllowed(peer.name(), remoteRead.volume(), peer.name());
@@ -425,9 +427,9 @@ public final class ArchiveService implements RoleService {
       throw ErrorCode.UNKNOWN_VOLUME.exception(
           "no VM disk %s is kept here".formatted(remoteRead.volume()));
     return switch (remoteRead) {
-      case RemoteReadCommand.ListRemotePoints list -> pointCommands.list(list.list());
-      case RemoteReadCommand.ReadRemoteBytes read -> remoteReads.read(read);
-      case RemoteReadCommand.FindRemoteExtent map -> remoteReads.mapExtent(map);
+      case VmRestoreReadCommand.ListRemotePoints list -> pointCommands.list(list.list());
+      case VmRestoreReadCommand.ReadRemoteBytes read -> remoteReads.read(read);
+      case VmRestoreReadCommand.FindRemoteExtent map -> remoteReads.mapExtent(map);
     };
   }
 
@@ -436,7 +438,7 @@ public final class ArchiveService implements RoleService {
         () -> ErrorCode.UNSUPPORTED.exception("this archive does not serve exports"));
   }
 
-  private Reply.VolumeInfo info(ArchiveVolume volume) {
+  private Reply.VolumeInfo info(ArchiveVolumeMetadata volume) {
     List<String> running =
         new ArrayList<>(
             operations.runningKinds(volume.volume()).stream()

@@ -1,6 +1,6 @@
 package io.backstay.archive;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.points.DiffStoreRegistry;
 import io.backstay.archive.points.PointResolver;
 import io.backstay.archive.retention.RemovalValidator;
@@ -9,11 +9,11 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.Names;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.operation.DeletionMarker;
 import io.backstay.operation.GrantRedeemer;
 import io.backstay.operation.OperationHandler.Completion;
 import io.backstay.operation.OperationTask;
 import io.backstay.operation.RunningOperation;
+import io.backstay.operation.SoftDeleteMarker;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.server.ServerContext;
 import io.backstay.wire.Command;
@@ -25,9 +25,9 @@ import java.util.Optional;
  * Removes a volume and all its points from this archive. The points stay recoverable for a few
  * days. If the volume is already quarantined, its points are deleted permanently.
  */
-final class DeleteVolumeWork implements OperationTask<ArchiveVolume, Work.DeleteVolume> {
+final class DeleteVolumeWork implements OperationTask<ArchiveVolumeMetadata, Work.DeleteVolume> {
   private final ServerContext context;
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffStoreRegistry diffStores;
   private final PointResolver points;
   private final RemovalValidator validator;
@@ -35,7 +35,7 @@ final class DeleteVolumeWork implements OperationTask<ArchiveVolume, Work.Delete
 
   DeleteVolumeWork(
       ServerContext context,
-      VolumeMetadataStore<ArchiveVolume> store,
+      VolumeMetadataStore<ArchiveVolumeMetadata> store,
       DiffStoreRegistry diffStores,
       PointResolver points,
       RemovalValidator validator,
@@ -49,8 +49,8 @@ final class DeleteVolumeWork implements OperationTask<ArchiveVolume, Work.Delete
   }
 
   @Override
-  public ArchiveVolume admit(
-      ArchiveVolume before, Command.StartOperation start, Work.DeleteVolume deletion)
+  public ArchiveVolumeMetadata admit(
+      ArchiveVolumeMetadata before, Command.StartOperation start, Work.DeleteVolume deletion)
       throws BackstayException {
     validator.requireNotHeld(RemovalValidator.withoutReplicaHolds(before), start, gid -> true);
     deleted.requirePurgeable(before);
@@ -60,15 +60,16 @@ final class DeleteVolumeWork implements OperationTask<ArchiveVolume, Work.Delete
   }
 
   @Override
-  public Completion<ArchiveVolume> attempt(RunningOperation operation, Work.DeleteVolume deletion)
+  public Completion<ArchiveVolumeMetadata> attempt(
+      RunningOperation operation, Work.DeleteVolume deletion)
       throws BackstayException, IOException, InterruptedException {
-    ArchiveVolume volume = store.get(operation.volume());
+    ArchiveVolumeMetadata volume = store.get(operation.volume());
     // Check again: clients may have connected while this operation was waiting to run.
     if (!volume.images().isEmpty() && !Names.isQuarantined(volume.volume()))
       for (String storage : volume.record().get().storages())
         VolumeInUseCheck.requireUnused(context.servers(), storage, volume.volume());
     boolean isPermanent = volume.images().isEmpty() || Names.isQuarantined(volume.volume());
-    Optional<ArchiveVolume> trashed =
+    Optional<ArchiveVolumeMetadata> trashed =
         isPermanent
             ? deleted.findTrashedByOperation(operation.operationId())
             : Optional.of(deleted.moveToTrash(volume.volume(), operation.operationId()));
@@ -84,14 +85,14 @@ final class DeleteVolumeWork implements OperationTask<ArchiveVolume, Work.Delete
         });
   }
 
-  private WorkResult.VolumeDeleted result(ArchiveVolume volume, Optional<ArchiveVolume> trashed)
-      throws IOException {
+  private WorkResult.VolumeDeleted result(
+      ArchiveVolumeMetadata volume, Optional<ArchiveVolumeMetadata> trashed) throws IOException {
     long images = volume.images().stream().mapToLong(image -> image.point().storedBytes()).sum();
     long diffs = diffStores.diffStore(volume.volume()).all().bytes();
     return new WorkResult.VolumeDeleted(
         points.restorablePoints(volume).points().size(),
         images + diffs,
         Optional.empty(),
-        trashed.flatMap(ArchiveVolume::deletion).map(DeletionMarker::until));
+        trashed.flatMap(ArchiveVolumeMetadata::deletion).map(SoftDeleteMarker::until));
   }
 }

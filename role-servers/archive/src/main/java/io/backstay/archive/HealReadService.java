@@ -2,7 +2,7 @@ package io.backstay.archive;
 
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.diffs.StoredDiff;
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.PointImage;
 import io.backstay.archive.points.DiffStoreRegistry;
 import io.backstay.archive.points.PointResolver;
@@ -14,10 +14,10 @@ import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.BufferPool;
 import io.backstay.wdiff.DiffSidecar;
+import io.backstay.wire.BlocksForHeal;
 import io.backstay.wire.Message.ImageChunk;
 import io.backstay.wire.Payload;
-import io.backstay.wire.ReadBlocks;
-import io.backstay.wire.StoredBlocks;
+import io.backstay.wire.ReadBlocksForHeal;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -28,12 +28,12 @@ import java.util.Optional;
 final class HealReadService {
   private static final Bytes NONE = Bytes.of(new byte[0]);
 
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffStoreRegistry diffStores;
   private final PointResolver points;
 
   HealReadService(
-      VolumeMetadataStore<ArchiveVolume> store,
+      VolumeMetadataStore<ArchiveVolumeMetadata> store,
       DiffStoreRegistry diffStores,
       PointResolver points) {
     this.store = store;
@@ -46,8 +46,8 @@ final class HealReadService {
     void read(long offset, ByteBuffer into) throws IOException;
   }
 
-  StoredBlocks read(ReadBlocks wanted) throws BackstayException, IOException {
-    ArchiveVolume volume = store.get(wanted.volume());
+  BlocksForHeal read(ReadBlocksForHeal wanted) throws BackstayException, IOException {
+    ArchiveVolumeMetadata volume = store.get(wanted.volume());
     if (volume.record().isEmpty())
       throw ErrorCode.UNKNOWN_VOLUME.exception(
           "volume %s is not stored on this archive".formatted(wanted.volume()));
@@ -56,7 +56,7 @@ final class HealReadService {
         : readPoint(volume, wanted);
   }
 
-  private StoredBlocks readDiff(ReadBlocks wanted, String sidecarName) throws IOException {
+  private BlocksForHeal readDiff(ReadBlocksForHeal wanted, String sidecarName) throws IOException {
     DiffStore diffs = diffStores.diffStore(wanted.volume());
     Optional<StoredDiff> stored =
         diffs.all().touchingGidRange(wanted.gid(), wanted.gid()).stream()
@@ -67,22 +67,22 @@ final class HealReadService {
     if (pinned.isEmpty()) return none(wanted);
     try (DiffStore.Pin pin = pinned.get();
         BlockDevice device = pin.openDiff(stored.get())) {
-      return new StoredBlocks(blocks(wanted, device.sizeBytes(), device::read), 0);
+      return new BlocksForHeal(blocks(wanted, device.sizeBytes(), device::read), 0);
     }
   }
 
   /** If this archive no longer has the wanted point, a later point may contain the same block. */
-  private StoredBlocks readPoint(ArchiveVolume volume, ReadBlocks wanted)
+  private BlocksForHeal readPoint(ArchiveVolumeMetadata volume, ReadBlocksForHeal wanted)
       throws BackstayException, IOException {
     List<Point> there = points.restorablePoints(volume).betweenGids(wanted.gid(), Long.MAX_VALUE);
     if (there.isEmpty()) return none(wanted);
     try (PointImage image = points.open(wanted.volume(), there.getFirst().gid())) {
-      return new StoredBlocks(
+      return new BlocksForHeal(
           blocks(wanted, image.sizeBytes(), image::readBlock), zeroesUpTo(wanted, image));
     }
   }
 
-  private static long zeroesUpTo(ReadBlocks wanted, PointImage image) {
+  private static long zeroesUpTo(ReadBlocksForHeal wanted, PointImage image) {
     if (wanted.offsets().isEmpty()) return 0;
     long end = wanted.offsets().getLast() + Payload.CHECKSUM_BLOCK;
     if (end % ImageChunk.RANGE_BYTES != 0 || end >= image.sizeBytes()) return 0;
@@ -93,11 +93,11 @@ final class HealReadService {
     }
   }
 
-  private static StoredBlocks none(ReadBlocks wanted) {
-    return new StoredBlocks(wanted.offsets().stream().map(_ -> NONE).toList(), 0);
+  private static BlocksForHeal none(ReadBlocksForHeal wanted) {
+    return new BlocksForHeal(wanted.offsets().stream().map(_ -> NONE).toList(), 0);
   }
 
-  private static List<Bytes> blocks(ReadBlocks wanted, long sizeBytes, BlockReader from) {
+  private static List<Bytes> blocks(ReadBlocksForHeal wanted, long sizeBytes, BlockReader from) {
     List<Bytes> all = new ArrayList<>();
     ByteBuffer buffer = BufferPool.allocateAligned(Payload.CHECKSUM_BLOCK);
     for (long offset : wanted.offsets()) {

@@ -1,6 +1,6 @@
 package io.backstay.archive;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.PointImage;
 import io.backstay.archive.points.PointResolver;
 import io.backstay.model.BackstayException;
@@ -11,7 +11,7 @@ import io.backstay.model.Role;
 import io.backstay.model.VolumeRecord;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.DamagedDataException;
-import io.backstay.server.RoleCheck;
+import io.backstay.server.PeerRoleAuthoriser;
 import io.backstay.server.ServerContext;
 import io.backstay.transfer.ImageSender;
 import io.backstay.transfer.TransferListener;
@@ -40,11 +40,13 @@ final class InPlaceRestoreSender {
       };
 
   private final ServerContext context;
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final PointResolver points;
 
   InPlaceRestoreSender(
-      ServerContext context, VolumeMetadataStore<ArchiveVolume> store, PointResolver points) {
+      ServerContext context,
+      VolumeMetadataStore<ArchiveVolumeMetadata> store,
+      PointResolver points) {
     this.context = context;
     this.store = store;
     this.points = points;
@@ -53,7 +55,7 @@ final class InPlaceRestoreSender {
   void send(Channel channel, Message.OpenPoint open)
       throws BackstayException, IOException, InterruptedException {
     String attempted = "restore %s to gid %d".formatted(open.volume(), open.gid());
-    RoleCheck.require(channel.peer(), attempted, Role.STORAGE);
+    PeerRoleAuthoriser.require(channel.peer(), attempted, Role.STORAGE);
     // Include the storage server's name, so that each server can release only its own holds.
     String holder = channel.peer().name() + "/" + open.operation();
     store.updateOrRefuse(open.volume(), before -> withHold(before, channel, open, holder));
@@ -76,8 +78,8 @@ final class InPlaceRestoreSender {
     store.update(open.volume(), before -> before.withoutHold(holder));
   }
 
-  private ArchiveVolume withHold(
-      ArchiveVolume before, Channel channel, Message.OpenPoint open, String holder)
+  private ArchiveVolumeMetadata withHold(
+      ArchiveVolumeMetadata before, Channel channel, Message.OpenPoint open, String holder)
       throws BackstayException, IOException {
     String storage = channel.peer().name();
     if (before.record().map(VolumeRecord::storages).stream()
@@ -88,6 +90,8 @@ final class InPlaceRestoreSender {
     points.restorablePoints(before).require(open.gid(), "in-place restore");
     return before.withHold(
         new Hold(
-            holder, open.gid(), context.holdClock().now().plus(ArchiveVolume.HOLD_AFTER_PARKING)));
+            holder,
+            open.gid(),
+            context.holdClock().now().plus(ArchiveVolumeMetadata.HOLD_AFTER_PARKING)));
   }
 }

@@ -10,7 +10,7 @@ import io.backstay.archive.points.RestorablePoints;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Point;
 import io.backstay.platform.BufferPool;
-import io.backstay.wire.LastWritesReply;
+import io.backstay.wire.LastArchivedWrites;
 import io.backstay.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -23,7 +23,7 @@ final class LastWriteFinder {
   /** How many diffs to search; the newest ones may contain no writes. */
   private static final int DIFFS_MAX = 64;
 
-  private static final int BLOCK_BYTES = LastWritesReply.BLOCK_BYTES;
+  private static final int BLOCK_BYTES = LastArchivedWrites.BLOCK_BYTES;
 
   private final DiffStoreRegistry diffStores;
   private final PointResolver points;
@@ -33,24 +33,25 @@ final class LastWriteFinder {
     this.points = points;
   }
 
-  LastWritesReply find(String volume) throws BackstayException, IOException {
+  LastArchivedWrites find(String volume) throws BackstayException, IOException {
     RestorablePoints all = points.restorablePoints(volume);
     Optional<Point> newest = all.newest();
-    if (newest.isEmpty()) return new LastWritesReply(newest, List.of());
+    if (newest.isEmpty()) return new LastArchivedWrites(newest, List.of());
     List<StoredDiff> diffs = all.recipe(newest.get().gid()).orElseThrow().diffs();
     List<StoredDiff> last = diffs.subList(Math.max(0, diffs.size() - DIFFS_MAX), diffs.size());
     for (StoredDiff diff : last.reversed()) {
       long before = diff.diff().from().begin();
       if (!all.has(before)) break;
-      List<LastWritesReply.Block> blocks = changedBlocks(volume, diff, before, newest.get().gid());
-      if (!blocks.isEmpty()) return new LastWritesReply(newest, blocks);
+      List<LastArchivedWrites.Block> blocks =
+          changedBlocks(volume, diff, before, newest.get().gid());
+      if (!blocks.isEmpty()) return new LastArchivedWrites(newest, blocks);
     }
-    return new LastWritesReply(newest, List.of());
+    return new LastArchivedWrites(newest, List.of());
   }
 
-  private List<LastWritesReply.Block> changedBlocks(
+  private List<LastArchivedWrites.Block> changedBlocks(
       String volume, StoredDiff diff, long before, long now) throws BackstayException, IOException {
-    List<LastWritesReply.Block> blocks = new ArrayList<>();
+    List<LastArchivedWrites.Block> blocks = new ArrayList<>();
     Optional<DiffStore.Pin> pin = diffStores.diffStore(volume).pin(List.of(diff));
     if (pin.isEmpty()) return blocks;
     try (DiffLayer written = DiffLayer.open(pin.get(), List.of(diff), diffStores.chainCache());
@@ -59,11 +60,11 @@ final class LastWriteFinder {
       long end = Math.min(old.sizeBytes(), image.sizeBytes()) / BLOCK_BYTES * BLOCK_BYTES;
       Optional<Long> next = written.nextCoveredOffset(0);
       while (next.filter(at -> at < end).isPresent()
-          && blocks.size() < LastWritesReply.BLOCKS_MAX) {
+          && blocks.size() < LastArchivedWrites.BLOCKS_MAX) {
         long offset = next.get() / BLOCK_BYTES * BLOCK_BYTES;
         int value = checksum(image, offset);
         int former = checksum(old, offset);
-        if (value != former) blocks.add(new LastWritesReply.Block(offset, value, former));
+        if (value != former) blocks.add(new LastArchivedWrites.Block(offset, value, former));
         next = written.nextCoveredOffset(offset + BLOCK_BYTES);
       }
     }

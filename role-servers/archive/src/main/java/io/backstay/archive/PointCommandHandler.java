@@ -1,8 +1,8 @@
 package io.backstay.archive;
 
 import io.backstay.archive.diffs.DiffList;
-import io.backstay.archive.diffs.ExcludedDiff;
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.diffs.UnreadableDiff;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.PartialImage;
 import io.backstay.archive.points.DiffStoreRegistry;
 import io.backstay.archive.points.PointResolver;
@@ -18,7 +18,7 @@ import io.backstay.model.Names;
 import io.backstay.model.Point;
 import io.backstay.model.Role;
 import io.backstay.model.VolumeRecord;
-import io.backstay.operation.DeletionMarker;
+import io.backstay.operation.SoftDeleteMarker;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.server.ServerContext;
 import io.backstay.wire.Command;
@@ -54,13 +54,13 @@ final class PointCommandHandler {
   private static final int DELETED_MAX = 100;
 
   private final ServerContext context;
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffStoreRegistry diffStores;
   private final PointResolver points;
 
   PointCommandHandler(
       ServerContext context,
-      VolumeMetadataStore<ArchiveVolume> store,
+      VolumeMetadataStore<ArchiveVolumeMetadata> store,
       DiffStoreRegistry diffStores,
       PointResolver points) {
     this.context = context;
@@ -70,7 +70,7 @@ final class PointCommandHandler {
   }
 
   Reply.Points list(Command.ListPoints list) throws BackstayException, IOException {
-    ArchiveVolume volume = requireVolume(list.volume());
+    ArchiveVolumeMetadata volume = requireVolume(list.volume());
     points.checkFilesIfDue(list.volume());
     RestorablePoints restorables = points.restorablePoints(volume);
     int count = restorables.points().size();
@@ -87,15 +87,15 @@ final class PointCommandHandler {
   }
 
   Reply.PointTimeline summarize(Command.SummarizePoints sum) throws BackstayException, IOException {
-    ArchiveVolume volume = requireVolume(sum.volume());
+    ArchiveVolumeMetadata volume = requireVolume(sum.volume());
     points.checkFilesIfDue(sum.volume());
     return new Reply.PointTimeline(
         timelines().build(new RetentionLocker(context, points).withRequiredLocks(volume), sum));
   }
 
-  Reply.PointOutlines outline(Command.OutlinePoints outline) {
+  Reply.PointCoverageOutlines outline(Command.OutlinePointCoverage outline) {
     Map<String, String> outlines = new TreeMap<>();
-    for (ArchiveVolume volume : store.all()) {
+    for (ArchiveVolumeMetadata volume : store.all()) {
       if (volume.record().isEmpty() || Names.isQuarantined(volume.volume())) continue;
       try {
         outlines.put(volume.volume(), timelines().buildCoarseTimeline(volume, outline));
@@ -103,15 +103,15 @@ final class PointCommandHandler {
         logListFailure(volume, e);
       }
     }
-    return new Reply.PointOutlines(outlines);
+    return new Reply.PointCoverageOutlines(outlines);
   }
 
   private TimelineBuilder timelines() {
     return new TimelineBuilder(context.config().name(), points, context.env().now());
   }
 
-  private ArchiveVolume requireVolume(String volume) throws BackstayException {
-    ArchiveVolume found = store.get(volume);
+  private ArchiveVolumeMetadata requireVolume(String volume) throws BackstayException {
+    ArchiveVolumeMetadata found = store.get(volume);
     if (found.record().isPresent()) return found;
     throw ErrorCode.UNKNOWN_VOLUME.exception("no volume " + volume + " is kept here");
   }
@@ -127,7 +127,7 @@ final class PointCommandHandler {
           requireValidHolder(before, hold.operation());
           RestorablePoints restorables = points.restorablePoints(before);
           restorables.require(hold.gid(), "hold a point");
-          ArchiveVolume now =
+          ArchiveVolumeMetadata now =
               before.withoutHoldsMatching(
                   existing -> context.holdClock().isExpired(existing.expiry()));
           // The newest point is always kept.
@@ -142,7 +142,7 @@ final class PointCommandHandler {
    * Limits the number of held points, so that a compromised worker cannot fill the disk by holding
    * them all.
    */
-  static void requireHoldQuota(ArchiveVolume volume, long gid) throws BackstayException {
+  static void requireHoldQuota(ArchiveVolumeMetadata volume, long gid) throws BackstayException {
     Set<Long> held =
         volume.holds().stream()
             .filter(hold -> !hold.isRetentionLock() && !hold.isReplicaHoldId())
@@ -162,7 +162,7 @@ final class PointCommandHandler {
    * Validates the holder: only retention may lock points, and each replica gets one hold. Otherwise
    * a group member could hold every point and prevent space from being freed.
    */
-  private static void requireValidHolder(ArchiveVolume volume, String holder)
+  private static void requireValidHolder(ArchiveVolumeMetadata volume, String holder)
       throws BackstayException {
     List<String> copies = volume.record().map(VolumeRecord::allArchives).orElse(List.of());
     boolean isValid =
@@ -177,7 +177,7 @@ final class PointCommandHandler {
   }
 
   /** Sets whether a point survives merges. The setting is durable when this returns. */
-  void setKept(Command.KeepSnapshot keep) throws BackstayException, IOException {
+  void setKept(Command.SetMergeProtection keep) throws BackstayException, IOException {
     RestorablePoints restorables = points.restorablePoints(requireVolume(keep.volume()));
     restorables.require(keep.gid(), "keep a snapshot");
     if (diffStores.diffStore(keep.volume()).setMergeProtected(keep.gid(), keep.kept())) return;
@@ -190,12 +190,12 @@ final class PointCommandHandler {
         .next("retry after the next diff arrives");
   }
 
-  private static void logListFailure(ArchiveVolume volume, Exception reason) {
+  private static void logListFailure(ArchiveVolumeMetadata volume, Exception reason) {
     if (!(reason instanceof DiffStoreRegistry.StillOpeningException))
       LOG.warn("{}: cannot list restore points right now: {}", volume.volume(), reason.toString());
   }
 
-  Optional<Point> newest(ArchiveVolume volume) {
+  Optional<Point> newest(ArchiveVolumeMetadata volume) {
     try {
       return points.restorablePoints(volume).newest();
     } catch (IOException e) {
@@ -205,8 +205,8 @@ final class PointCommandHandler {
   }
 
   /** Size of all images and diffs, including a partial image. Empty if the volume was deleted. */
-  Optional<Long> storedBytes(ArchiveVolume volume) {
-    if (volume.state() == ArchiveVolume.State.CLEAR) return Optional.empty();
+  Optional<Long> storedBytes(ArchiveVolumeMetadata volume) {
+    if (volume.state() == ArchiveVolumeMetadata.State.CLEAR) return Optional.empty();
     long images = volume.images().stream().mapToLong(image -> image.point().storedBytes()).sum();
     long incoming = volume.partial().map(PartialImage::storedBytes).orElse(0L);
     try {
@@ -218,9 +218,9 @@ final class PointCommandHandler {
   }
 
   /** Lists what can be undeleted: the volume, or its deleted points, newest first. */
-  List<Reply.DeletedItem> listDeleted(ArchiveVolume volume) {
+  List<Reply.DeletedItem> listDeleted(ArchiveVolumeMetadata volume) {
     if (volume.isDeleted()) {
-      DeletionMarker deletion = volume.deletion().orElseThrow();
+      SoftDeleteMarker deletion = volume.deletion().orElseThrow();
       return List.of(
           new Reply.DeletedItem(
               Optional.empty(),
@@ -244,7 +244,7 @@ final class PointCommandHandler {
     }
   }
 
-  private static Reply.DeletedItem listDeleted(Point point, DeletionMarker deletion) {
+  private static Reply.DeletedItem listDeleted(Point point, SoftDeleteMarker deletion) {
     return new Reply.DeletedItem(
         Optional.of(point.gid()),
         deletion.at(),
@@ -254,7 +254,7 @@ final class PointCommandHandler {
   }
 
   /** Describes a logged volume's diffs and reports missing or damaged ones. */
-  Optional<Reply.ChainInfo> chainInfo(ArchiveVolume volume) {
+  Optional<Reply.DiffChainInfo> chainInfo(ArchiveVolumeMetadata volume) {
     boolean logged =
         volume.sessions().current().isPresent() || !volume.sessions().pending().isEmpty();
     if (!logged) return Optional.empty();
@@ -263,7 +263,7 @@ final class PointCommandHandler {
       DiffList diffs = diffStores.diffStore(volume.volume()).all();
       OptionalLong latest = restorables.highestGidIncludingDirty();
       return Optional.of(
-          new Reply.ChainInfo(
+          new Reply.DiffChainInfo(
               restorables.newestSession().map(LogSession::number),
               volume.sessions().pending().stream().map(LogSession::number).toList(),
               diffs.size(),
@@ -279,14 +279,18 @@ final class PointCommandHandler {
   }
 
   private Optional<String> describeMissing(
-      ArchiveVolume volume, Optional<LogSession> followed, DiffList diffs, OptionalLong latest)
+      ArchiveVolumeMetadata volume,
+      Optional<LogSession> followed,
+      DiffList diffs,
+      OptionalLong latest)
       throws IOException {
     List<String> missing = new ArrayList<>();
-    List<ExcludedDiff> excluded = points.unrecoveredExcludedDiffs(volume.volume());
-    if (!excluded.isEmpty()) missing.add(ExcludedDiff.summarizeList(excluded, Diff::fileName));
+    List<UnreadableDiff> excluded = points.unrecoveredExcludedDiffs(volume.volume());
+    if (!excluded.isEmpty()) missing.add(UnreadableDiff.summarizeList(excluded, Diff::fileName));
     if (followed.isPresent() && latest.isPresent()) {
       diffs
-          .filterSpans(storedDiff -> storedDiff.session().uuid().equals(followed.get().uuid()))
+          .filterSpansByFirstDiff(
+              storedDiff -> storedDiff.session().uuid().equals(followed.get().uuid()))
           .withinGidRange(latest.getAsLong() + 1, Long.MAX_VALUE)
           .spans()
           .stream()

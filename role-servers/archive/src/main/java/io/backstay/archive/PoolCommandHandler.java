@@ -24,7 +24,7 @@ import java.util.Optional;
 final class PoolCommandHandler {
   private final Pool pool;
   private final PoolDiskOperations changes;
-  private final PoolFileCheckRunner checks;
+  private final PoolIntegrityCheckRunner checks;
 
   /**
    * @param own the server's own directory
@@ -32,7 +32,7 @@ final class PoolCommandHandler {
   PoolCommandHandler(String archive, Pool pool, Directory own, GrantVerifier grants, Env env) {
     this.pool = pool;
     this.changes = new PoolDiskOperations(archive, pool, own, grants, env);
-    this.checks = new PoolFileCheckRunner(archive, pool, own, env);
+    this.checks = new PoolIntegrityCheckRunner(archive, pool, own, env);
   }
 
   static boolean canHandle(Command command) {
@@ -62,8 +62,9 @@ final class PoolCommandHandler {
         pool.expediteRepair();
         yield new Reply.Done();
       }
-      case PoolCommand.ListObjects list ->
-          new Reply.PoolObjects(PoolFileCheck.listNextFiles(pool, list.object(), list.after()));
+      case PoolCommand.ListPoolFiles list ->
+          new Reply.PoolFiles(
+              PoolFileIntegrityCheck.listNextFiles(pool, list.object(), list.after()));
       case Command.StartOperation start ->
           new Reply.Operation(
               switch ((PoolWork) start.work()) {

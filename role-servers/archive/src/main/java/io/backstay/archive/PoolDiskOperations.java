@@ -43,13 +43,13 @@ final class PoolDiskOperations {
   private static final Duration LEAVE_TIMEOUT = Duration.ofSeconds(30);
 
   /** The original ids of the runs that have changed a disk, oldest first. */
-  record AppliedRuns(List<String> runs) {}
+  record AppliedDiskChangeRuns(List<String> runs) {}
 
   private record TrackedOperation(PoolWork.ChangeDisk work, PoolOperationTracker operation) {}
 
   private final String archive;
   private final Pool pool;
-  private final MetadataFile<AppliedRuns> file;
+  private final MetadataFile<AppliedDiskChangeRuns> file;
   private final GrantVerifier grants;
   private final Env env;
   private final CloseableLock changeLock = new CloseableLock();
@@ -60,7 +60,7 @@ final class PoolDiskOperations {
   PoolDiskOperations(String archive, Pool pool, Directory own, GrantVerifier grants, Env env) {
     this.archive = archive;
     this.pool = pool;
-    this.file = new MetadataFile<>(own, "disk-changes", AppliedRuns.class);
+    this.file = new MetadataFile<>(own, "disk-changes", AppliedDiskChangeRuns.class);
     this.grants = grants;
     this.env = env;
   }
@@ -75,7 +75,7 @@ final class PoolDiskOperations {
         change(work);
         runs.add(run);
         if (runs.size() > RUNS_MAX) tracked.remove(runs.removeFirst());
-        file.writeDurably(new AppliedRuns(runs));
+        file.writeDurably(new AppliedDiskChangeRuns(runs));
       }
       TrackedOperation operation =
           new TrackedOperation(work, new PoolOperationTracker(start, archive, env));
@@ -87,7 +87,7 @@ final class PoolDiskOperations {
 
   private List<String> appliedRuns() throws IOException {
     try {
-      return new ArrayList<>(file.load().map(AppliedRuns::runs).orElse(List.of()));
+      return new ArrayList<>(file.load().map(AppliedDiskChangeRuns::runs).orElse(List.of()));
     } catch (DamagedMetadataException e) {
       return new ArrayList<>(); // Disks must stay replaceable, and grants expire within a day.
     }

@@ -1,6 +1,6 @@
 package io.backstay.archive;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.PointImage;
 import io.backstay.archive.points.PointResolver;
 import io.backstay.model.BackstayException;
@@ -20,7 +20,7 @@ import java.util.function.ToLongFunction;
  * Reads a point. The point is protected by a hold from the time the ledger entry is written until
  * the operation finishes.
  */
-final class ReadPointWork<W extends Work> implements OperationTask<ArchiveVolume, W> {
+final class ReadPointWork<W extends Work> implements OperationTask<ArchiveVolumeMetadata, W> {
   private final ServerContext context;
   private final PointResolver points;
   private final ToLongFunction<W> gid;
@@ -44,7 +44,8 @@ final class ReadPointWork<W extends Work> implements OperationTask<ArchiveVolume
 
   /** The hold is durable before the first read. */
   @Override
-  public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, W work)
+  public ArchiveVolumeMetadata admit(
+      ArchiveVolumeMetadata before, Command.StartOperation start, W work)
       throws BackstayException, IOException {
     long wanted = gid.applyAsLong(work);
     points.restorablePoints(before).require(wanted, work.kind().externalName());
@@ -52,11 +53,11 @@ final class ReadPointWork<W extends Work> implements OperationTask<ArchiveVolume
         new Hold(
             start.operation(),
             wanted,
-            context.holdClock().now().plus(ArchiveVolume.HOLD_AFTER_PARKING)));
+            context.holdClock().now().plus(ArchiveVolumeMetadata.HOLD_AFTER_PARKING)));
   }
 
   @Override
-  public Completion<ArchiveVolume> attempt(RunningOperation operation, W work)
+  public Completion<ArchiveVolumeMetadata> attempt(RunningOperation operation, W work)
       throws BackstayException, IOException, InterruptedException {
     try (PointImage image = points.open(operation.volume(), gid.applyAsLong(work))) {
       WorkResult result = action.read(operation, image, work);
@@ -65,7 +66,7 @@ final class ReadPointWork<W extends Work> implements OperationTask<ArchiveVolume
   }
 
   @Override
-  public ArchiveVolume onAborted(ArchiveVolume before, LedgerEntry entry, W work) {
+  public ArchiveVolumeMetadata onAborted(ArchiveVolumeMetadata before, LedgerEntry entry, W work) {
     return before.withoutHold(entry.operation());
   }
 }

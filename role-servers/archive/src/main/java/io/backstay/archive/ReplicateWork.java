@@ -1,6 +1,6 @@
 package io.backstay.archive;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.points.DamageAssessor;
 import io.backstay.archive.points.DiffStoreRegistry;
 import io.backstay.archive.points.PointResolver;
@@ -29,12 +29,12 @@ import java.util.Optional;
  * ledger entry is written. The hold remains for several days after the operation, so that the next
  * replication finds a common point.
  */
-final class ReplicateWork implements OperationTask<ArchiveVolume, Work.Replicate> {
+final class ReplicateWork implements OperationTask<ArchiveVolumeMetadata, Work.Replicate> {
   /** The shared point is released if the other archive stays unreachable this long. */
   private static final Duration COMMON_POINT_HOLD = Duration.ofDays(7);
 
   private final ServerContext context;
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffStoreRegistry diffStores;
   private final PointResolver points;
   private final MergeWork mergeWork;
@@ -42,7 +42,7 @@ final class ReplicateWork implements OperationTask<ArchiveVolume, Work.Replicate
 
   ReplicateWork(
       ServerContext context,
-      VolumeMetadataStore<ArchiveVolume> store,
+      VolumeMetadataStore<ArchiveVolumeMetadata> store,
       DiffStoreRegistry diffStores,
       PointResolver points,
       MergeWork mergeWork,
@@ -59,7 +59,7 @@ final class ReplicateWork implements OperationTask<ArchiveVolume, Work.Replicate
     return context;
   }
 
-  VolumeMetadataStore<ArchiveVolume> store() {
+  VolumeMetadataStore<ArchiveVolumeMetadata> store() {
     return store;
   }
 
@@ -80,8 +80,8 @@ final class ReplicateWork implements OperationTask<ArchiveVolume, Work.Replicate
   }
 
   @Override
-  public ArchiveVolume admit(
-      ArchiveVolume before, Command.StartOperation start, Work.Replicate replicate)
+  public ArchiveVolumeMetadata admit(
+      ArchiveVolumeMetadata before, Command.StartOperation start, Work.Replicate replicate)
       throws BackstayException, IOException {
     VolumeRecord record = before.record().orElseThrow();
     String me = context.config().name();
@@ -95,7 +95,7 @@ final class ReplicateWork implements OperationTask<ArchiveVolume, Work.Replicate
   }
 
   /** Places a hold on the newest point, which is the point to copy. */
-  private ArchiveVolume withHold(ArchiveVolume before, String operation)
+  private ArchiveVolumeMetadata withHold(ArchiveVolumeMetadata before, String operation)
       throws BackstayException, IOException {
     Point newest =
         points
@@ -111,14 +111,15 @@ final class ReplicateWork implements OperationTask<ArchiveVolume, Work.Replicate
         new Hold(
             operation,
             newest.gid(),
-            context.holdClock().now().plus(ArchiveVolume.HOLD_AFTER_PARKING)));
+            context.holdClock().now().plus(ArchiveVolumeMetadata.HOLD_AFTER_PARKING)));
   }
 
   @Override
-  public Completion<ArchiveVolume> attempt(RunningOperation operation, Work.Replicate replicate)
+  public Completion<ArchiveVolumeMetadata> attempt(
+      RunningOperation operation, Work.Replicate replicate)
       throws BackstayException, IOException, InterruptedException {
     String volume = operation.volume();
-    ArchiveVolume now = store.get(volume);
+    ArchiveVolumeMetadata now = store.get(volume);
     // The hold may have expired during a long outage of this archive.
     if (heldGid(now, operation).isEmpty())
       now = store.updateOrRefuse(volume, before -> withHold(before, operation.operationId()));
@@ -139,15 +140,15 @@ final class ReplicateWork implements OperationTask<ArchiveVolume, Work.Replicate
    * An archive that receives the log needs no further replication, so the hold kept for it is
    * released. Otherwise, later points could not be merged or applied for days.
    */
-  private static ArchiveVolume ended(
-      ArchiveVolume before, String operation, Work.Replicate replicate) {
-    ArchiveVolume after = before.withoutHold(operation);
+  private static ArchiveVolumeMetadata ended(
+      ArchiveVolumeMetadata before, String operation, Work.Replicate replicate) {
+    ArchiveVolumeMetadata after = before.withoutHold(operation);
     VolumeRecord record = before.record().orElseThrow();
     boolean getsLog = record.log().isPresent() && record.archives().contains(replicate.archive());
     return getsLog ? after.withoutHold(Hold.replicaHoldId(replicate.archive())) : after;
   }
 
-  private static Optional<Long> heldGid(ArchiveVolume volume, RunningOperation operation) {
+  private static Optional<Long> heldGid(ArchiveVolumeMetadata volume, RunningOperation operation) {
     return volume.holds().stream()
         .filter(hold -> hold.operation().equals(operation.operationId()))
         .map(Hold::gid)
@@ -163,7 +164,8 @@ final class ReplicateWork implements OperationTask<ArchiveVolume, Work.Replicate
     store.update(volume, before -> withCommonPointHold(before, archive, gid));
   }
 
-  private ArchiveVolume withCommonPointHold(ArchiveVolume before, String archive, long gid) {
+  private ArchiveVolumeMetadata withCommonPointHold(
+      ArchiveVolumeMetadata before, String archive, long gid) {
     Hold hold =
         new Hold(
             Hold.replicaHoldId(archive), gid, context.holdClock().now().plus(COMMON_POINT_HOLD));
@@ -171,8 +173,8 @@ final class ReplicateWork implements OperationTask<ArchiveVolume, Work.Replicate
   }
 
   @Override
-  public ArchiveVolume onAborted(
-      ArchiveVolume before, LedgerEntry entry, Work.Replicate replicate) {
+  public ArchiveVolumeMetadata onAborted(
+      ArchiveVolumeMetadata before, LedgerEntry entry, Work.Replicate replicate) {
     return ended(before, entry.operation(), replicate);
   }
 }

@@ -1,7 +1,7 @@
 package io.backstay.archive;
 
 import io.backstay.archive.diffs.DiffList;
-import io.backstay.archive.diffs.DiffSpan;
+import io.backstay.archive.diffs.DiffListSpan;
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.diffs.StoredDiff;
 import io.backstay.archive.images.PointImage;
@@ -201,7 +201,7 @@ final class ReplicationAttempt {
       DiffList diffs = chain.branch().longestChain(here, to);
       int count = 0;
       // Check only the last state of each span: if any state in a span is clean, so is the last.
-      for (DiffSpan span : diffs.spans()) {
+      for (DiffListSpan span : diffs.spans()) {
         here = DiffList.snapAfterApplying(here, span);
         count += span.size();
         if (!here.isClean() || here.begin() <= reached) continue;

@@ -10,7 +10,7 @@ import io.backstay.model.WorkResult;
 import io.backstay.operation.RunningOperation;
 import io.backstay.platform.NoSpaceException;
 import io.backstay.server.ServerContext;
-import io.backstay.target.RestoreTargetErrors;
+import io.backstay.target.RestoreDiskFullErrors;
 import io.backstay.target.RestoreTargetRequest;
 import io.backstay.target.RestoreTargetService;
 import io.backstay.target.RestoreTargetWriter;
@@ -77,7 +77,7 @@ final class RestoreAttempt {
           .copy(image, target, target.resumeOffset(), operation, work.bytesPerSecondMax());
       target.finish();
     } catch (NoSpaceException e) {
-      throw RestoreTargetErrors.noSpace(context.devices(), targetRequest, e);
+      throw RestoreDiskFullErrors.noSpace(context.devices(), targetRequest, e);
     }
   }
 

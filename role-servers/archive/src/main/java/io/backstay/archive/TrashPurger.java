@@ -1,6 +1,6 @@
 package io.backstay.archive;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.retention.VolumeTrash;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Work;
@@ -27,16 +27,16 @@ final class TrashPurger {
   private static final Duration POLL_INTERVAL = Duration.ofMinutes(1);
 
   private final ServerContext context;
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final VolumeTrash volumes;
-  private final OperationExecutor<ArchiveVolume> operations;
+  private final OperationExecutor<ArchiveVolumeMetadata> operations;
   private final PeriodicTask task;
 
   TrashPurger(
       ServerContext context,
-      VolumeMetadataStore<ArchiveVolume> store,
+      VolumeMetadataStore<ArchiveVolumeMetadata> store,
       VolumeTrash volumes,
-      OperationExecutor<ArchiveVolume> operations) {
+      OperationExecutor<ArchiveVolumeMetadata> operations) {
     this.context = context;
     this.store = store;
     this.volumes = volumes;
@@ -59,7 +59,8 @@ final class TrashPurger {
     Optional<CatalogView> view = catalog();
     if (view.isEmpty()) return;
     volumes.purgeExpiredOrIfDiskFull(view.get());
-    for (ArchiveVolume volume : store.all()) if (isDue(volume)) startRetention(volume.volume());
+    for (ArchiveVolumeMetadata volume : store.all())
+      if (isDue(volume)) startRetention(volume.volume());
   }
 
   private Optional<CatalogView> catalog() throws InterruptedException {
@@ -70,7 +71,7 @@ final class TrashPurger {
     }
   }
 
-  private boolean isDue(ArchiveVolume volume) {
+  private boolean isDue(ArchiveVolumeMetadata volume) {
     return !volume.isDeleted()
         && volume.deletedPoints().values().stream()
             .anyMatch(deletion -> context.holdClock().isExpired(deletion.until()));

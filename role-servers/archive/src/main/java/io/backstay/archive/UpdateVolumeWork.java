@@ -1,6 +1,6 @@
 package io.backstay.archive;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.model.BackstayException;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.VolumeResizeCheck;
@@ -18,7 +18,7 @@ import java.util.function.Function;
  * the new size. Existing points keep their size.
  */
 final class UpdateVolumeWork<W extends Work.RecordUpdate>
-    implements OperationTask<ArchiveVolume, W> {
+    implements OperationTask<ArchiveVolumeMetadata, W> {
   private final ServerContext context;
   private final Function<VolumeRecord, WorkResult> result;
 
@@ -31,8 +31,8 @@ final class UpdateVolumeWork<W extends Work.RecordUpdate>
   }
 
   @Override
-  public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, W work)
-      throws BackstayException {
+  public ArchiveVolumeMetadata admit(
+      ArchiveVolumeMetadata before, Command.StartOperation start, W work) throws BackstayException {
     VolumeRecord record = context.recordVerifier().verify(work.record());
     VolumeResizeCheck.between(before.record().orElseThrow(), record);
     new VolumeResizeCheck(start.volume(), before.newestPointSizeBytes(), record.sizeBytes())
@@ -41,7 +41,7 @@ final class UpdateVolumeWork<W extends Work.RecordUpdate>
   }
 
   @Override
-  public Completion<ArchiveVolume> attempt(RunningOperation operation, W work)
+  public Completion<ArchiveVolumeMetadata> attempt(RunningOperation operation, W work)
       throws BackstayException {
     VolumeRecord record = context.recordVerifier().verify(work.record());
     return new Completion<>(

@@ -2,7 +2,7 @@ package io.backstay.archive;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Hold;
 import java.time.Instant;
@@ -12,8 +12,8 @@ class HeldPointsTest {
   /** Rule U9: locks and replicas do not count, because retention and the record limit them. */
   @Test
   void aCompromisedWorkerCannotHoldAllPoints() throws Exception {
-    ArchiveVolume volume =
-        ArchiveVolume.empty("vol0")
+    ArchiveVolumeMetadata volume =
+        ArchiveVolumeMetadata.empty("vol0")
             .withHold(Hold.forRetentionLock(1000, Instant.MAX))
             .withHold(new Hold(Hold.replicaHoldId("a1"), 1001, Instant.MAX));
     for (int gid = 0; gid < PointCommandHandler.HELD_POINTS_MAX; gid++) {
@@ -21,7 +21,7 @@ class HeldPointsTest {
       volume = volume.withHold(new Hold("run%d/restore".formatted(gid), gid, Instant.MAX));
     }
     PointCommandHandler.requireHoldQuota(volume, 0);
-    ArchiveVolume full = volume;
+    ArchiveVolumeMetadata full = volume;
     assertThatThrownBy(() -> PointCommandHandler.requireHoldQuota(full, 99))
         .isInstanceOf(BackstayException.class)
         .hasMessageContaining("too many of the volume's points");

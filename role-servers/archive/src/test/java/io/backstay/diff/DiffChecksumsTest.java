@@ -74,7 +74,8 @@ class DiffChecksumsTest {
   private int readRecords() throws IOException {
     int records = 0;
     try (SortedDiffReader reader =
-        new SortedDiffReader(DiffInput.of("large", directory.openDevice("large"), sidecar))) {
+        new SortedDiffReader(
+            BufferedDiffInput.of("large", directory.openDevice("large"), sidecar))) {
       while (reader.next().isPresent()) records++;
     }
     return records;

@@ -25,7 +25,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * not mounted.
  *
  * <p>Somebody else may control the directory, so no link in it is followed. Its mount may hang, so
- * each request runs on a {@link StallGuard}'s thread.
+ * each request runs on a {@link FileSystemHangGuard}'s thread.
  */
 final class DirectoryObjectStore implements ObjectStore {
   /** Listings include such files, so that a crash's leftovers are deleted with their upload. */
@@ -40,12 +40,12 @@ final class DirectoryObjectStore implements ObjectStore {
   private static final int CHUNK_BYTES = 256 << 10;
 
   private final Path root;
-  private final StallGuard guard;
+  private final FileSystemHangGuard guard;
   private volatile boolean hadMarker;
 
   DirectoryObjectStore(Path root, Env env) {
     this.root = root;
-    this.guard = new StallGuard(root, env);
+    this.guard = new FileSystemHangGuard(root, env);
   }
 
   @Override
@@ -74,7 +74,8 @@ final class DirectoryObjectStore implements ObjectStore {
   }
 
   private static void write(
-      ByteBuffer content, FileChannel out, StallGuard.CallerBufferGuard caller) throws IOException {
+      ByteBuffer content, FileChannel out, FileSystemHangGuard.CallerBufferGuard caller)
+      throws IOException {
     byte[] chunk = new byte[Math.min(CHUNK_BYTES, content.remaining())];
     while (content.hasRemaining()) {
       int length = Math.min(chunk.length, content.remaining());
@@ -147,9 +148,9 @@ final class DirectoryObjectStore implements ObjectStore {
   private static final class TreeWalker {
     private final String prefix;
     private final Visitor visitor;
-    private final StallGuard.CallerBufferGuard caller;
+    private final FileSystemHangGuard.CallerBufferGuard caller;
 
-    TreeWalker(String prefix, Visitor visitor, StallGuard.CallerBufferGuard caller) {
+    TreeWalker(String prefix, Visitor visitor, FileSystemHangGuard.CallerBufferGuard caller) {
       this.prefix = prefix;
       this.visitor = visitor;
       this.caller = caller;
@@ -166,7 +167,7 @@ final class DirectoryObjectStore implements ObjectStore {
           var entry =
               new Entry(
                   new ObjectRef(name, "", found.size()),
-                  Kind.DATA,
+                  EntryKind.DATA,
                   found.lastModifiedTime().toInstant());
           caller.access(() -> visitor.visit(entry));
         } else if (found.isDirectory() && depth < UPLOAD_DEPTH) {
@@ -270,7 +271,7 @@ final class DirectoryObjectStore implements ObjectStore {
               .next("mount its disk; for a new or emptied disk, repeat 'backstay bucket add'"));
   }
 
-  private <T> T request(String attempted, StallGuard.GuardedAction<T> guardedAction)
+  private <T> T request(String attempted, FileSystemHangGuard.GuardedAction<T> guardedAction)
       throws IOException {
     return guard.run(
         attempted,

@@ -24,16 +24,16 @@ import java.util.regex.Pattern;
  * An object store together with its key. Thread-safe.
  *
  * <pre>
- *   backstay-KEYID-MEDIUM-MAC           the {@link BucketMarker}
+ *   backstay-KEYID-MEDIUM-MAC           the {@link BucketIdentityObject}
  *   kits/WRITER/ID                      a recovery kit, encrypted with the operator's passphrase
  *   catalogs/WRITER/ID                  a copy of the catalog
  *   records/VOLUME/SERIES/UPLOAD/ID     a {@link PointRecord}
  *   pieces/VOLUME/SERIES/UPLOAD/ID      {@link PieceFormat} of the point's data, or a manifest
- *   probes/ID                           left by a {@link BucketProbe} until its lock ends
+ *   probes/ID                           left by a {@link BucketCapabilityProbe} until its lock ends
  * </pre>
  *
  * <p>Every part in capitals is random or a pseudonym, and no name is used twice. Records, pieces
- * and catalogs are encrypted with the {@link BucketKey}, which is in the kit.
+ * and catalogs are encrypted with the {@link BucketEncryptionKey}, which is in the kit.
  */
 public final class EncryptedBucket {
   public static final String MARKER = "backstay-";
@@ -45,7 +45,7 @@ public final class EncryptedBucket {
 
   /** Limits the memory that a forged object can take. The catalog is the largest real one. */
   private static final int SMALL_BYTES_MAX =
-      BucketKey.maxEncryptedBytes(MultipartMessages.BYTES_MAX);
+      BucketEncryptionKey.maxEncryptedBytes(MultipartMessages.BYTES_MAX);
 
   /** The limit for records and manifests, of which several are read at once. */
   private static final int RECORD_BYTES_MAX = 4 << 20;
@@ -62,10 +62,10 @@ public final class EncryptedBucket {
   private static final int VERSION_CHARACTERS_MAX = 256;
 
   private final ObjectStore objectStore;
-  private final BucketKey key;
+  private final BucketEncryptionKey key;
   private final Env env;
 
-  public EncryptedBucket(ObjectStore objectStore, BucketKey key, Env env) {
+  public EncryptedBucket(ObjectStore objectStore, BucketEncryptionKey key, Env env) {
     this.objectStore = objectStore;
     this.key = key;
     this.env = env;
@@ -75,7 +75,7 @@ public final class EncryptedBucket {
     return objectStore;
   }
 
-  public BucketKey key() {
+  public BucketEncryptionKey key() {
     return key;
   }
 
@@ -97,7 +97,7 @@ public final class EncryptedBucket {
    * Checks that this is still a place that the key was made for. Otherwise, uploads could fill the
    * empty mount point of a missing disk.
    *
-   * @return the id of the {@link BucketMarker#medium medium}
+   * @return the id of the {@link BucketIdentityObject#medium medium}
    */
   public String requireMarker() throws IOException {
     return findMediumId()
@@ -111,9 +111,9 @@ public final class EncryptedBucket {
 
   /** Like {@link #requireMarker}, but empty if the marker is missing. */
   public Optional<String> findMediumId() throws IOException {
-    return BucketMarker.list(objectStore).stream()
+    return BucketIdentityObject.list(objectStore).stream()
         .filter(marker -> marker.isSignedBy(key))
-        .map(BucketMarker::medium)
+        .map(BucketIdentityObject::medium)
         .min(Comparator.naturalOrder());
   }
 
@@ -129,7 +129,8 @@ public final class EncryptedBucket {
   public ObjectRef write(String prefix, byte[] content, Optional<Instant> lockedUntil)
       throws IOException {
     String name = prefix + newId();
-    ByteBuffer encrypted = ByteBuffer.allocate(BucketKey.maxEncryptedBytes(content.length));
+    ByteBuffer encrypted =
+        ByteBuffer.allocate(BucketEncryptionKey.maxEncryptedBytes(content.length));
     try (var out = key.encryptingChannel(name, encrypted)) {
       out.write(ByteBuffer.wrap(content));
     }
@@ -210,7 +211,7 @@ public final class EncryptedBucket {
         RECORDS_MAX,
         entry -> {
           String name = entry.object().name();
-          if (entry.kind() == ObjectStore.Kind.DELETE_MARKER
+          if (entry.kind() == ObjectStore.EntryKind.DELETE_MARKER
               || name.endsWith(DirectoryObjectStore.TEMPORARY)) return;
           first.put(name, entry); // Versions are listed newest first.
         });

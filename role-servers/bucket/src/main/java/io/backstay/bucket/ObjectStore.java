@@ -23,7 +23,7 @@ public interface ObjectStore extends Closeable {
   int PAGE_ENTRIES = 1000;
 
   /** What an entry of a listing stands for. */
-  enum Kind {
+  enum EntryKind {
     DATA,
     /** Data in a storage class that must be thawed before it can be read. */
     COLD,
@@ -34,7 +34,7 @@ public interface ObjectStore extends Closeable {
   /**
    * @param received when the store received this version, by the store's clock
    */
-  record Entry(ObjectRef object, Kind kind, Instant received) {}
+  record Entry(ObjectRef object, EntryKind kind, Instant received) {}
 
   /** Receives the entries of a listing. */
   interface Visitor {

@@ -22,7 +22,7 @@ public final class ParallelRunner {
   }
 
   /** The work for one item of {@link #forEach}. */
-  public interface Action<T> {
+  public interface ItemAction<T> {
     void run(T item) throws BackstayException, IOException, InterruptedException;
   }
 
@@ -47,7 +47,7 @@ public final class ParallelRunner {
   }
 
   /** Runs the action for all items, four at a time. */
-  public static <T> void forEach(Env env, List<T> items, Action<T> action)
+  public static <T> void forEach(Env env, List<T> items, ItemAction<T> action)
       throws BackstayException, IOException, InterruptedException {
     if (items.isEmpty()) return;
     AtomicInteger next = new AtomicInteger();

@@ -44,7 +44,7 @@ final class PieceFormat {
    */
   static final int FULL_PIECE_BYTES =
       PieceBufferPool.PIECE_BYTES
-          - BucketKey.maxEncryptedBytes(BUFFER_BYTES + Payload.CHECKSUM_BLOCK);
+          - BucketEncryptionKey.maxEncryptedBytes(BUFFER_BYTES + Payload.CHECKSUM_BLOCK);
 
   private static final int ZSTD_LEVEL = 2;
 
@@ -59,7 +59,7 @@ final class PieceFormat {
     private final ByteBuffer table = ByteBuffer.allocate(2 * FULL_EXTENTS * ENTRY_BYTES);
     private boolean isEmpty = true;
 
-    Writer(BucketKey key, String name, PieceBufferPool.Slot slot) throws IOException {
+    Writer(BucketEncryptionKey key, String name, PieceBufferPool.Slot slot) throws IOException {
       this.slot = slot;
       this.encrypting = key.encryptingChannel(name, slot.piece);
     }
@@ -124,7 +124,7 @@ final class PieceFormat {
    * @param sizeBytes size of the volume, beyond which no extent may reach
    */
   static void read(
-      BucketKey.PlaintextReader piece,
+      BucketEncryptionKey.PlaintextReader piece,
       PieceBufferPool.Slot slot,
       long sizeBytes,
       ExtentSink receiver)
@@ -168,7 +168,7 @@ final class PieceFormat {
     return at == dataBytes;
   }
 
-  private static BucketException malformed(BucketKey.PlaintextReader piece) {
+  private static BucketException malformed(BucketEncryptionKey.PlaintextReader piece) {
     return BucketException.damaged(piece.object(), "contains a malformed frame");
   }
 }

@@ -67,7 +67,7 @@ public final class PointIndex {
     String[] parts = entry.object().name().split("/");
     boolean isRecord =
         entry.object().name().startsWith(EncryptedBucket.RECORDS) && parts.length > 2;
-    return isRecord && entry.kind() != ObjectStore.Kind.DELETE_MARKER
+    return isRecord && entry.kind() != ObjectStore.EntryKind.DELETE_MARKER
         ? Optional.of(parts[1])
         : Optional.empty();
   }

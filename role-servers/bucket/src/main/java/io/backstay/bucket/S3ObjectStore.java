@@ -195,7 +195,8 @@ final class S3ObjectStore implements ObjectStore {
     list(
         object.name(),
         entry -> {
-          if (entry.kind() != Kind.DELETE_MARKER && entry.object().name().equals(object.name()))
+          if (entry.kind() != EntryKind.DELETE_MARKER
+              && entry.object().name().equals(object.name()))
             oldest.set(new ObjectRef(object.name(), entry.object().version(), object.bytes()));
         });
     return Optional.ofNullable(oldest.get());
@@ -287,7 +288,12 @@ final class S3ObjectStore implements ObjectStore {
                 isSeaweed ? receivedBySeaweed(version) : version.lastModified()));
       for (DeleteMarkerEntry marker : page.deleteMarkers())
         visitor.visit(
-            entry(marker.key(), marker.versionId(), 0L, Kind.DELETE_MARKER, marker.lastModified()));
+            entry(
+                marker.key(),
+                marker.versionId(),
+                0L,
+                EntryKind.DELETE_MARKER,
+                marker.lastModified()));
     }
   }
 
@@ -310,7 +316,7 @@ final class S3ObjectStore implements ObjectStore {
         List.of(Instant.EPOCH.plusNanos(nanos), version.lastModified().plusSeconds(1)));
   }
 
-  private Entry entry(String key, String version, Long bytes, Kind kind, Instant received)
+  private Entry entry(String key, String version, Long bytes, EntryKind kind, Instant received)
       throws BucketException {
     if (key == null || !key.startsWith(prefix) || bytes == null || bytes < 0 || received == null)
       throw BucketException.invalidListing("an entry has no valid name, size or time");
@@ -320,8 +326,10 @@ final class S3ObjectStore implements ObjectStore {
         received);
   }
 
-  private static Kind kind(String storageClass) {
-    return storageClass != null && COLD_CLASSES.contains(storageClass) ? Kind.COLD : Kind.DATA;
+  private static EntryKind kind(String storageClass) {
+    return storageClass != null && COLD_CLASSES.contains(storageClass)
+        ? EntryKind.COLD
+        : EntryKind.DATA;
   }
 
   private boolean hasVersions() throws BucketException {
@@ -441,7 +449,7 @@ final class S3ObjectStore implements ObjectStore {
             .isPresent();
     boolean freezes =
         rule.transitions().stream()
-            .anyMatch(transition -> kind(transition.storageClassAsString()) == Kind.COLD);
+            .anyMatch(transition -> kind(transition.storageClassAsString()) == EntryKind.COLD);
     return rule.status() == ExpirationStatus.ENABLED
         && !needsTags
         && (prefix.startsWith(start) || start.startsWith(prefix))

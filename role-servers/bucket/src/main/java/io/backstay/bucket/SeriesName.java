@@ -6,7 +6,7 @@ import java.util.Objects;
  * Names a series: the points of one volume that one archive uploaded in one history of the group. A
  * series begins with a full image and depends on no other, and only its archive deletes from it.
  *
- * @param volume the {@link BucketKey#pseudonymizeName pseudonym} of the volume's name
+ * @param volume the {@link BucketEncryptionKey#pseudonymizeName pseudonym} of the volume's name
  * @param id 16 hexadecimal digits
  */
 public record SeriesName(String volume, String id) {

@@ -69,7 +69,8 @@ class DirectoryObjectStoreIT extends ObjectStoreContract {
     ObjectStore store = new DirectoryObjectStore(share, Env.system());
     ObjectRef object = new ObjectRef(EncryptedBucket.PROBES + name, "", 4);
     EncryptedBucket bucket =
-        new EncryptedBucket(store, new BucketKey(BucketKey.generate()), Env.system());
+        new EncryptedBucket(
+            store, new BucketEncryptionKey(BucketEncryptionKey.generate()), Env.system());
 
     for (ThrowingCallable request :
         List.<ThrowingCallable>of(

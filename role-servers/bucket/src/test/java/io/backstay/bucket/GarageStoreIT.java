@@ -43,8 +43,10 @@ class GarageStoreIT extends ObjectStoreContract {
   @Test
   void itIsRefusedForLocks() throws IOException {
     EncryptedBucket bucket =
-        new EncryptedBucket(open(), new BucketKey(BucketKey.generate()), Env.system());
-    assertThatThrownBy(() -> new BucketProbe(bucket).probeAndWriteMarker(Duration.ofDays(30)))
+        new EncryptedBucket(
+            open(), new BucketEncryptionKey(BucketEncryptionKey.generate()), Env.system());
+    assertThatThrownBy(
+            () -> new BucketCapabilityProbe(bucket).probeAndWriteMarker(Duration.ofDays(30)))
         .hasMessageContaining("does not enforce locks");
     assertThat(listed(bucket.objectStore(), "")).isEmpty();
   }

@@ -22,11 +22,11 @@ public final class MemoryObjectStore implements ObjectStore {
   private static final class Version {
     final String id;
     final Instant received;
-    Kind kind;
+    EntryKind kind;
     ByteBuffer content;
     Instant lockedUntil;
 
-    Version(String id, Instant received, Kind kind, ByteBuffer content, Instant lockedUntil) {
+    Version(String id, Instant received, EntryKind kind, ByteBuffer content, Instant lockedUntil) {
       this.id = id;
       this.received = received;
       this.kind = kind;
@@ -57,12 +57,12 @@ public final class MemoryObjectStore implements ObjectStore {
       throws IOException {
     faults.onRequest("put", name);
     ByteBuffer copy = ByteBuffer.allocate(content.remaining()).put(content.duplicate()).flip();
-    ObjectRef stored = add(name, Kind.DATA, copy, lockedUntil.orElse(Instant.MIN));
+    ObjectRef stored = add(name, EntryKind.DATA, copy, lockedUntil.orElse(Instant.MIN));
     faults.onRequest("after put", name);
     return stored;
   }
 
-  private ObjectRef add(String name, Kind kind, ByteBuffer content, Instant lockedUntil) {
+  private ObjectRef add(String name, EntryKind kind, ByteBuffer content, Instant lockedUntil) {
     Version version =
         new Version("v" + ++versions, fetchServerTime.get(), kind, content, lockedUntil);
     objects.computeIfAbsent(name, _ -> new ArrayList<>()).addFirst(version);
@@ -72,7 +72,7 @@ public final class MemoryObjectStore implements ObjectStore {
   @Override
   public synchronized void get(ObjectRef object, ByteBuffer into) throws IOException {
     requireExists(object);
-    if (version(object).kind == Kind.COLD)
+    if (version(object).kind == EntryKind.COLD)
       throw BucketException.damaged(object, "is in cold storage");
     into.put(version(object).content.duplicate());
   }
@@ -89,7 +89,7 @@ public final class MemoryObjectStore implements ObjectStore {
     return find(object)
         .or(() ->
             objects.getOrDefault(object.name(), List.of()).reversed().stream()
-                .filter(version -> version.kind != Kind.DELETE_MARKER)
+                .filter(version -> version.kind != EntryKind.DELETE_MARKER)
                 .findFirst())
         .orElseThrow(() -> BucketException.damaged(object, "is missing"));
   }
@@ -141,11 +141,11 @@ public final class MemoryObjectStore implements ObjectStore {
 
   /** Does what an ordinary S3 deletion does. */
   public synchronized void addDeleteMarker(String name) {
-    add(name, Kind.DELETE_MARKER, ByteBuffer.allocate(0), Instant.MIN);
+    add(name, EntryKind.DELETE_MARKER, ByteBuffer.allocate(0), Instant.MIN);
   }
 
   public synchronized void moveToColdStorage(ObjectRef object) throws BucketException {
-    version(object).kind = Kind.COLD;
+    version(object).kind = EntryKind.COLD;
   }
 
   /** Changes a version's bytes in place, as a faulty store might. */

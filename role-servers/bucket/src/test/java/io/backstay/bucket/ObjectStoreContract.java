@@ -91,15 +91,17 @@ abstract class ObjectStoreContract {
   void aBucketIsMarkedForOneKeyOnly() throws Exception {
     ObjectStore store = open();
     EncryptedBucket first =
-        new EncryptedBucket(store, new BucketKey(BucketKey.generate()), Env.system());
+        new EncryptedBucket(
+            store, new BucketEncryptionKey(BucketEncryptionKey.generate()), Env.system());
     EncryptedBucket second =
-        new EncryptedBucket(store, new BucketKey(BucketKey.generate()), Env.system());
+        new EncryptedBucket(
+            store, new BucketEncryptionKey(BucketEncryptionKey.generate()), Env.system());
     assertThatThrownBy(first::requireMarker)
         .hasMessageContaining("does not contain this group's copy");
-    new BucketProbe(first).probeAndWriteMarker(Duration.ZERO);
-    new BucketProbe(first).probeAndWriteMarker(Duration.ZERO);
+    new BucketCapabilityProbe(first).probeAndWriteMarker(Duration.ZERO);
+    new BucketCapabilityProbe(first).probeAndWriteMarker(Duration.ZERO);
     first.requireMarker();
-    assertThatThrownBy(() -> new BucketProbe(second).probeAndWriteMarker(Duration.ZERO))
+    assertThatThrownBy(() -> new BucketCapabilityProbe(second).probeAndWriteMarker(Duration.ZERO))
         .hasMessageContaining("another key");
     assertThat(listed(store, "")).hasSize(1);
   }
@@ -113,7 +115,8 @@ abstract class ObjectStoreContract {
     assertThat(listed(store, "pieces/")).hasSameSizeAs(numbers).doesNotHaveDuplicates();
     ObjectRef foreign = put(store, "pieces/notes.txt", "x");
     assertThat(
-            new EncryptedBucket(store, new BucketKey(BucketKey.generate()), Env.system())
+            new EncryptedBucket(
+                    store, new BucketEncryptionKey(BucketEncryptionKey.generate()), Env.system())
                 .deleteAll("pieces/"))
         .isTrue();
     assertThat(listed(store, "")).as("an object that is not ours").containsExactly(foreign);

@@ -14,7 +14,8 @@ import org.junit.jupiter.api.Test;
 /** A Jazzer target. The input is a record that an intruder has encrypted with the bucket's key. */
 public class RecordFuzzTest {
   private static final String ID = "0123456789abcdef";
-  private static final BucketKey KEY = new BucketKey(BucketKey.generate());
+  private static final BucketEncryptionKey KEY =
+      new BucketEncryptionKey(BucketEncryptionKey.generate());
   private static final PieceBufferPool MEMORY = new PieceBufferPool(BufferPool::allocateAligned);
 
   public static void fuzzerTestOneInput(byte[] input) throws Exception {

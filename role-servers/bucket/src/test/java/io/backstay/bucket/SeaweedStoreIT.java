@@ -50,13 +50,14 @@ class SeaweedStoreIT extends ObjectStoreContract {
   }
 
   private static EncryptedBucket bucket(ObjectStore store) {
-    return new EncryptedBucket(store, new BucketKey(BucketKey.generate()), Env.system());
+    return new EncryptedBucket(
+        store, new BucketEncryptionKey(BucketEncryptionKey.generate()), Env.system());
   }
 
   @Test
   void locksAreProvenAndCanBeExtendedButNotShortened() throws Exception {
     ObjectStore store = open();
-    new BucketProbe(bucket(store)).probeAndWriteMarker(Duration.ofDays(30));
+    new BucketCapabilityProbe(bucket(store)).probeAndWriteMarker(Duration.ofDays(30));
     Instant hour = Instant.now().plusSeconds(3600).truncatedTo(ChronoUnit.SECONDS);
     ObjectRef object = store.put("pieces/1", UTF_8.encode("text"), Optional.of(hour));
     store.lockVersionUntil(object, hour.plusSeconds(60));
@@ -69,9 +70,10 @@ class SeaweedStoreIT extends ObjectStoreContract {
   void aBucketWithoutObjectLockWorksButIsRefusedForLocks() throws Exception {
     ObjectStore store = at(live.createPlainBucket("plain"));
     EncryptedBucket bucket = bucket(store);
-    assertThatThrownBy(() -> new BucketProbe(bucket).probeAndWriteMarker(Duration.ofDays(30)))
+    assertThatThrownBy(
+            () -> new BucketCapabilityProbe(bucket).probeAndWriteMarker(Duration.ofDays(30)))
         .hasMessageContaining("lock");
-    new BucketProbe(bucket).probeAndWriteMarker(Duration.ZERO);
+    new BucketCapabilityProbe(bucket).probeAndWriteMarker(Duration.ZERO);
     ObjectRef object = put(store, "pieces/1", "text");
     assertThat(listed(store, "pieces/")).containsExactly(object);
     assertThat(text(store, object)).isEqualTo("text");

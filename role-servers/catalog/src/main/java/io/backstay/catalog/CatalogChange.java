@@ -3,7 +3,7 @@ package io.backstay.catalog;
 import com.fasterxml.jackson.annotation.JsonSubTypes;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import io.backstay.model.AccessToken;
-import io.backstay.model.ActiveHost;
+import io.backstay.model.ActiveTemporalHost;
 import io.backstay.model.OpenRun;
 import io.backstay.model.Reservation;
 import io.backstay.model.RevocationList;
@@ -93,7 +93,7 @@ sealed interface CatalogChange {
   record NodesChanged(SignedContent nodes) implements CatalogChange {}
 
   /** Names the active host. Since format version 4. */
-  record HostActivated(ActiveHost active) implements CatalogChange {}
+  record HostActivated(ActiveTemporalHost active) implements CatalogChange {}
 
   /** Replaces the open run with the same original run id. Since format version 4. */
   record RunRecorded(OpenRun run) implements CatalogChange {}

@@ -1,6 +1,6 @@
 package io.backstay.catalog;
 
-import io.backstay.model.ActiveHost;
+import io.backstay.model.ActiveTemporalHost;
 import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogNodeList;
 import io.backstay.model.GroupHistory;
@@ -102,11 +102,11 @@ final class CatalogCopyImporter {
         signed.isPresent()
             ? Optional.of(signer.verifyNodeListSignature(signed.get()))
             : Optional.empty();
-    Optional<ActiveHost> active =
+    Optional<ActiveTemporalHost> active =
         records
             .active()
             .map(former ->
-                new ActiveHost(
+                new ActiveTemporalHost(
                     list.map(CatalogNodeList::authority).orElse(former.node()),
                     former.generation() + GroupHistory.ABOVE_PARENT,
                     former.external()));

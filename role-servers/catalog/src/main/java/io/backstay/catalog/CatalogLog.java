@@ -1,8 +1,8 @@
 package io.backstay.catalog;
 
+import io.backstay.catalog.CatalogLogFormat.CatalogFileKind;
 import io.backstay.catalog.CatalogLogFormat.Contents;
 import io.backstay.catalog.CatalogLogFormat.Entry;
-import io.backstay.catalog.CatalogLogFormat.Kind;
 import io.backstay.platform.AppendFile;
 import io.backstay.platform.Directory;
 import io.backstay.platform.NoSpaceException;
@@ -68,8 +68,8 @@ final class CatalogLog {
   /** Reads the durable state without changing it. To append, call {@link #rotate} first. */
   RecoveredState recover() throws IOException {
     List<String> names = directory.list();
-    Optional<Long> current = newestGeneration(names, Kind.SNAPSHOTS);
-    Optional<Long> newestLog = newestGeneration(names, List.of(Kind.LOG));
+    Optional<Long> current = newestGeneration(names, CatalogFileKind.SNAPSHOTS);
+    Optional<Long> newestLog = newestGeneration(names, List.of(CatalogFileKind.LOG));
     generation = Math.max(current.orElse(0L), newestLog.orElse(0L));
     requireNoOrphans(names, current.orElse(0L));
     if (current.isEmpty()) return RecoveredState.NOTHING;
@@ -80,12 +80,12 @@ final class CatalogLog {
       LOG.warn(
           "removed {} bytes from the end of {}, left by an interrupted, unacknowledged write",
           log.tornBytes(),
-          describeFile(Kind.LOG, current.get()));
+          describeFile(CatalogFileKind.LOG, current.get()));
     }
     return new RecoveredState(Optional.of(snapshot), log.entries());
   }
 
-  private static Optional<Long> newestGeneration(List<String> names, List<Kind> kinds) {
+  private static Optional<Long> newestGeneration(List<String> names, List<CatalogFileKind> kinds) {
     return names.stream()
         .flatMap(name -> kinds.stream().flatMap(kind -> kind.generation(name).stream()))
         .max(Long::compare);
@@ -97,15 +97,16 @@ final class CatalogLog {
    * exists.
    */
   private void requireNoOrphans(List<String> names, long current) throws IOException {
-    boolean isNew = current > 0 || names.contains(Kind.LOG.fileName(1));
+    boolean isNew = current > 0 || names.contains(CatalogFileKind.LOG.fileName(1));
     for (String name : names) {
-      Optional<Long> orphan = Kind.LOG.generation(name).filter(number -> number > current);
+      Optional<Long> orphan =
+          CatalogFileKind.LOG.generation(name).filter(number -> number > current);
       if (orphan.isEmpty()) continue;
-      String lost = Kind.SNAPSHOT.fileName(orphan.get());
+      String lost = CatalogFileKind.SNAPSHOT.fileName(orphan.get());
       if (CatalogLogFormat.hasEntry(directory.read(name)))
         throw new DamagedLogException(
             "%s has entries, but %s is missing"
-                .formatted(describeFile(Kind.LOG, orphan.get()), lost));
+                .formatted(describeFile(CatalogFileKind.LOG, orphan.get()), lost));
       if (!isNew)
         throw new DamagedLogException(
             "%s is missing from %s".formatted(lost, directory.description()));
@@ -115,14 +116,14 @@ final class CatalogLog {
   /** Reads the first copy of the snapshot, or the second if the first is unreadable. */
   private Entry readSnapshot(List<String> names, long number) throws IOException {
     Optional<DamagedLogException> damage = Optional.empty();
-    for (Kind kind : Kind.SNAPSHOTS) {
+    for (CatalogFileKind kind : CatalogFileKind.SNAPSHOTS) {
       if (!names.contains(kind.fileName(number))) continue;
       try {
         Entry snapshot = readSnapshot(kind, number);
-        if (kind == Kind.SECOND_SNAPSHOT)
+        if (kind == CatalogFileKind.SECOND_SNAPSHOT)
           LOG.warn(
               "{} is {}: using its copy {}",
-              describeFile(Kind.SNAPSHOT, number),
+              describeFile(CatalogFileKind.SNAPSHOT, number),
               damage.isPresent() ? "damaged" : "missing",
               kind.fileName(number));
         return snapshot;
@@ -133,7 +134,7 @@ final class CatalogLog {
     throw damage.orElseThrow();
   }
 
-  private Entry readSnapshot(Kind kind, long number) throws IOException {
+  private Entry readSnapshot(CatalogFileKind kind, long number) throws IOException {
     String where = describeFile(kind, number);
     byte[] bytes = directory.read(kind.fileName(number));
     Contents contents = CatalogLogFormat.read(where, kind, number, bytes);
@@ -146,15 +147,15 @@ final class CatalogLog {
   }
 
   private Contents readLog(long number) throws IOException {
-    String where = describeFile(Kind.LOG, number);
-    String name = Kind.LOG.fileName(number);
+    String where = describeFile(CatalogFileKind.LOG, number);
+    String name = CatalogFileKind.LOG.fileName(number);
     if (!directory.exists(name)) {
       throw new DamagedLogException(where + " is missing, although its snapshot exists");
     }
-    return CatalogLogFormat.read(where, Kind.LOG, number, directory.read(name));
+    return CatalogLogFormat.read(where, CatalogFileKind.LOG, number, directory.read(name));
   }
 
-  private String describeFile(Kind kind, long number) {
+  private String describeFile(CatalogFileKind kind, long number) {
     return kind.fileName(number) + " in " + directory.description();
   }
 
@@ -200,7 +201,8 @@ final class CatalogLog {
     byte[] snapshot = CatalogLogFormat.encodeSnapshot(next, state);
     boolean durable = false;
     try {
-      for (Kind kind : Kind.SNAPSHOTS) directory.writeAtomically(kind.fileName(next), snapshot);
+      for (CatalogFileKind kind : CatalogFileKind.SNAPSHOTS)
+        directory.writeAtomically(kind.fileName(next), snapshot);
       durable = true;
     } finally {
       if (!durable) abandonFile();
@@ -209,11 +211,11 @@ final class CatalogLog {
   }
 
   private void createLog(long number) throws IOException {
-    AppendFile log = directory.openForAppend(Kind.LOG.fileName(number));
+    AppendFile log = directory.openForAppend(CatalogFileKind.LOG.fileName(number));
     file = Optional.of(log);
     boolean durable = false;
     try {
-      log.append(CatalogLogFormat.encodeHeader(Kind.LOG, number));
+      log.append(CatalogLogFormat.encodeHeader(CatalogFileKind.LOG, number));
       log.sync();
       directory.sync();
       sizeBytes = log.sizeBytes();
@@ -234,18 +236,20 @@ final class CatalogLog {
         LOG.info(
             "deleting {}: superseded by {}, which contains everything up to revision {}",
             name,
-            describeFile(Kind.SNAPSHOT, current),
+            describeFile(CatalogFileKind.SNAPSHOT, current),
             revision);
         directory.delete(name);
       }
     } catch (IOException e) {
       LOG.warn(
-          "could not delete the files superseded by {}", describeFile(Kind.SNAPSHOT, current), e);
+          "could not delete the files superseded by {}",
+          describeFile(CatalogFileKind.SNAPSHOT, current),
+          e);
     }
   }
 
   static boolean isOlderGenerationFile(String name, long current) {
-    return Stream.of(Kind.values())
+    return Stream.of(CatalogFileKind.values())
         .flatMap(kind -> kind.generation(name.replaceFirst("\\.tmp$", "")).stream())
         .anyMatch(number -> number < current);
   }
@@ -258,7 +262,9 @@ final class CatalogLog {
       if (old.isPresent()) old.get().close();
     } catch (IOException e) {
       LOG.warn(
-          "could not close {}, which is no longer in use", describeFile(Kind.LOG, generation), e);
+          "could not close {}, which is no longer in use",
+          describeFile(CatalogFileKind.LOG, generation),
+          e);
     }
   }
 

@@ -40,18 +40,18 @@ final class CatalogLogFormat {
   static final int BODY_BYTES_MAX = 32 * 1024 * 1024;
   private static final int ENTRY_MAGIC = 'B' | 'K' << 8 | 'C' << 16 | 'E' << 24;
 
-  enum Kind {
+  enum CatalogFileKind {
     LOG("log", 0x474c5441_43534b42L),
     SNAPSHOT("snapshot", 0x4e535441_43534b42L),
 
     SECOND_SNAPSHOT("second-snapshot", 0x4e535441_43534b42L);
 
-    static final List<Kind> SNAPSHOTS = List.of(SNAPSHOT, SECOND_SNAPSHOT);
+    static final List<CatalogFileKind> SNAPSHOTS = List.of(SNAPSHOT, SECOND_SNAPSHOT);
 
     private final String prefix;
     private final long magic;
 
-    Kind(String prefix, long magic) {
+    CatalogFileKind(String prefix, long magic) {
       this.prefix = prefix;
       this.magic = magic;
     }
@@ -78,7 +78,7 @@ final class CatalogLogFormat {
 
   private CatalogLogFormat() {}
 
-  static ByteBuffer encodeHeader(Kind kind, long generation) {
+  static ByteBuffer encodeHeader(CatalogFileKind kind, long generation) {
     ByteBuffer out = ByteBuffer.allocate(HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
     out.putLong(kind.magic).putInt(FORMAT_VERSION).putLong(generation);
     return out.putInt(checksum(out.slice(0, HEADER_BYTES - 4))).flip();
@@ -100,7 +100,7 @@ final class CatalogLogFormat {
   static byte[] encodeSnapshot(long generation, Entry state) {
     ByteBuffer entry = encodeEntry(state);
     return ByteBuffer.allocate(HEADER_BYTES + entry.remaining())
-        .put(encodeHeader(Kind.SNAPSHOT, generation))
+        .put(encodeHeader(CatalogFileKind.SNAPSHOT, generation))
         .put(entry)
         .array();
   }
@@ -110,7 +110,8 @@ final class CatalogLogFormat {
    *
    * @param where name and location of the file, for messages
    */
-  static Contents read(String where, Kind kind, long generation, byte[] file) throws IOException {
+  static Contents read(String where, CatalogFileKind kind, long generation, byte[] file)
+      throws IOException {
     checkHeader(where, kind, generation, file);
     List<Entry> entries = new ArrayList<>();
     int offset = HEADER_BYTES;
@@ -130,7 +131,7 @@ final class CatalogLogFormat {
     return nextEntry(file, 0).isPresent();
   }
 
-  private static void checkHeader(String where, Kind kind, long generation, byte[] file)
+  private static void checkHeader(String where, CatalogFileKind kind, long generation, byte[] file)
       throws IOException {
     ByteBuffer in = ByteBuffer.wrap(file).order(ByteOrder.LITTLE_ENDIAN);
     if (file.length < HEADER_BYTES) {

@@ -1,6 +1,6 @@
 package io.backstay.catalog;
 
-import io.backstay.model.ActiveHost;
+import io.backstay.model.ActiveTemporalHost;
 import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogNodeList;
 import io.backstay.model.CatalogVersion;
@@ -15,11 +15,11 @@ import io.backstay.platform.PeriodicTask;
 import io.backstay.server.CatalogCopy;
 import io.backstay.server.CommandAuthoriser;
 import io.backstay.server.RoleService;
+import io.backstay.wire.CatalogNodeInfo;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Membership;
-import io.backstay.wire.NodeInfo;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
 import io.micrometer.core.instrument.Gauge;
@@ -76,7 +76,7 @@ public final class CatalogNode implements RoleService {
   /** Held while the store is switched. */
   private final CloseableLock modeLock = new CloseableLock();
 
-  private volatile Mode mode = new Mode.Empty();
+  private volatile MembershipState membershipState = new MembershipState.Empty();
   private volatile long ledNanos;
   private final List<PeriodicTask> tasks = new CopyOnWriteArrayList<>();
   private volatile boolean stopped;
@@ -89,14 +89,14 @@ public final class CatalogNode implements RoleService {
   /** The commit index at the previous call of {@link #nudgeFollowers}. */
   private long nudgedAt;
 
-  private sealed interface Mode {
-    record Single() implements Mode {}
+  private sealed interface MembershipState {
+    record Single() implements MembershipState {}
 
-    record Member(RaftCatalogStore store) implements Mode {}
+    record Member(RaftCatalogStore store) implements MembershipState {}
 
-    record Empty() implements Mode {}
+    record Empty() implements MembershipState {}
 
-    record Damaged(String reason, long sinceNanos) implements Mode {}
+    record Damaged(String reason, long sinceNanos) implements MembershipState {}
   }
 
   /**
@@ -127,7 +127,7 @@ public final class CatalogNode implements RoleService {
       open();
     } else {
       service.start();
-      mode = new Mode.Single();
+      membershipState = new MembershipState.Single();
     }
     schedule("look after the node", POLL_INTERVAL, this::poll);
     schedule("choose the voters", POLL_INTERVAL, this::chooseMembers);
@@ -148,17 +148,17 @@ public final class CatalogNode implements RoleService {
       if (isCatalogReplica())
         peers.startPollRound(raft().map(RaftCatalogStore::commitIndex).orElse(0L));
       else ledNanos = env.nanoTime();
-      switch (mode) {
-        case Mode.Single _ -> {
+      switch (membershipState) {
+        case MembershipState.Single _ -> {
           if (service.membership().filter(Membership::isCatalogReplicated).isPresent())
             bootstrapRaft();
         }
-        case Mode.Member(RaftCatalogStore store) -> pollAsMember(store);
-        case Mode.Empty _ -> {
-          Optional<String> cluster = leader().flatMap(NodeInfo::cluster);
+        case MembershipState.Member(RaftCatalogStore store) -> pollAsMember(store);
+        case MembershipState.Empty _ -> {
+          Optional<String> cluster = leader().flatMap(CatalogNodeInfo::cluster);
           if (cluster.isPresent() && isListed(name)) join(cluster.get());
         }
-        case Mode.Damaged(String reason, long sinceNanos) -> {
+        case MembershipState.Damaged(String reason, long sinceNanos) -> {
           if (leader().isPresent()) quarantineLog(reason);
           else if (env.nanoTime() - sinceNanos > REOPEN_INTERVAL.toNanos()) open();
         }
@@ -178,11 +178,11 @@ public final class CatalogNode implements RoleService {
 
     Optional<String> failure = store.failure();
     if (failure.isPresent()) {
-      close(new Mode.Damaged(failure.get(), env.nanoTime()));
+      close(new MembershipState.Damaged(failure.get(), env.nanoTime()));
     } else if (isSuperseded(store)) {
       quarantineLog("the catalog continues without this node's log");
     } else if (store.needsRestart()) {
-      close(new Mode.Empty());
+      close(new MembershipState.Empty());
       open();
     } else if (store.isLeader() && peers.isUnfitToLead()) {
       // Raft keeps any leader that has a majority, even one that cannot serve clients.
@@ -199,10 +199,10 @@ public final class CatalogNode implements RoleService {
   }
 
   /** Another node that claims to lead. */
-  private Optional<NodeInfo> leader() {
+  private Optional<CatalogNodeInfo> leader() {
     return peers.reachablePeers().values().stream()
-        .filter(info -> info.state() == NodeInfo.State.LEADER)
-        .max(Comparator.comparingLong(NodeInfo::term));
+        .filter(info -> info.state() == CatalogNodeInfo.State.LEADER)
+        .max(Comparator.comparingLong(CatalogNodeInfo::term));
   }
 
   /**
@@ -218,7 +218,7 @@ public final class CatalogNode implements RoleService {
             .orElse(0L);
     return peers.reachablePeers().values().stream()
         .filter(info ->
-            info.state() == NodeInfo.State.LEADER
+            info.state() == CatalogNodeInfo.State.LEADER
                 && !info.cluster().equals(Optional.of(store.identity().cluster())))
         .anyMatch(info ->
             info.nodes()
@@ -251,10 +251,11 @@ public final class CatalogNode implements RoleService {
   /** The files are deleted only after the same state is durable as the seed. */
   private void bootstrapRaft() throws IOException {
     CatalogState state = ((FileCatalogStore) service.currentStore().orElseThrow()).closeAndExport();
-    close(new Mode.Empty());
+    close(new MembershipState.Empty());
     String cluster = "%s-%d".formatted(state.history().id(), state.revision());
     try {
-      files.bootstrap(new RaftFiles.Identity(NodeInfo.id(name, env.random()), cluster, 0), state);
+      files.bootstrap(
+          new RaftFiles.Identity(CatalogNodeInfo.id(name, env.random()), cluster, 0), state);
       FileCatalogStore.deleteFiles(directory);
     } finally {
       reopen();
@@ -264,7 +265,7 @@ public final class CatalogNode implements RoleService {
 
   /** The Raft log is deleted only after the same state is durable in the files. */
   private void becomeSingle(RaftCatalogStore store) throws IOException {
-    close(new Mode.Empty());
+    close(new MembershipState.Empty());
     try {
       FileCatalogStore.deleteFiles(directory);
       service.openFileStore(() -> store.newestState().orElseThrow()).close();
@@ -281,9 +282,9 @@ public final class CatalogNode implements RoleService {
       open();
       return;
     }
-    mode = new Mode.Damaged("its files cannot be opened", env.nanoTime());
+    membershipState = new MembershipState.Damaged("its files cannot be opened", env.nanoTime());
     service.start();
-    mode = new Mode.Single();
+    membershipState = new MembershipState.Single();
   }
 
   private void open() throws IOException {
@@ -297,21 +298,21 @@ public final class CatalogNode implements RoleService {
       Optional<RaftFiles.Identity> identity = files.identity();
       if (identity.isPresent())
         switchMode(new RaftCatalogStore(files, identity.get(), peers, this::notLeaderReply, env));
-      else mode = new Mode.Empty();
+      else membershipState = new MembershipState.Empty();
     } catch (IOException | RuntimeException e) {
-      if (!(mode instanceof Mode.Damaged))
+      if (!(membershipState instanceof MembershipState.Damaged))
         LOG.error(
             "{} cannot use its Raft log, and waits for a leader to fill it again: {}",
             name,
             e.getMessage());
-      mode = new Mode.Damaged(String.valueOf(e.getMessage()), env.nanoTime());
+      membershipState = new MembershipState.Damaged(String.valueOf(e.getMessage()), env.nanoTime());
     }
   }
 
   /** The id is announced only once it is durable, together with the files that Ratis creates. */
   private void join(String cluster) throws IOException {
     files.quarantine();
-    var identity = new RaftFiles.Identity(NodeInfo.id(name, env.random()), cluster, 0);
+    var identity = new RaftFiles.Identity(CatalogNodeInfo.id(name, env.random()), cluster, 0);
     RaftCatalogStore store =
         new RaftCatalogStore(files, identity, peers, this::notLeaderReply, env);
     try {
@@ -325,25 +326,25 @@ public final class CatalogNode implements RoleService {
   }
 
   private void quarantineLog(String reason) throws IOException {
-    close(new Mode.Damaged(reason, env.nanoTime()));
+    close(new MembershipState.Damaged(reason, env.nanoTime()));
     files.quarantine();
-    mode = new Mode.Empty();
+    membershipState = new MembershipState.Empty();
     LOG.warn("{} has put its Raft log aside: {}", name, reason);
   }
 
   private void switchMode(RaftCatalogStore store) {
     noted = store.identity().committed();
     service.switchStore(store);
-    mode = new Mode.Member(store);
+    membershipState = new MembershipState.Member(store);
   }
 
-  private void close(Mode next) {
-    mode = next;
+  private void close(MembershipState next) {
+    membershipState = next;
     service.stop();
   }
 
   private Optional<RaftCatalogStore> raft() {
-    return mode instanceof Mode.Member(RaftCatalogStore store)
+    return membershipState instanceof MembershipState.Member(RaftCatalogStore store)
         ? Optional.of(store)
         : Optional.empty();
   }
@@ -395,13 +396,13 @@ public final class CatalogNode implements RoleService {
     if (leading.isEmpty()) return;
     Set<String> candidates = new TreeSet<>(peers.reachablePeers().keySet());
     candidates.add(name);
-    Optional<ActiveHost> next =
+    Optional<ActiveTemporalHost> next =
         temporal.pollForNewHost(
             leading.get().newestState().orElseThrow().membership(),
             leading.get().term(),
             candidates);
     if (next.isPresent()
-        && service.decide(new Command.SetActiveHost(next.get())) instanceof Reply.Done)
+        && service.decide(new Command.SetActiveTemporalHost(next.get())) instanceof Reply.Done)
       LOG.warn(
           "the host of {} is now the active one, in generation {}",
           next.get().node(),
@@ -413,19 +414,20 @@ public final class CatalogNode implements RoleService {
   @Override
   public Reply handle(Peer peer, Command command)
       throws BackstayException, IOException, InterruptedException {
-    if (command instanceof Command.ForNode) CommandAuthoriser.requireRole(peer, command);
+    if (command instanceof Command.ForCatalogNode) CommandAuthoriser.requireRole(peer, command);
     if (peer.role() == Role.CATALOG && !peer.name().equals(name))
       peers.recordContactFrom(peer.name());
     return switch (command) {
-      case Command.DescribeNode(boolean details) -> info(details);
+      case Command.DescribeCatalogNode(boolean details) -> info(details);
       case Command.RaftCall call -> deliverRaftCall(peer.name(), call);
-      case Command.ForCatalog _ -> {
-        Mode before = mode;
-        if (before instanceof Mode.Empty || before instanceof Mode.Damaged) yield notLeaderReply();
+      case Command.ForCatalogLeader _ -> {
+        MembershipState before = membershipState;
+        if (before instanceof MembershipState.Empty || before instanceof MembershipState.Damaged)
+          yield notLeaderReply();
         try {
           yield service.handle(peer, command);
         } catch (IOException | BackstayException e) {
-          if (mode.equals(before)) throw e;
+          if (membershipState.equals(before)) throw e;
           yield notLeaderReply(); // The store was switched meanwhile, so the caller should try
           // again.
         }
@@ -444,7 +446,7 @@ public final class CatalogNode implements RoleService {
   private Reply notLeaderReply() {
     Membership group = context.membership();
     Optional<String> leader =
-        raft().flatMap(RaftCatalogStore::leader).or(() -> leader().map(NodeInfo::name));
+        raft().flatMap(RaftCatalogStore::leader).or(() -> leader().map(CatalogNodeInfo::name));
     boolean isElecting = env.nanoTime() - ledNanos < ELECTION_MAX.toNanos();
     return new Reply.NotLeader(
         leader.flatMap(group::findServer).map(ServerRecord::address),
@@ -452,14 +454,17 @@ public final class CatalogNode implements RoleService {
         isElecting);
   }
 
-  private NodeInfo info(boolean details) {
-    Mode now = mode;
+  private CatalogNodeInfo info(boolean details) {
+    MembershipState now = membershipState;
     Optional<RaftCatalogStore> store =
-        now instanceof Mode.Member(RaftCatalogStore own) ? Optional.of(own) : Optional.empty();
+        now instanceof MembershipState.Member(RaftCatalogStore own)
+            ? Optional.of(own)
+            : Optional.empty();
     Optional<CatalogState> state = service.newestState();
-    long revision = now instanceof Mode.Single ? state.map(CatalogState::revision).orElse(0L) : 0;
+    long revision =
+        now instanceof MembershipState.Single ? state.map(CatalogState::revision).orElse(0L) : 0;
     RaftMembers members = store.map(RaftCatalogStore::members).orElse(RaftMembers.NONE);
-    return new NodeInfo(
+    return new CatalogNodeInfo(
         name,
         state(now),
         store.map(catalogStore -> catalogStore.identity().id()),
@@ -467,32 +472,37 @@ public final class CatalogNode implements RoleService {
         store.map(RaftCatalogStore::term).orElse(0L),
         store.map(RaftCatalogStore::lastIndex).orElse(revision),
         store.map(RaftCatalogStore::commitIndex).orElse(revision),
-        now instanceof Mode.Single ? Optional.of(name) : store.flatMap(RaftCatalogStore::leader),
+        now instanceof MembershipState.Single
+            ? Optional.of(name)
+            : store.flatMap(RaftCatalogStore::leader),
         List.copyOf(members.voters()),
         List.copyOf(members.standbys()),
         store.filter(catalogStore -> !catalogStore.isMembershipStable()).isPresent(),
         peers.peerStates(),
         state.flatMap(catalogState -> catalogState.nodes().signed()),
         env.now(),
-        now instanceof Mode.Damaged damaged ? Optional.of(damaged.reason()) : Optional.empty(),
+        now instanceof MembershipState.Damaged damaged
+            ? Optional.of(damaged.reason())
+            : Optional.empty(),
         details ? Optional.of(details(state)) : Optional.empty());
   }
 
-  private static NodeInfo.State state(Mode mode) {
-    return switch (mode) {
-      case Mode.Single _ -> NodeInfo.State.LEADER;
-      case Mode.Empty _ -> NodeInfo.State.EMPTY;
-      case Mode.Damaged _ -> NodeInfo.State.DAMAGED;
-      case Mode.Member(RaftCatalogStore store) when store.isLeader() -> NodeInfo.State.LEADER;
-      case Mode.Member(RaftCatalogStore store) when store.newestState().isEmpty() ->
-          NodeInfo.State.EMPTY;
-      case Mode.Member(RaftCatalogStore store) ->
-          store.isCandidate() ? NodeInfo.State.CANDIDATE : NodeInfo.State.FOLLOWER;
+  private static CatalogNodeInfo.State state(MembershipState membershipState) {
+    return switch (membershipState) {
+      case MembershipState.Single _ -> CatalogNodeInfo.State.LEADER;
+      case MembershipState.Empty _ -> CatalogNodeInfo.State.EMPTY;
+      case MembershipState.Damaged _ -> CatalogNodeInfo.State.DAMAGED;
+      case MembershipState.Member(RaftCatalogStore store) when store.isLeader() ->
+          CatalogNodeInfo.State.LEADER;
+      case MembershipState.Member(RaftCatalogStore store) when store.newestState().isEmpty() ->
+          CatalogNodeInfo.State.EMPTY;
+      case MembershipState.Member(RaftCatalogStore store) ->
+          store.isCandidate() ? CatalogNodeInfo.State.CANDIDATE : CatalogNodeInfo.State.FOLLOWER;
     };
   }
 
-  private NodeInfo.Details details(Optional<CatalogState> state) {
-    return new NodeInfo.Details(
+  private CatalogNodeInfo.Details details(Optional<CatalogState> state) {
+    return new CatalogNodeInfo.Details(
         raft().map(RaftCatalogStore::lastTerm).orElse(0L),
         state.map(CatalogState::catalogVersion),
         state.map(catalogState -> Cbor.hashIgnoringMapOrder(catalogState.snapshot())).orElse(""),
@@ -513,7 +523,7 @@ public final class CatalogNode implements RoleService {
 
   @Override
   public boolean isCatalogReplica() {
-    return !(mode instanceof Mode.Single);
+    return !(membershipState instanceof MembershipState.Single);
   }
 
   @Override
@@ -529,7 +539,7 @@ public final class CatalogNode implements RoleService {
   /** A node without a log has nothing to quarantine. */
   @Override
   public void beforeHistorySwitch(CatalogView view) throws BackstayException {
-    if (mode instanceof Mode.Empty) return;
+    if (membershipState instanceof MembershipState.Empty) return;
     throw ErrorCode.UNSUPPORTED
         .exception("a catalog node cannot leave its history while it has a log")
         .attempted("follow " + view.version())
@@ -542,7 +552,7 @@ public final class CatalogNode implements RoleService {
         registry,
         "leader",
         "1 if this node leads the catalog",
-        () -> state(mode) == NodeInfo.State.LEADER ? 1 : 0);
+        () -> state(membershipState) == CatalogNodeInfo.State.LEADER ? 1 : 0);
     registerGauge(
         registry,
         "has.leader",

@@ -32,9 +32,9 @@ import org.slf4j.LoggerFactory;
  * compare-and-set. Each reply is sent only when the state that it reflects is durable.
  *
  * <p>The steps of a command: {@link #handle} checks the permission of the peer, {@code
- * CatalogRules} evaluates the command against the latest state, and a {@code CatalogStore} makes
- * the changes durable and replies. By itself, this class uses the files of one node; {@link
- * CatalogNode} gives it a Raft log instead.
+ * CatalogCommandEvaluator} evaluates the command against the latest state, and a {@code
+ * CatalogStore} makes the changes durable and replies. By itself, this class uses the files of one
+ * node; {@link CatalogNode} gives it a Raft log instead.
  */
 public final class CatalogService implements RoleService {
   /** The log is replaced with a snapshot at this size. */
@@ -206,7 +206,7 @@ public final class CatalogService implements RoleService {
       throws BackstayException, IOException, InterruptedException {
     requireGroup(peer);
     return switch (command) {
-      case Command.ForCatalog asked -> {
+      case Command.ForCatalogLeader asked -> {
         CommandAuthoriser.requireRole(peer, asked);
         if (asked instanceof Command.ReadCatalog read) recordPeerMark(peer, read);
         Reply reply = decide(asked);
@@ -227,15 +227,16 @@ public final class CatalogService implements RoleService {
   }
 
   /** The store also confirms a refusal, because a deposed leader's state may be out of date. */
-  Reply decide(Command.ForCatalog command)
+  Reply decide(Command.ForCatalogLeader command)
       throws BackstayException, IOException, InterruptedException {
     return store()
         .decideAndCommit(state ->
             rollbacks
                 .rollbackError(state)
                 .filter(_ -> !(command instanceof Command.ReadCatalog))
-                .map(error -> CatalogRules.refused(state, error))
-                .orElseGet(() -> CatalogRules.decide(state, command, env.now(), signer)));
+                .map(error -> CatalogCommandEvaluator.refused(state, error))
+                .orElseGet(
+                    () -> CatalogCommandEvaluator.decide(state, command, env.now(), signer)));
   }
 
   /** Reporting a state newer than ours blocks all changes, so it requires proof. */
@@ -256,7 +257,7 @@ public final class CatalogService implements RoleService {
     CachedSignature proof = proof(records);
     Reply.CatalogRecords proven = records.withProof(proof.signed());
     return read.volumes().equals(Optional.of(proof.hashOfVolumes()))
-        ? new Reply.VolumesUnchanged(proven.withVolumes(List.of(), List.of()))
+        ? new Reply.CatalogWithoutVolumes(proven.withVolumes(List.of(), List.of()))
         : proven;
   }
 

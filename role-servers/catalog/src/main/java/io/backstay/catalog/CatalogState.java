@@ -2,7 +2,7 @@ package io.backstay.catalog;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.authority.SignatureVerifier;
-import io.backstay.model.ActiveHost;
+import io.backstay.model.ActiveTemporalHost;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.Grant;
 import io.backstay.model.GroupHistory;
@@ -163,7 +163,7 @@ record CatalogState(
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<ScheduleRecord> schedules,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<TokenRegistry> tokens,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<SignedContent> nodes,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ActiveHost> active,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ActiveTemporalHost> active,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<OpenRunRegistry> runs) {
     public Snapshot {
       Objects.requireNonNull(ended, "ended");

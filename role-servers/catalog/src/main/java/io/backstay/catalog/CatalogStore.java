@@ -14,7 +14,7 @@ interface CatalogStore {
    *
    * @throws IOException if the changes could not be made durable; they may still take effect
    */
-  Reply decideAndCommit(Function<CatalogState, CatalogRules.Decision> decide)
+  Reply decideAndCommit(Function<CatalogState, CatalogCommandEvaluator.Decision> decide)
       throws IOException, InterruptedException;
 
   /** The newest state that this node has; empty if it has none yet. No reply may depend on it. */

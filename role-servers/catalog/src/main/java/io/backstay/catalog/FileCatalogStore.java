@@ -1,7 +1,7 @@
 package io.backstay.catalog;
 
+import io.backstay.catalog.CatalogCommandEvaluator.Decision;
 import io.backstay.catalog.CatalogLogFormat.Entry;
-import io.backstay.catalog.CatalogRules.Decision;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Directory;
 import io.backstay.wire.Cbor;

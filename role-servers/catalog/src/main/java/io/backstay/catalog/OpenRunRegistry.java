@@ -66,7 +66,7 @@ record OpenRunRegistry(List<OpenRun> open, SortedMap<String, Instant> began) {
   }
 
   /** The first plan and a cancellation are final, whatever is recorded later. */
-  static CatalogRules.Decision record(CatalogState state, OpenRun given) {
+  static CatalogCommandEvaluator.Decision record(CatalogState state, OpenRun given) {
     Optional<OpenRun> known = state.runs().find(given.originalRunId());
     OpenRun run =
         known
@@ -74,38 +74,42 @@ record OpenRunRegistry(List<OpenRun> open, SortedMap<String, Instant> began) {
                 openRun.withPlanAndCancellation(
                     openRun.plan().or(given::plan), openRun.cancelled() || given.cancelled()))
             .orElse(given);
-    if (known.equals(Optional.of(run))) return CatalogRules.unchanged(state, new Reply.Done());
+    if (known.equals(Optional.of(run)))
+      return CatalogCommandEvaluator.unchanged(state, new Reply.Done());
     int bytes = Cbor.write(run).length;
     if (bytes > OpenRun.BYTES_MAX)
-      return CatalogRules.badInput(
+      return CatalogCommandEvaluator.badInput(
           state,
           "a run must not exceed %d bytes".formatted(OpenRun.BYTES_MAX),
           "record " + run.workflowId(),
           bytes + " bytes");
     if (bytes + Cbor.write(state.runs().without(run.originalRunId())).length > BYTES_MAX)
-      return CatalogRules.refused(
-          state, CatalogRules.fullError("open runs", "wait until some runs have finished"));
-    return CatalogRules.changed(
+      return CatalogCommandEvaluator.refused(
+          state,
+          CatalogCommandEvaluator.fullError("open runs", "wait until some runs have finished"));
+    return CatalogCommandEvaluator.changed(
         state, List.of(new CatalogChange.RunRecorded(run)), new Reply.Done());
   }
 
-  static CatalogRules.Decision cancel(CatalogState state, String workflowId) {
+  static CatalogCommandEvaluator.Decision cancel(CatalogState state, String workflowId) {
     Optional<OpenRun> newest =
         state.runs().open.reversed().stream()
             .filter(run -> run.workflowId().equals(workflowId))
             .findFirst();
-    if (newest.isEmpty()) return CatalogRules.unchanged(state, new Reply.OpenRuns(List.of()));
+    if (newest.isEmpty())
+      return CatalogCommandEvaluator.unchanged(state, new Reply.OpenRuns(List.of()));
     OpenRun cancelled = newest.get().withPlanAndCancellation(newest.get().plan(), true);
     Reply reply = new Reply.OpenRuns(List.of(cancelled));
     return newest.get().cancelled()
-        ? CatalogRules.unchanged(state, reply)
-        : CatalogRules.changed(state, List.of(new CatalogChange.RunRecorded(cancelled)), reply);
+        ? CatalogCommandEvaluator.unchanged(state, reply)
+        : CatalogCommandEvaluator.changed(
+            state, List.of(new CatalogChange.RunRecorded(cancelled)), reply);
   }
 
-  static CatalogRules.Decision remove(CatalogState state, String originalRunId) {
+  static CatalogCommandEvaluator.Decision remove(CatalogState state, String originalRunId) {
     return state.runs().find(originalRunId).isEmpty()
-        ? CatalogRules.unchanged(state, new Reply.Done())
-        : CatalogRules.changed(
+        ? CatalogCommandEvaluator.unchanged(state, new Reply.Done())
+        : CatalogCommandEvaluator.changed(
             state, List.of(new CatalogChange.RunRemoved(originalRunId)), new Reply.Done());
   }
 

@@ -3,8 +3,8 @@ package io.backstay.catalog;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ServerRecord;
 import io.backstay.platform.Env;
+import io.backstay.wire.CatalogNodeInfo;
 import io.backstay.wire.Command;
-import io.backstay.wire.NodeInfo;
 import io.backstay.wire.Reply;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
@@ -43,7 +43,7 @@ final class PeerMonitor {
   /**
    * @param clockOffset how far the node's clock is ahead of ours
    */
-  private record PeerReply(NodeInfo info, long nanos, Instant at, Duration clockOffset) {}
+  private record PeerReply(CatalogNodeInfo info, long nanos, Instant at, Duration clockOffset) {}
 
   PeerMonitor(String self, NodeContext context, Env env) {
     this.self = self;
@@ -67,12 +67,12 @@ final class PeerMonitor {
   }
 
   /** Asks a node now; empty if it does not answer. */
-  Optional<NodeInfo> queryInfo(String node) {
+  Optional<CatalogNodeInfo> queryInfo(String node) {
     try {
       long sentNanos = env.nanoTime();
-      if (!(call(node, new Command.DescribeNode(false), FRESH) instanceof NodeInfo info))
-        return Optional.empty();
-      if (!info.id().map(NodeInfo::nodeNameOfRaftId).orElse(node).equals(node))
+      if (!(call(node, new Command.DescribeCatalogNode(false), FRESH)
+          instanceof CatalogNodeInfo info)) return Optional.empty();
+      if (!info.id().map(CatalogNodeInfo::nodeNameOfRaftId).orElse(node).equals(node))
         return Optional.empty();
       // An answer that was delayed, for example while this host was frozen, is not fresh.
       replies.put(
@@ -91,7 +91,7 @@ final class PeerMonitor {
    * Asks a node on another thread, and passes on its answer. Does nothing if many such questions
    * are unanswered, so that a frozen node cannot tie up a connection for every read.
    */
-  void queryInfoAsync(String node, Consumer<NodeInfo> callback) {
+  void queryInfoAsync(String node, Consumer<CatalogNodeInfo> callback) {
     Semaphore permits = unanswered.computeIfAbsent(node, _ -> new Semaphore(UNANSWERED_MAX));
     if (!permits.tryAcquire()) return;
     env.startVirtualThread(
@@ -117,7 +117,7 @@ final class PeerMonitor {
           "ask " + node,
           () -> {
             try {
-              Optional<NodeInfo> info =
+              Optional<CatalogNodeInfo> info =
                   queryInfo(node)
                       .or(() -> Optional.ofNullable(replies.get(node)).map(PeerReply::info));
               if (info.filter(known -> known.lastIndex() >= commitIndex).isPresent())
@@ -143,8 +143,8 @@ final class PeerMonitor {
   }
 
   /** The facts of the other nodes that answer, by name. */
-  Map<String, NodeInfo> reachablePeers() {
-    Map<String, NodeInfo> info = new TreeMap<>();
+  Map<String, CatalogNodeInfo> reachablePeers() {
+    Map<String, CatalogNodeInfo> info = new TreeMap<>();
     for (String node : peerNames()) freshReply(node).ifPresent(last -> info.put(node, last.info()));
     return info;
   }
@@ -185,18 +185,18 @@ final class PeerMonitor {
     return isClockWrong(self);
   }
 
-  /** See {@link NodeInfo#isClockSkewed}. False if that cannot be told. */
+  /** See {@link CatalogNodeInfo#isClockSkewed}. False if that cannot be told. */
   boolean isClockWrong(String node) {
     Map<String, Duration> offsets = new TreeMap<>(Map.of(self, Duration.ZERO));
     for (String other : peerNames())
       freshReply(other).ifPresent(last -> offsets.put(other, last.clockOffset()));
-    return NodeInfo.isClockSkewed(node, offsets);
+    return CatalogNodeInfo.isClockSkewed(node, offsets);
   }
 
-  List<NodeInfo.PeerState> peerStates() {
+  List<CatalogNodeInfo.PeerState> peerStates() {
     return peerNames().stream()
         .map(node ->
-            new NodeInfo.PeerState(
+            new CatalogNodeInfo.PeerState(
                 node,
                 Optional.ofNullable(replies.get(node)).map(PeerReply::at),
                 Optional.ofNullable(behindSince.get(node))))

@@ -1,14 +1,14 @@
 package io.backstay.catalog;
 
-import io.backstay.catalog.CatalogRules.Decision;
+import io.backstay.catalog.CatalogCommandEvaluator.Decision;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Env;
 import io.backstay.platform.WakeSignal;
+import io.backstay.wire.CatalogNodeInfo;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
-import io.backstay.wire.NodeInfo;
 import io.backstay.wire.Reply;
 import java.io.File;
 import java.io.IOException;
@@ -228,7 +228,8 @@ final class RaftCatalogStore implements CatalogStore {
     return isLeader()
         && !peers.isOwnClockWrong()
         && newestState()
-            .filter(state -> state.nodes().isListed(NodeInfo.nodeNameOfRaftId(identity.id())))
+            .filter(
+                state -> state.nodes().isListed(CatalogNodeInfo.nodeNameOfRaftId(identity.id())))
             .isPresent();
   }
 
@@ -324,7 +325,7 @@ final class RaftCatalogStore implements CatalogStore {
             .filter(id -> !confirmed.contains(id))
             .toList())
       peers.queryInfoAsync(
-          NodeInfo.nodeNameOfRaftId(id),
+          CatalogNodeInfo.nodeNameOfRaftId(id),
           info -> {
             if (info.id().equals(Optional.of(id)) && info.term() == term) confirmed.add(id);
             answered.signal();
@@ -416,7 +417,7 @@ final class RaftCatalogStore implements CatalogStore {
 
   Optional<String> leader() {
     return Optional.ofNullable(division.getInfo().getLeaderId())
-        .map(id -> NodeInfo.nodeNameOfRaftId(id.toString()));
+        .map(id -> CatalogNodeInfo.nodeNameOfRaftId(id.toString()));
   }
 
   long term() {
@@ -461,7 +462,7 @@ final class RaftCatalogStore implements CatalogStore {
   /** Whether this node is, or is about to stop being, in the configuration. */
   boolean hasMember(String node) {
     return division.getRaftConf().getAllPeers().stream()
-        .anyMatch(peer -> NodeInfo.nodeNameOfRaftId(peer.getId().toString()).equals(node));
+        .anyMatch(peer -> CatalogNodeInfo.nodeNameOfRaftId(peer.getId().toString()).equals(node));
   }
 
   private static SortedSet<String> ids(Collection<RaftPeer> some) {

@@ -199,7 +199,7 @@ public final class RaftFiles {
 
   static CatalogState decode(byte[] file, String where) throws IOException {
     List<CatalogLogFormat.Entry> entries =
-        CatalogLogFormat.read(where, CatalogLogFormat.Kind.SNAPSHOT, 0, file).entries();
+        CatalogLogFormat.read(where, CatalogLogFormat.CatalogFileKind.SNAPSHOT, 0, file).entries();
     if (entries.size() != 1) throw new DamagedLogException(where + " is incomplete or damaged");
     return CatalogState.of(
         Cbor.read(entries.getFirst().body(), CatalogState.Snapshot.class),

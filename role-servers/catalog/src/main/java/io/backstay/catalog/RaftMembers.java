@@ -1,7 +1,7 @@
 package io.backstay.catalog;
 
 import io.backstay.model.CatalogNodeList;
-import io.backstay.wire.NodeInfo;
+import io.backstay.wire.CatalogNodeInfo;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
@@ -76,6 +76,6 @@ record RaftMembers(SortedSet<String> voters, SortedSet<String> standbys) {
   }
 
   private static Optional<String> idOf(Set<String> ids, String node) {
-    return ids.stream().filter(id -> NodeInfo.nodeNameOfRaftId(id).equals(node)).findFirst();
+    return ids.stream().filter(id -> CatalogNodeInfo.nodeNameOfRaftId(id).equals(node)).findFirst();
   }
 }

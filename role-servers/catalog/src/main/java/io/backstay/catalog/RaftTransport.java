@@ -3,9 +3,9 @@ package io.backstay.catalog;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
 import io.backstay.model.ErrorCode;
+import io.backstay.wire.CatalogNodeInfo;
 import io.backstay.wire.Command;
 import io.backstay.wire.Command.RaftCall.Kind;
-import io.backstay.wire.NodeInfo;
 import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -107,7 +107,7 @@ public final class RaftTransport implements RpcType {
   /** Ratis checks neither id. A node that was filled again must not answer for its former self. */
   private static void requireNames(RaftRpcRequestProto request, String sender, RaftServer server)
       throws BackstayException {
-    if (!NodeInfo.nodeNameOfRaftId(request.getRequestorId().toStringUtf8()).equals(sender))
+    if (!CatalogNodeInfo.nodeNameOfRaftId(request.getRequestorId().toStringUtf8()).equals(sender))
       throw ErrorCode.NOT_AUTHORISED.exception(sender + " may call only under its own name");
     if (!request.getReplyId().equals(server.getId().toByteString()))
       throw ErrorCode.UNKNOWN_SERVER.exception("this node is now " + server.getId());
@@ -131,7 +131,7 @@ public final class RaftTransport implements RpcType {
     }
 
     private byte[] call(RaftRpcRequestProto to, Kind kind, MessageLite request) throws IOException {
-      String node = NodeInfo.nodeNameOfRaftId(to.getReplyId().toStringUtf8());
+      String node = CatalogNodeInfo.nodeNameOfRaftId(to.getReplyId().toStringUtf8());
       Command call = new Command.RaftCall(kind, Bytes.of(request.toByteArray()));
       try {
         Reply reply = peers.call(node, call, CALL_MAX);

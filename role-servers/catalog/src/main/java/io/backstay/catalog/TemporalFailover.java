@@ -1,6 +1,6 @@
 package io.backstay.catalog;
 
-import io.backstay.model.ActiveHost;
+import io.backstay.model.ActiveTemporalHost;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.platform.Env;
@@ -50,10 +50,10 @@ final class TemporalFailover {
    * @param candidates the nodes that answer
    * @return the next active host, if it is time to move
    */
-  Optional<ActiveHost> pollForNewHost(Membership group, long currentTerm, Set<String> candidates)
-      throws InterruptedException {
+  Optional<ActiveTemporalHost> pollForNewHost(
+      Membership group, long currentTerm, Set<String> candidates) throws InterruptedException {
     if (group.active().isEmpty()) return Optional.empty();
-    ActiveHost active = group.active().get();
+    ActiveTemporalHost active = group.active().get();
     if (currentTerm != term) dueNanos = env.nanoTime() + OUTAGE_MAX.toNanos();
     else if (active.generation() != generation) dueNanos = env.nanoTime() + START_MAX.toNanos();
     term = currentTerm;

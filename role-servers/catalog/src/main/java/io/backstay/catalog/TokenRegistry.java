@@ -51,7 +51,7 @@ record TokenRegistry(List<AccessToken> recorded, RevocationList revocations) {
     if (retained.size() >= RECORDED_MAX)
       retained.remove(
           retained.stream()
-              .filter(accessToken -> accessToken.use() == AccessToken.Kind.LINK)
+              .filter(accessToken -> accessToken.use() == AccessToken.DeliveryMethod.LINK)
               .findFirst()
               .orElse(retained.getFirst()));
     retained.add(token);

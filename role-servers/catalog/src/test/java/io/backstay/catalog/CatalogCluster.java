@@ -12,11 +12,11 @@ import io.backstay.model.SignedContent;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
 import io.backstay.platform.ForwardingEnv;
+import io.backstay.wire.CatalogNodeInfo;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.MalformedFrameException;
 import io.backstay.wire.Membership;
-import io.backstay.wire.NodeInfo;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
 import io.backstay.wire.UnreachableException;
@@ -140,7 +140,7 @@ final class CatalogCluster implements AutoCloseable {
         present.nextVersionWithNodes(
             voters, "c0", Stream.of(names).map(CatalogCluster::node).toList());
     copy = new Membership(records().servers(), Optional.of(next), Optional.empty());
-    assertSucceeds(new Command.ChangeNodes(SIGNER.sign(Cbor.write(next))));
+    assertSucceeds(new Command.ChangeCatalogNodes(SIGNER.sign(Cbor.write(next))));
     await(
         "the members " + List.of(names),
         () ->
@@ -151,7 +151,7 @@ final class CatalogCluster implements AutoCloseable {
                         : !leader.isChanging()
                             && leader.voters().size() == voters
                             && Stream.concat(leader.voters().stream(), leader.standbys().stream())
-                                .map(NodeInfo::nodeNameOfRaftId)
+                                .map(CatalogNodeInfo::nodeNameOfRaftId)
                                 .sorted()
                                 .toList()
                                 .equals(List.of(names)))
@@ -218,15 +218,15 @@ final class CatalogCluster implements AutoCloseable {
     return (Reply.CatalogRecords) callLeader(new Command.ReadCatalog());
   }
 
-  NodeInfo info(String name) {
-    return (NodeInfo) callNode(name, new Command.DescribeNode(true));
+  CatalogNodeInfo info(String name) {
+    return (CatalogNodeInfo) callNode(name, new Command.DescribeCatalogNode(true));
   }
 
-  private Optional<NodeInfo> leading() {
+  private Optional<CatalogNodeInfo> leading() {
     return running.keySet().stream()
         .map(this::info)
-        .filter(info -> info.state() == NodeInfo.State.LEADER)
-        .max(Comparator.comparingLong(NodeInfo::term));
+        .filter(info -> info.state() == CatalogNodeInfo.State.LEADER)
+        .max(Comparator.comparingLong(CatalogNodeInfo::term));
   }
 
   String leader() throws InterruptedException {

@@ -1,6 +1,6 @@
 package io.backstay.catalog;
 
-import io.backstay.catalog.CatalogRules.Decision;
+import io.backstay.catalog.CatalogCommandEvaluator.Decision;
 import io.backstay.model.Bytes;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.GroupHistory;
@@ -91,13 +91,13 @@ final class CatalogFixtures {
         NOON);
   }
 
-  static Decision decide(CatalogState state, Command.ForCatalog command) {
-    return CatalogRules.decide(state, command, NOON, UNSIGNED);
+  static Decision decide(CatalogState state, Command.ForCatalogLeader command) {
+    return CatalogCommandEvaluator.decide(state, command, NOON, UNSIGNED);
   }
 
   /** The state after these commands. None of them may be refused. */
-  static CatalogState stateAfter(CatalogState state, Command.ForCatalog... commands) {
-    for (Command.ForCatalog command : commands) {
+  static CatalogState stateAfter(CatalogState state, Command.ForCatalogLeader... commands) {
+    for (Command.ForCatalogLeader command : commands) {
       Decision decision = decide(state, command);
       if (decision.reply() instanceof Reply.Refused(var error, var _)) {
         throw new AssertionError(command + " was refused: " + error);

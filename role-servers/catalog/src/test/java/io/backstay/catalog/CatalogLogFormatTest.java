@@ -3,8 +3,8 @@ package io.backstay.catalog;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.catalog.CatalogLogFormat.CatalogFileKind;
 import io.backstay.catalog.CatalogLogFormat.Entry;
-import io.backstay.catalog.CatalogLogFormat.Kind;
 import io.backstay.model.UnsupportedFormatException;
 import io.backstay.wire.Cbor;
 import java.io.ByteArrayOutputStream;
@@ -37,7 +37,7 @@ class CatalogLogFormatTest {
                 + "a37fea32" // CRC32C of the entry
                 + "bf676368616e67657381" // {"changes": [
                 + "bf626973747265736572766174696f6e2d72656c6561736564" // {"is":
-                                                                       // "reservation-released"
+                // "reservation-released"
                 + "66766f6c756d6564766f6c30" // "volume": "vol0"
                 + "6565706f636807ffff"); // "epoch": 7}]}
   }
@@ -70,7 +70,7 @@ class CatalogLogFormatTest {
   @Test
   void writtenDataIsReadBack() throws IOException {
     byte[] file = log(9, new Entry(0, new byte[] {1}), new Entry(1, new byte[] {2, 3}));
-    CatalogLogFormat.Contents contents = CatalogLogFormat.read("log", Kind.LOG, 9, file);
+    CatalogLogFormat.Contents contents = CatalogLogFormat.read("log", CatalogFileKind.LOG, 9, file);
     assertThat(contents.entries()).extracting(Entry::revision).containsExactly(0L, 1L);
     assertThat(contents.entries().getLast().body()).containsExactly(2, 3);
     assertThat(contents.tornBytes()).isZero();
@@ -83,7 +83,7 @@ class CatalogLogFormatTest {
     int firstEnd = log(1, entries[0]).length;
     for (int length = firstEnd; length < whole.length; length++) {
       CatalogLogFormat.Contents contents =
-          CatalogLogFormat.read("log", Kind.LOG, 1, Arrays.copyOf(whole, length));
+          CatalogLogFormat.read("log", CatalogFileKind.LOG, 1, Arrays.copyOf(whole, length));
       assertThat(contents.entries()).as("cut at %d", length).hasSize(1);
       assertThat(contents.tornBytes()).isEqualTo(length - firstEnd);
     }
@@ -96,7 +96,8 @@ class CatalogLogFormatTest {
     for (int at = firstEnd; at < whole.length; at++) {
       byte[] torn = whole.clone();
       torn[at] ^= 0x40;
-      CatalogLogFormat.Contents contents = CatalogLogFormat.read("log", Kind.LOG, 1, torn);
+      CatalogLogFormat.Contents contents =
+          CatalogLogFormat.read("log", CatalogFileKind.LOG, 1, torn);
       assertThat(contents.entries()).as("byte %d", at).hasSize(1);
     }
   }
@@ -105,7 +106,8 @@ class CatalogLogFormatTest {
   void zeroesAfterTheLastEntryAreATornTail() throws IOException {
     byte[] whole = log(1, new Entry(0, RELEASED));
     CatalogLogFormat.Contents contents =
-        CatalogLogFormat.read("log", Kind.LOG, 1, Arrays.copyOf(whole, whole.length + 4096));
+        CatalogLogFormat.read(
+            "log", CatalogFileKind.LOG, 1, Arrays.copyOf(whole, whole.length + 4096));
     assertThat(contents.entries()).hasSize(1);
     assertThat(contents.tornBytes()).isEqualTo(4096);
   }
@@ -117,7 +119,7 @@ class CatalogLogFormatTest {
     for (int at = 0; at < firstEnd; at++) {
       byte[] damaged = whole.clone();
       damaged[at] ^= 0x01;
-      assertThatThrownBy(() -> CatalogLogFormat.read("log-1 in d", Kind.LOG, 1, damaged))
+      assertThatThrownBy(() -> CatalogLogFormat.read("log-1 in d", CatalogFileKind.LOG, 1, damaged))
           .as("byte %d", at)
           .isInstanceOf(IOException.class)
           .hasMessageContaining("log-1 in d");
@@ -129,7 +131,7 @@ class CatalogLogFormatTest {
     byte[] damaged = log(1, new Entry(0, RELEASED), new Entry(1, RELEASED));
     damaged[CatalogLogFormat.HEADER_BYTES + CatalogLogFormat.ENTRY_HEADER_BYTES] ^= 0x01;
     int next = log(1, new Entry(0, RELEASED)).length;
-    assertThatThrownBy(() -> CatalogLogFormat.read("log-1 in d", Kind.LOG, 1, damaged))
+    assertThatThrownBy(() -> CatalogLogFormat.read("log-1 in d", CatalogFileKind.LOG, 1, damaged))
         .isInstanceOf(DamagedLogException.class)
         .hasMessageContaining("log-1 in d is damaged at byte 24")
         .hasMessageContaining("at byte " + next);
@@ -138,9 +140,9 @@ class CatalogLogFormatTest {
   @Test
   void aFileOfAnotherKindGenerationOrFormatVersionIsRefused() {
     byte[] log = log(1, new Entry(0, RELEASED));
-    assertThatThrownBy(() -> CatalogLogFormat.read("x", Kind.SNAPSHOT, 1, log))
+    assertThatThrownBy(() -> CatalogLogFormat.read("x", CatalogFileKind.SNAPSHOT, 1, log))
         .hasMessageContaining("header of a catalog snapshot");
-    assertThatThrownBy(() -> CatalogLogFormat.read("x", Kind.LOG, 2, log))
+    assertThatThrownBy(() -> CatalogLogFormat.read("x", CatalogFileKind.LOG, 2, log))
         .hasMessageContaining("generation 1");
     for (int version : new int[] {4, 6}) {
       ByteBuffer other =
@@ -148,7 +150,7 @@ class CatalogLogFormatTest {
       CRC32C crc = new CRC32C();
       crc.update(other.array(), 0, 20);
       other.putInt(20, (int) crc.getValue());
-      assertThatThrownBy(() -> CatalogLogFormat.read("x", Kind.LOG, 1, other.array()))
+      assertThatThrownBy(() -> CatalogLogFormat.read("x", CatalogFileKind.LOG, 1, other.array()))
           .isInstanceOf(UnsupportedFormatException.class)
           .hasMessageContaining("format version %d, but this release reads", version);
     }
@@ -156,15 +158,15 @@ class CatalogLogFormatTest {
 
   @Test
   void fileNamesSortByGenerationAndAreReadBack() {
-    assertThat(Kind.LOG.fileName(12)).isEqualTo("log-0000000012");
-    assertThat(Kind.LOG.generation("log-0000000012")).contains(12L);
-    assertThat(Kind.LOG.generation("snapshot-0000000012")).isEmpty();
-    assertThat(Kind.SNAPSHOT.generation("snapshot-0000000012.tmp")).isEmpty();
+    assertThat(CatalogFileKind.LOG.fileName(12)).isEqualTo("log-0000000012");
+    assertThat(CatalogFileKind.LOG.generation("log-0000000012")).contains(12L);
+    assertThat(CatalogFileKind.LOG.generation("snapshot-0000000012")).isEmpty();
+    assertThat(CatalogFileKind.SNAPSHOT.generation("snapshot-0000000012.tmp")).isEmpty();
   }
 
   private static byte[] log(long generation, Entry... entries) {
     ByteArrayOutputStream file = new ByteArrayOutputStream();
-    file.writeBytes(CatalogLogFormat.encodeHeader(Kind.LOG, generation).array());
+    file.writeBytes(CatalogLogFormat.encodeHeader(CatalogFileKind.LOG, generation).array());
     for (Entry entry : entries) file.writeBytes(CatalogLogFormat.encodeEntry(entry).array());
     return file.toByteArray();
   }

@@ -10,8 +10,8 @@ import io.backstay.model.OperationKind;
 import io.backstay.model.Reservation;
 import io.backstay.model.ServerRecord;
 import io.backstay.platform.Env;
+import io.backstay.wire.CatalogNodeInfo;
 import io.backstay.wire.Command;
-import io.backstay.wire.NodeInfo;
 import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -177,9 +177,10 @@ class CatalogNodeIT {
       catalogCluster.start("c2");
 
       catalogCluster.await(
-          "a candidate", () -> catalogCluster.info("c2").state() == NodeInfo.State.CANDIDATE);
+          "a candidate",
+          () -> catalogCluster.info("c2").state() == CatalogNodeInfo.State.CANDIDATE);
       assertThat(catalogCluster.callNode("c2", write(2))).isInstanceOf(Reply.NotLeader.class);
-      assertThat(catalogCluster.info("c1").state()).isEqualTo(NodeInfo.State.DAMAGED);
+      assertThat(catalogCluster.info("c1").state()).isEqualTo(CatalogNodeInfo.State.DAMAGED);
       assertThat(catalogCluster.directory("c1").resolve("raft/node")).exists();
 
       catalogCluster.start("c0");
@@ -238,7 +239,7 @@ class CatalogNodeIT {
     try (CatalogCluster catalogCluster = CatalogCluster.startThreeNodes(root)) {
       catalogCluster.setMembers(3, "c0", "c1", "c2", "c3");
       assertThat(catalogCluster.info(catalogCluster.leader()).standbys())
-          .map(NodeInfo::nodeNameOfRaftId)
+          .map(CatalogNodeInfo::nodeNameOfRaftId)
           .containsExactly("c3");
       catalogCluster.stop("c2");
       catalogCluster.setMembers(3, "c0", "c1", "c3");
@@ -337,7 +338,8 @@ class CatalogNodeIT {
           "another leader",
           () ->
               others.stream()
-                  .anyMatch(other -> catalogCluster.info(other).state() == NodeInfo.State.LEADER));
+                  .anyMatch(
+                      other -> catalogCluster.info(other).state() == CatalogNodeInfo.State.LEADER));
     }
   }
 

@@ -134,7 +134,7 @@ class CatalogPowerLossIT {
     }
 
     private void executeNext(FileCatalogStore store) {
-      Command.ForCatalog command = commands.next(store.state());
+      Command.ForCatalogLeader command = commands.next(store.state());
       possible.add(decide(store.state(), command).next());
       try {
         remember(store.decideAndCommit(state -> decide(state, command)));

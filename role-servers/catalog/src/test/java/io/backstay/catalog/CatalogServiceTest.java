@@ -105,7 +105,8 @@ class CatalogServiceTest {
     signing.handle(OPERATOR, reserve("vol0", ADD_VOLUME, "r1"));
     Reply reply = signing.handle(OPERATOR, new Command.WriteVolumeRecord(1, record("vol0", 1)));
     GroupHistory history = signing.catalogVersion().orElseThrow().history();
-    assertThat(ca.signatureVerifier().verifyVolumeRecord(((Reply.SignedRecord) reply).record()))
+    assertThat(
+            ca.signatureVerifier().verifyVolumeRecord(((Reply.SignedVolumeRecord) reply).record()))
         .isEqualTo(record("vol0", 1).asNewVolume(1).withGroupHistory(history));
   }
 
@@ -232,7 +233,8 @@ class CatalogServiceTest {
             Optional.empty(), Optional.empty(), Optional.of(copy.hashOfVolumes()));
 
     catalog.handle(OPERATOR, reserve("vol1", ADD_VOLUME, "r2"));
-    assertThat(((Reply.VolumesUnchanged) catalog.handle(OPERATOR, again)).rest().reservations())
+    assertThat(
+            ((Reply.CatalogWithoutVolumes) catalog.handle(OPERATOR, again)).rest().reservations())
         .hasSize(2);
 
     catalog.handle(OPERATOR, new Command.WriteVolumeRecord(1, record("vol0", 1)));

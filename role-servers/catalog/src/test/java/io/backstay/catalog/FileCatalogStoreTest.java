@@ -369,7 +369,7 @@ class FileCatalogStoreTest {
   private static int entryBytes(Directory directory) throws IOException {
     CatalogLogFormat.Contents log =
         CatalogLogFormat.read(
-            "log", CatalogLogFormat.Kind.LOG, 1, directory.read("log-0000000001"));
+            "log", CatalogLogFormat.CatalogFileKind.LOG, 1, directory.read("log-0000000001"));
     return CatalogLogFormat.ENTRY_HEADER_BYTES + log.entries().getLast().body().length;
   }
 
@@ -379,7 +379,7 @@ class FileCatalogStoreTest {
     }
   }
 
-  private static Reply execute(FileCatalogStore store, Command.ForCatalog command)
+  private static Reply execute(FileCatalogStore store, Command.ForCatalogLeader command)
       throws IOException {
     return store.decideAndCommit(state -> decide(state, command));
   }

@@ -45,7 +45,7 @@ class OldCatalogIT {
   @Test
   void theNumberOfVolumeNamesIsLimited() throws IOException {
     Map<String, Long> epochs = new HashMap<>();
-    for (int i = 0; i < CatalogRules.EPOCHS_MAX; i++) epochs.put("vol" + i, 1L);
+    for (int i = 0; i < CatalogCommandEvaluator.EPOCHS_MAX; i++) epochs.put("vol" + i, 1L);
     var snapshot =
         new CatalogState.Snapshot(
             CatalogFixtures.HISTORY,
@@ -107,9 +107,10 @@ class OldCatalogIT {
     return disk.directory("/catalog");
   }
 
-  private Reply answer(Command.ForCatalog command) throws IOException {
+  private Reply answer(Command.ForCatalogLeader command) throws IOException {
     Reply reply =
-        store.decideAndCommit(state -> CatalogRules.decide(state, command, now, UNSIGNED));
+        store.decideAndCommit(
+            state -> CatalogCommandEvaluator.decide(state, command, now, UNSIGNED));
     assertThat(reply).isNotInstanceOf(Reply.Refused.class);
     return reply;
   }

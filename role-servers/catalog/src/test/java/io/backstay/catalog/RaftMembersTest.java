@@ -3,7 +3,7 @@ package io.backstay.catalog;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.CatalogNodeList;
-import io.backstay.wire.NodeInfo;
+import io.backstay.wire.CatalogNodeInfo;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -31,7 +31,7 @@ class RaftMembersTest {
   }
 
   private static Map<String, String> answering(String ids) {
-    return ids(ids).stream().collect(Collectors.toMap(NodeInfo::nodeNameOfRaftId, id -> id));
+    return ids(ids).stream().collect(Collectors.toMap(CatalogNodeInfo::nodeNameOfRaftId, id -> id));
   }
 
   /** A node called c3 is a spare. */

@@ -26,7 +26,7 @@ final class RandomCommands {
     this.random = random;
   }
 
-  Command.ForCatalog next(CatalogState state) {
+  Command.ForCatalogLeader next(CatalogState state) {
     String volume = "vol" + random.nextInt(4);
     return switch (random.nextInt(12)) {
       case 0 -> new Command.ReadCatalog();

@@ -3,13 +3,13 @@ package io.backstay.catalog;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.fake.ManualEnv;
-import io.backstay.model.ActiveHost;
+import io.backstay.model.ActiveTemporalHost;
 import io.backstay.model.CatalogNodeList;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.wire.CatalogNodeInfo;
 import io.backstay.wire.Command;
 import io.backstay.wire.Membership;
-import io.backstay.wire.NodeInfo;
 import io.backstay.wire.Reply;
 import java.time.Duration;
 import java.time.Instant;
@@ -22,7 +22,8 @@ import org.junit.jupiter.api.Test;
 /** Tests when the catalog's leader (c0) moves Temporal off the host of node c1 (rule C12). */
 class TemporalFailoverTest {
   private static final List<String> NODES = List.of("c0", "c1", "c2");
-  private static final ActiveHost ACTIVE = new ActiveHost("c1", 1, Optional.empty());
+  private static final ActiveTemporalHost ACTIVE =
+      new ActiveTemporalHost("c1", 1, Optional.empty());
 
   private final Membership group =
       new Membership(
@@ -80,8 +81,9 @@ class TemporalFailoverTest {
    *
    * @param asking the nodes that can also open connections to the leader
    */
-  private Optional<ActiveHost> after(int seconds, String... asking) throws InterruptedException {
-    Optional<ActiveHost> decision = Optional.empty();
+  private Optional<ActiveTemporalHost> after(int seconds, String... asking)
+      throws InterruptedException {
+    Optional<ActiveTemporalHost> decision = Optional.empty();
     for (int second = 0; second < seconds; second++) {
       time.advance(Duration.ofSeconds(1));
       for (String node : List.of("c1", "c2")) peers.queryInfo(node);
@@ -111,9 +113,9 @@ class TemporalFailoverTest {
             Optional.empty(),
             Optional.of(1L),
             fullHosts.contains(server.host()));
-      return new NodeInfo(
+      return new CatalogNodeInfo(
           server.name(),
-          NodeInfo.State.FOLLOWER,
+          CatalogNodeInfo.State.FOLLOWER,
           Optional.empty(),
           Optional.empty(),
           1,

@@ -100,7 +100,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
   }
 
   /** Handles commands that concern operations. */
-  public Reply handle(Command.ForOperations command)
+  public Reply handle(Command.ForVolumeServers command)
       throws BackstayException, IOException, InterruptedException {
     return switch (command) {
       case Command.StartOperation start -> new Reply.Operation(startOrAttachOperation(start));
@@ -110,7 +110,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
           new Reply.Operation(cancelOperation(cancel.volume(), cancel.operation()));
       case Command.ListOperations list -> new Reply.Operations(listReports(list));
       case Command.FindVolumeRecord find ->
-          new Reply.SignedRecord(
+          new Reply.SignedVolumeRecord(
               store
                   .get(find.volume())
                   .signed()

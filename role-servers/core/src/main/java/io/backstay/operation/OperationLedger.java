@@ -21,7 +21,10 @@ import java.util.stream.Stream;
  *     first
  */
 public record OperationLedger(
-    long epoch, List<LedgerEntry> entries, List<UsedGrant> nonces, List<Tombstone> neverStarted) {
+    long epoch,
+    List<LedgerEntry> entries,
+    List<UsedGrant> nonces,
+    List<EarlyCancellation> neverStarted) {
   /** How long results are kept, so that a repeated start command can return them. */
   static final Duration RETENTION = Duration.ofDays(30);
 
@@ -59,7 +62,7 @@ public record OperationLedger(
   public record UsedGrant(String nonce, Instant expiry) {}
 
   /** An operation cancelled before its start command arrived. A late command must not start it. */
-  public record Tombstone(String operation, Instant cancelled) {}
+  public record EarlyCancellation(String operation, Instant cancelled) {}
 
   public OperationLedger {
     entries = List.copyOf(entries);
@@ -183,8 +186,8 @@ public record OperationLedger(
    */
   OperationLedger withTombstone(String operation, Instant now) {
     if (hasTombstone(operation)) return this;
-    List<Tombstone> next = new ArrayList<>(List.of(new Tombstone(operation, now)));
-    for (Tombstone old : neverStarted)
+    List<EarlyCancellation> next = new ArrayList<>(List.of(new EarlyCancellation(operation, now)));
+    for (EarlyCancellation old : neverStarted)
       if (next.size() < RETAINED_MIN
           || next.size() < TOMBSTONES_MAX && old.cancelled().plus(RETENTION).isAfter(now))
         next.add(old);

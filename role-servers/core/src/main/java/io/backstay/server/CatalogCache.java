@@ -210,7 +210,7 @@ final class CatalogCache {
         hashOfVolumes = Optional.empty();
         yield view;
       }
-      case Reply.VolumesUnchanged(Reply.CatalogRecords rest) when held.isPresent() -> {
+      case Reply.CatalogWithoutVolumes(Reply.CatalogRecords rest) when held.isPresent() -> {
         // Usually nothing has changed, and the signature has been checked before.
         if (!rest.equals(held.get().withVolumes(List.of(), List.of())))
           requireProven(rest, () -> CatalogDigest.of(rest, hashOfVolumes.orElseThrow()));

@@ -9,12 +9,12 @@ import io.backstay.wire.BucketCommand;
 import io.backstay.wire.Command;
 import io.backstay.wire.ComputeRangeHashes;
 import io.backstay.wire.ComputeSourceHashes;
-import io.backstay.wire.FindLastWrites;
 import io.backstay.wire.FindNewestCut;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
 import io.backstay.wire.PoolCommand;
-import io.backstay.wire.ReadBlocks;
+import io.backstay.wire.ReadBlocksForHeal;
+import io.backstay.wire.SampleLastArchivedWrites;
 import io.backstay.wire.ServerRpc;
 import io.backstay.wire.VmCommand;
 import java.io.IOException;
@@ -97,7 +97,7 @@ public final class CommandAuthoriser {
 
   /** The first check of {@link #authorise}, for commands that are not about a volume. */
   public static void requireRole(Peer peer, Command command) throws BackstayException {
-    RoleCheck.require(peer, command.getClass().getSimpleName(), allowedRoles(command));
+    PeerRoleAuthoriser.require(peer, command.getClass().getSimpleName(), allowedRoles(command));
   }
 
   private static Set<Role> allowedRoles(Command command) {
@@ -108,7 +108,7 @@ public final class CommandAuthoriser {
           Command.DescribeWorker _,
           Command.ListVolumes _,
           Command.ReadCatalog _,
-          Command.DescribeNode _,
+          Command.DescribeCatalogNode _,
           Command.ListSchedules _ ->
           VIEWERS;
       case Command.RaftCall _ -> EnumSet.of(Role.CATALOG);
@@ -128,19 +128,20 @@ public final class CommandAuthoriser {
       case Command.ListTokens _, Command.RevokeTokens _, Command.PrepareLogin _ -> OPERATOR;
       case Command.ForConsole _ -> EnumSet.of(Role.GATEWAY);
       case Command.ReportHost _ -> VIEWERS;
-      case Command.SummarizePoints _, Command.OutlinePoints _ -> with(OPERATOR, Role.GATEWAY);
+      case Command.SummarizePoints _, Command.OutlinePointCoverage _ ->
+          with(OPERATOR, Role.GATEWAY);
       // commands for runs
-      case Command.ForOperations _,
-          Command.ExamineTarget _,
+      case Command.ForVolumeServers _,
+          Command.ExamineRestoreTarget _,
           Command.FindRestoreRoot _,
           Command.TakeSnapshot _,
           ComputeRangeHashes _,
           Command.Kick _,
           PoolCommand.RepairPool _,
-          BucketCommand.CheckBucket _,
-          BucketCommand.PlanBucketRetention _,
-          Command.PlanRetention _,
-          Command.PlanRemoval _,
+          BucketCommand.StartBucketContentCheck _,
+          BucketCommand.PreviewBucketRetention _,
+          Command.PreviewRetention _,
+          Command.PreviewPointRemoval _,
           Command.ReserveVolume _,
           Command.ReleaseReservation _,
           Command.EndRun _,
@@ -150,7 +151,7 @@ public final class CommandAuthoriser {
           Command.ListOpenRuns _,
           Command.QueueCancel _,
           Command.FindGrant _,
-          Command.RevokePaths _,
+          Command.RevokeDqliteRecoveryPaths _,
           Command.WriteVolumeRecord _,
           Command.RemoveVolumeRecord _,
           Command.AdoptVolume _,
@@ -162,26 +163,26 @@ public final class CommandAuthoriser {
       case VmCommand.ListVms list -> list.fresh() ? MEMBERS : VIEWERS;
       case VmCommand.IncludeVm _, VmCommand.ExcludeVm _, VmCommand.PreviewVmRestore _ -> OPERATOR;
       case Command.ForVms _ -> RUNS;
-      case Command.ForRemoteRead _ -> EnumSet.of(Role.STORAGE);
+      case Command.ForVmRestoreRead _ -> EnumSet.of(Role.STORAGE);
       // Commands on a joined host use a server's certificate. This only applies local settings.
       case Command.AttachVolume _ -> MEMBERS;
-      case Command.ForDqlite _, Command.ForCommonSnapshot _ -> EnumSet.of(Role.WORKER);
-      case Command.HostHeartbeat _ ->
+      case Command.ForDqliteRecovery _, Command.ForMultiVolumeSnapshot _ -> EnumSet.of(Role.WORKER);
+      case Command.CloneDetectionHeartbeat _ ->
           EnumSet.of(Role.CATALOG, Role.STORAGE, Role.PROXY, Role.ARCHIVE);
 
       // operators only: commands that disconnect clients, keep or discard data, or permit such
       // actions
       case Command.StopVolume _,
           Command.StartVolume _,
-          Command.ResetVolume _,
+          Command.ResetVolumeLog _,
           Command.AcceptLoss _,
-          Command.KeepSnapshot _,
+          Command.SetMergeProtection _,
           Command.UndeletePoint _,
-          BucketCommand.FindBucketKeys _,
-          BucketCommand.ProbeBucket _,
+          BucketCommand.FindEncryptionKeyIds _,
+          BucketCommand.ProbeAndClaimBucket _,
           BucketCommand.ConfigureBuckets _,
           PoolCommand.InitDisk _,
-          PoolCommand.ListObjects _,
+          PoolCommand.ListPoolFiles _,
           Command.OpenExport _,
           Command.CloseExport _,
           Command.Rejoin _,
@@ -189,13 +190,13 @@ public final class CommandAuthoriser {
           Command.RemoveHost _,
           Command.WriteServer _,
           Command.RemoveServer _,
-          Command.ChangeNodes _,
-          Command.SetActiveHost _,
+          Command.ChangeCatalogNodes _,
+          Command.SetActiveTemporalHost _,
           Command.OfferInvitation _,
           Command.RenewCertificate _,
           Command.AddAuditEntry _,
           Command.ChangeOperators _,
-          Command.StoreKit _,
+          Command.StoreRecoveryKit _,
           Command.ReadCatalogCopy _,
           Command.StoreGrant _ ->
           OPERATOR;
@@ -208,9 +209,9 @@ public final class CommandAuthoriser {
       // takes a hold on the point it uses to heal its own data.
       case Command.TakeHold _ -> EnumSet.of(Role.OPERATOR, Role.WORKER, Role.PROXY, Role.ARCHIVE);
       case Command.ReleaseHold _ -> EnumSet.of(Role.OPERATOR, Role.WORKER, Role.ARCHIVE);
-      case Command.NegotiateSession _, FindLastWrites _, FindNewestCut _ ->
+      case Command.NegotiateLogSession _, SampleLastArchivedWrites _, FindNewestCut _ ->
           EnumSet.of(Role.STORAGE);
-      case ComputeSourceHashes _, ReadBlocks _ -> EnumSet.of(Role.ARCHIVE);
+      case ComputeSourceHashes _, ReadBlocksForHeal _ -> EnumSet.of(Role.ARCHIVE);
     };
   }
 

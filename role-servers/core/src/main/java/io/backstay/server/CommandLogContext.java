@@ -33,21 +33,21 @@ final class CommandLogContext implements AutoCloseable {
       case Command.ForLoggedVolume logged -> new CommandLogContext(logged.volume(), "");
       case Command.ForComparison compare -> new CommandLogContext(compare.volume(), "");
       case Command.FindDefaultPaths find -> new CommandLogContext(find.volume(), "");
-      case Command.PlanRetention plan -> new CommandLogContext(plan.volume(), "");
-      case Command.PlanRemoval plan -> new CommandLogContext(plan.volume(), "");
-      case Command.ExamineTarget target -> new CommandLogContext(target.volume(), "");
+      case Command.PreviewRetention plan -> new CommandLogContext(plan.volume(), "");
+      case Command.PreviewPointRemoval plan -> new CommandLogContext(plan.volume(), "");
+      case Command.ExamineRestoreTarget target -> new CommandLogContext(target.volume(), "");
       case Command.ListPoints list -> new CommandLogContext(list.volume(), "");
       case Command.SummarizePoints sum -> new CommandLogContext(sum.volume(), "");
       case Command.StartRun start -> new CommandLogContext(start.volume(), "");
       case Command.Kick kick -> new CommandLogContext(kick.volume(), "");
-      case Command.NegotiateSession agree -> new CommandLogContext(agree.volume(), "");
+      case Command.NegotiateLogSession agree -> new CommandLogContext(agree.volume(), "");
       case Command.UndeletePoint undelete -> new CommandLogContext(undelete.volume(), "");
-      case Command.KeepSnapshot keep -> new CommandLogContext(keep.volume(), "");
+      case Command.SetMergeProtection keep -> new CommandLogContext(keep.volume(), "");
       case Command.OpenExport export -> new CommandLogContext(export.volume(), "");
       case Command.CloseExport export -> new CommandLogContext(export.volume(), "");
       case Command.ListOperations _,
           Command.ListVolumes _,
-          Command.OutlinePoints _,
+          Command.OutlinePointCoverage _,
           Command.ListExports _,
           Command.DescribeServer _,
           Command.PrepareLogin _,
@@ -59,18 +59,18 @@ final class CommandLogContext implements AutoCloseable {
           Command.FindRestoreRoot _,
           Command.Rejoin _,
           Command.RenewCertificate _,
-          Command.StoreKit _,
+          Command.StoreRecoveryKit _,
           Command.ReadCatalogCopy _,
-          Command.HostHeartbeat _,
+          Command.CloneDetectionHeartbeat _,
           Command.AddAuditEntry _,
           Command.ChangeOperators _,
           Command.ListAuditEntries _,
           Command.ExamineDevice _,
           Command.QueryPaths _,
-          Command.ForDqlite _,
+          Command.ForDqliteRecovery _,
           Command.ForVms _,
-          Command.ForRemoteRead _,
-          Command.ForCommonSnapshot _,
+          Command.ForVmRestoreRead _,
+          Command.ForMultiVolumeSnapshot _,
           Command.ForPool _,
           Command.ForBuckets _,
           Command.ReadCatalog _,
@@ -80,14 +80,14 @@ final class CommandLogContext implements AutoCloseable {
           Command.StoreGrant _,
           Command.FindGrant _,
           Command.PermitPaths _,
-          Command.RevokePaths _,
+          Command.RevokeDqliteRecoveryPaths _,
           Command.WriteServer _,
           Command.RemoveServer _,
           Command.RemoveHost _,
-          Command.ChangeNodes _,
-          Command.SetActiveHost _,
+          Command.ChangeCatalogNodes _,
+          Command.SetActiveTemporalHost _,
           Command.OfferInvitation _,
-          Command.ForNode _,
+          Command.ForCatalogNode _,
           Command.RecordRun _,
           Command.CancelRun _,
           Command.RemoveRun _,

@@ -28,7 +28,7 @@ public final class ConnectionAcceptor implements AutoCloseable {
   private final Network.Listener listener;
   private final HelloHandshake hello;
   private final RoleService service;
-  private final ServerAdmin self;
+  private final CommonRequestHandler self;
   private final MeterRegistry metrics;
   private final Env env;
   private final Set<Channel> open = ConcurrentHashMap.newKeySet();
@@ -41,7 +41,7 @@ public final class ConnectionAcceptor implements AutoCloseable {
       Network.Listener listener,
       HelloHandshake hello,
       RoleService service,
-      ServerAdmin self,
+      CommonRequestHandler self,
       MeterRegistry metrics,
       Env env) {
     this.listener = Objects.requireNonNull(listener, "listener");

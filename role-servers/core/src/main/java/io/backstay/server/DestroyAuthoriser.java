@@ -100,7 +100,7 @@ public final class DestroyAuthoriser {
    *
    * @throws BackstayException if the catalog refuses
    */
-  static Reply queryCatalog(ServerRpc serverRpc, Command.ForCatalog query)
+  static Reply queryCatalog(ServerRpc serverRpc, Command.ForCatalogLeader query)
       throws BackstayException, IOException, InterruptedException {
     serverRpc.fetchCatalog();
     Reply reply = serverRpc.call(ServerRpc.CATALOG, query);

@@ -6,7 +6,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.Grant;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.SignedContent;
-import io.backstay.model.VmReadPermission;
+import io.backstay.model.VmBackupReadPermission;
 
 /** Checks that an operator allowed one destructive step. */
 public interface GrantVerifier {
@@ -56,7 +56,7 @@ public interface GrantVerifier {
    *
    * @throws BackstayException {@code not-authorised}
    */
-  default VmReadPermission verifyVmAccess(SignedContent signed) throws BackstayException {
+  default VmBackupReadPermission verifyVmAccess(SignedContent signed) throws BackstayException {
     throw ErrorCode.NOT_AUTHORISED.exception("this server does not restore VMs");
   }
 }

@@ -10,7 +10,7 @@ import io.backstay.model.PathPermission;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.SharedRetention;
 import io.backstay.model.SignedContent;
-import io.backstay.model.VmReadPermission;
+import io.backstay.model.VmBackupReadPermission;
 import io.backstay.model.VolumeRecord;
 import io.backstay.platform.Env;
 import io.backstay.wire.CatalogDigest;
@@ -119,7 +119,7 @@ public final class GroupSignatureVerifier implements RecordVerifier, GrantVerifi
   }
 
   @Override
-  public VmReadPermission verifyVmAccess(SignedContent signed) throws BackstayException {
+  public VmBackupReadPermission verifyVmAccess(SignedContent signed) throws BackstayException {
     return signatureVerifier.verifyVmReadPermission(signed);
   }
 }

@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Sends a heartbeat (sign of life) to other hosts every few seconds. The recipients refuse the
  * heartbeat if this host is a clone and the original is still running; see {@link
- * HeartbeatTracker}.
+ * ClonedHostDetector}.
  *
  * <p>A refusal is valid only if it includes a heartbeat that another process sealed with this
  * server's key. Otherwise, one compromised server could stop all the others.
@@ -85,8 +85,9 @@ public final class HeartbeatSender {
   }
 
   /** Creates a heartbeat sealed with this key. */
-  public static Command.HostHeartbeat createSealed(long count, String process, String key) {
-    return new Command.HostHeartbeat(
+  public static Command.CloneDetectionHeartbeat createSealed(
+      long count, String process, String key) {
+    return new Command.CloneDetectionHeartbeat(
         count, process, Cbor.hash(Arrays.asList("sign of life", count, process, key)));
   }
 
@@ -103,7 +104,7 @@ public final class HeartbeatSender {
     }
   }
 
-  private boolean isSuspectedClone(Command.HostHeartbeat heartbeat)
+  private boolean isSuspectedClone(Command.CloneDetectionHeartbeat heartbeat)
       throws InterruptedException, BackstayException {
     List<ServerRecord> asked = recipients.get();
     if (asked.isEmpty()) return false;
@@ -119,7 +120,8 @@ public final class HeartbeatSender {
     return isSuspected;
   }
 
-  private boolean isAhead(Command.HostHeartbeat proof, Command.HostHeartbeat own) {
+  private boolean isAhead(
+      Command.CloneDetectionHeartbeat proof, Command.CloneDetectionHeartbeat own) {
     return proof.count() >= own.count()
         && !process.equals(proof.process())
         && proof.equals(createSealed(proof.count(), proof.process(), key));
@@ -127,7 +129,9 @@ public final class HeartbeatSender {
 
   /** Ignores unrelated refusals. */
   private void sendTo(
-      ServerRecord other, Command.HostHeartbeat heartbeat, Queue<BackstayException> rejections) {
+      ServerRecord other,
+      Command.CloneDetectionHeartbeat heartbeat,
+      Queue<BackstayException> rejections) {
     try {
       if (servers.call(other, heartbeat) instanceof Reply.DuplicateServer lives
           && isAhead(lives.proof(), heartbeat))

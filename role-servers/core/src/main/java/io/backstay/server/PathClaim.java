@@ -12,9 +12,9 @@ import java.util.Objects;
  *     io.backstay.platform.DeviceProvider#deviceIdentity}), so that a renamed file still counts as
  *     in use; empty if there was no file
  */
-public record PathClaim(Kind kind, String volume, String path, String identity) {
+public record PathClaim(PathUsage kind, String volume, String path, String identity) {
   /** The rows and columns of the table in {@link #canShareWith}. */
-  public enum Kind {
+  public enum PathUsage {
     /** Read by backups, and written by other programs. */
     SOURCE("the source"),
     DATA("the data device"),
@@ -25,7 +25,7 @@ public record PathClaim(Kind kind, String volume, String path, String identity) 
 
     private final String description;
 
-    Kind(String description) {
+    PathUsage(String description) {
       this.description = description;
     }
   }
@@ -37,8 +37,8 @@ public record PathClaim(Kind kind, String volume, String path, String identity) 
     identity = Objects.requireNonNullElse(identity, "");
   }
 
-  public PathClaim(Kind kind, String volume, String path) {
-    this(kind, volume, path, "");
+  public PathClaim(PathUsage pathUsage, String volume, String path) {
+    this(pathUsage, volume, path, "");
   }
 
   /** A description such as "the data device of volume vol0". */
@@ -56,7 +56,7 @@ public record PathClaim(Kind kind, String volume, String path, String identity) 
    * count as different uses.
    */
   boolean hasSameKindAndVolume(PathClaim other) {
-    boolean moves = kind != Kind.TARGET && kind == other.kind && volume.equals(other.volume);
+    boolean moves = kind != PathUsage.TARGET && kind == other.kind && volume.equals(other.volume);
     return moves || isSameAs(other);
   }
 
@@ -66,8 +66,8 @@ public record PathClaim(Kind kind, String volume, String path, String identity) 
    */
   boolean canShareWith(PathClaim other) {
     boolean inPlace =
-        kind == Kind.TARGET && other.kind == Kind.SOURCE
-            || kind == Kind.SOURCE && other.kind == Kind.TARGET;
+        kind == PathUsage.TARGET && other.kind == PathUsage.SOURCE
+            || kind == PathUsage.SOURCE && other.kind == PathUsage.TARGET;
     return inPlace && volume.equals(other.volume);
   }
 }

@@ -109,7 +109,7 @@ public final class PathClaimRegistry {
    */
   public static void requireUnused(String path, Directory hostDirectory, DeviceProvider devices)
       throws BackstayException, IOException {
-    PathClaim wanted = new PathClaim(PathClaim.Kind.TARGET, "none", path);
+    PathClaim wanted = new PathClaim(PathClaim.PathUsage.TARGET, "none", path);
     Optional<String> user = new PathClaimRegistry(hostDirectory, devices).findConflict(wanted);
     if (user.isPresent())
       throw ErrorCode.IN_USE
@@ -174,7 +174,7 @@ public final class PathClaimRegistry {
   public List<String> plainVolumePaths() {
     try (var _ = lock.acquire()) {
       return self.uses().stream()
-          .filter(claim -> claim.kind() == PathClaim.Kind.SOURCE)
+          .filter(claim -> claim.kind() == PathClaim.PathUsage.SOURCE)
           .map(PathClaim::path)
           .toList();
     }
@@ -191,7 +191,7 @@ public final class PathClaimRegistry {
         .attempted("use %s as %s".formatted(wanted.path(), wanted.description()))
         .found("it is " + other)
         .next(
-            wanted.kind() == PathClaim.Kind.TARGET
+            wanted.kind() == PathClaim.PathUsage.TARGET
                 ? "restore to another path, or use 'backstay export open %s' to access a point without copying it"
                     .formatted(wanted.volume())
                 : "specify another file or device. To convert a volume to the other kind, first release its source with 'backstay volume retire'");
@@ -219,7 +219,7 @@ public final class PathClaimRegistry {
         Optional<DeviceStack> files = stackOf(directory);
         if (files.isEmpty()) continue;
         boolean inside = stack.isInside(files.get());
-        boolean below = wanted.kind() != PathClaim.Kind.SOURCE && files.get().isInside(stack);
+        boolean below = wanted.kind() != PathClaim.PathUsage.SOURCE && files.get().isInside(stack);
         if (inside || below)
           return Optional.of(describeLocation(owner, directory, wanted.path(), inside));
       }
@@ -235,8 +235,8 @@ public final class PathClaimRegistry {
     if (deviceStack.isEmpty()) return false;
     // Reading a whole disk is allowed even if files on that disk are in use.
     return stack.overlaps(deviceStack.get())
-        || wanted.kind() != PathClaim.Kind.SOURCE && deviceStack.get().isInside(stack)
-        || claim.kind() != PathClaim.Kind.SOURCE && stack.isInside(deviceStack.get());
+        || wanted.kind() != PathClaim.PathUsage.SOURCE && deviceStack.get().isInside(stack)
+        || claim.kind() != PathClaim.PathUsage.SOURCE && stack.isInside(deviceStack.get());
   }
 
   private String describe(PathClaim claim, Owner owner) {

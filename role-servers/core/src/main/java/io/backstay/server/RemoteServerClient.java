@@ -58,7 +58,7 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
   public Reply call(String server, Command command)
       throws UnreachableException, InterruptedException {
     try {
-      if (server.equals(CATALOG) || command instanceof Command.ForCatalog) {
+      if (server.equals(CATALOG) || command instanceof Command.ForCatalogLeader) {
         Reply reply = fetchCatalog.call(command, REPLY_TIMEOUT);
         return ConnectionPool.isClosingReply(reply) && refreshHistory()
             ? fetchCatalog.call(command, REPLY_TIMEOUT)

@@ -44,7 +44,7 @@ final class RequestDispatcher {
 
   private final Channel channel;
   private final RoleService service;
-  private final ServerAdmin self;
+  private final CommonRequestHandler self;
   private final HelloHandshake.Result handshake;
   private final LongSupplier generation;
   private final MeterRegistry metrics;
@@ -60,7 +60,7 @@ final class RequestDispatcher {
       HelloHandshake.Result handshake,
       LongSupplier generation,
       RoleService service,
-      ServerAdmin self,
+      CommonRequestHandler self,
       MeterRegistry metrics,
       Env env) {
     this.channel = channel;
@@ -170,7 +170,7 @@ final class RequestDispatcher {
           self.installRenewedCertificate(certificate.toArray());
           yield new Reply.Done();
         }
-        case Command.StoreKit(Bytes kit) -> {
+        case Command.StoreRecoveryKit(Bytes kit) -> {
           CommandAuthoriser.requireRole(peer, command);
           self.storeKit(kit.toArray());
           yield new Reply.Done();
@@ -193,7 +193,7 @@ final class RequestDispatcher {
           self.auditLog().add(given.withHost(peer.name()));
           yield new Reply.Done();
         }
-        case Command.HostHeartbeat sign -> {
+        case Command.CloneDetectionHeartbeat sign -> {
           CommandAuthoriser.requireRole(peer, command);
           yield self.handleHeartbeat(peer, sign, channel.remoteAddress());
         }
@@ -202,7 +202,7 @@ final class RequestDispatcher {
           self.storeInvitation(line);
           yield new Reply.Done();
         }
-        case Command.ReadCatalog _, Command.DescribeNode _ -> service.handle(peer, command);
+        case Command.ReadCatalog _, Command.DescribeCatalogNode _ -> service.handle(peer, command);
         case Command.QueryPaths(List<Command> questions) -> {
           CommandAuthoriser.requireRole(peer, command);
           List<Reply> replies = new ArrayList<>();

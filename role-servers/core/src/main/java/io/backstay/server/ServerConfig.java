@@ -84,7 +84,7 @@ public record ServerConfig(
       String address,
       String namespace,
       Boolean plain,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ExternalCluster> cluster,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ExternalTemporalCluster> cluster,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> webOrigin) {
     public Temporal {
       plain = plain != null && plain;
@@ -100,11 +100,11 @@ public record ServerConfig(
    * @param caFile PEM of that CA
    * @param payloadKey secret that encrypts the values stored in the cluster; empty for none
    */
-  public record ExternalCluster(
+  public record ExternalTemporalCluster(
       String name,
       String caFile,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> payloadKey) {
-    public ExternalCluster {
+    public ExternalTemporalCluster {
       payloadKey = payloadKey == null ? Optional.empty() : payloadKey;
     }
   }

@@ -92,8 +92,8 @@ public final class ServerProcess implements AutoCloseable {
   public static final String TEMPORAL_MEMBERS = "temporal-members";
 
   /**
-   * A file in a catalog node's directory with the {@link io.backstay.model.ActiveHost} in JSON. The
-   * supervisor starts and stops Temporal accordingly.
+   * A file in a catalog node's directory with the {@link io.backstay.model.ActiveTemporalHost} in
+   * JSON. The supervisor starts and stops Temporal accordingly.
    */
   public static final String ACTIVE_HOST = "active-host";
 
@@ -120,7 +120,7 @@ public final class ServerProcess implements AutoCloseable {
   private final ServerMetrics metrics;
   private final DiskUsageMonitor ownDisk;
   private final Optional<DiskUsageMonitor> poolDisks;
-  private final HeartbeatTracker heartbeatTracker;
+  private final ClonedHostDetector hostDetector;
   private final HeartbeatSender heartbeatSender;
   private final Optional<HttpPageServer> health;
   private final AtomicReference<ServerPhase> phase = new AtomicReference<>(ServerPhase.STARTING);
@@ -173,7 +173,7 @@ public final class ServerProcess implements AutoCloseable {
             .map(_ ->
                 DiskUsageMonitor.start(
                     this::poolRoot, env, metrics.registry(), Tags.of("store", "pool")));
-    this.heartbeatTracker = new HeartbeatTracker(env);
+    this.hostDetector = new ClonedHostDetector(env);
     this.heartbeatSender =
         new HeartbeatSender(
             directory,
@@ -333,7 +333,7 @@ public final class ServerProcess implements AutoCloseable {
     Network.Listener listener = reached.listen(config.listen());
     ConnectionAcceptor taking =
         new ConnectionAcceptor(
-            listener, hello, role, new ProcessAdmin(role), metrics.registry(), env);
+            listener, hello, role, new ProcessRequestHandler(role), metrics.registry(), env);
     acceptor = Optional.of(taking);
     taking.start();
     markReady();
@@ -480,7 +480,7 @@ public final class ServerProcess implements AutoCloseable {
         catalogMark()
             .map(mark -> new CatalogCopyStatus(mark, Optional.empty()))
             .or(serverClient::catalogCopyStatus),
-        heartbeatTracker.detectedClones(),
+        hostDetector.detectedClones(),
         new CrashStatus(
             crashes.get(),
             service.stream()
@@ -551,10 +551,10 @@ public final class ServerProcess implements AutoCloseable {
     }
   }
 
-  private final class ProcessAdmin implements ServerAdmin {
+  private final class ProcessRequestHandler implements CommonRequestHandler {
     private final RoleService role;
 
-    ProcessAdmin(RoleService role) {
+    ProcessRequestHandler(RoleService role) {
       this.role = role;
     }
 
@@ -606,8 +606,9 @@ public final class ServerProcess implements AutoCloseable {
     }
 
     @Override
-    public Reply handleHeartbeat(Peer server, Command.HostHeartbeat heartbeat, String address) {
-      Reply reply = heartbeatTracker.handleHeartbeat(server.name(), heartbeat, address);
+    public Reply handleHeartbeat(
+        Peer server, Command.CloneDetectionHeartbeat heartbeat, String address) {
+      Reply reply = hostDetector.handleHeartbeat(server.name(), heartbeat, address);
       if (reply instanceof Reply.Done && server.role() == Role.CATALOG)
         serverClient.recordCatalogHost(address.substring(0, address.lastIndexOf(':')));
       return reply;

@@ -1,7 +1,7 @@
 package io.backstay.space;
 
 import io.backstay.platform.BlockDevice;
-import io.backstay.space.ReserveBackedDirectory.Purpose;
+import io.backstay.space.ReserveBackedDirectory.WritePurpose;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
@@ -12,9 +12,9 @@ import java.nio.ByteBuffer;
 final class ReserveBackedDevice implements BlockDevice {
   private final BlockDevice device;
   private final SpaceReserve reserve;
-  private final Purpose purpose;
+  private final WritePurpose purpose;
 
-  ReserveBackedDevice(BlockDevice device, SpaceReserve reserve, Purpose purpose) {
+  ReserveBackedDevice(BlockDevice device, SpaceReserve reserve, WritePurpose purpose) {
     this.device = device;
     this.reserve = reserve;
     this.purpose = purpose;
@@ -52,7 +52,7 @@ final class ReserveBackedDevice implements BlockDevice {
 
   @Override
   public void write(long offset, ByteBuffer from) throws IOException {
-    if (purpose == Purpose.BULK) {
+    if (purpose == WritePurpose.BULK) {
       device.write(offset, from);
       return;
     }

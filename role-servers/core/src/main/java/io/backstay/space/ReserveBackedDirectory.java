@@ -28,15 +28,15 @@ public final class ReserveBackedDirectory implements Directory {
   private final Directory directory;
   private final SpaceReserve reserve;
   private final InodeReserve inodeReserve;
-  private final Purpose purpose;
+  private final WritePurpose purpose;
 
-  enum Purpose {
+  enum WritePurpose {
     BULK,
     RECLAIM
   }
 
   private ReserveBackedDirectory(
-      Directory directory, SpaceReserve reserve, InodeReserve inodeReserve, Purpose purpose) {
+      Directory directory, SpaceReserve reserve, InodeReserve inodeReserve, WritePurpose purpose) {
     this.directory = directory;
     this.reserve = reserve;
     this.inodeReserve = inodeReserve;
@@ -49,12 +49,12 @@ public final class ReserveBackedDirectory implements Directory {
         directory,
         SpaceReserve.open(directory, bytesMax),
         InodeReserve.open(directory),
-        Purpose.BULK);
+        WritePurpose.BULK);
   }
 
   @Override
   public Directory withReserveAccess() {
-    return new ReserveBackedDirectory(directory, reserve, inodeReserve, Purpose.RECLAIM);
+    return new ReserveBackedDirectory(directory, reserve, inodeReserve, WritePurpose.RECLAIM);
   }
 
   @Override

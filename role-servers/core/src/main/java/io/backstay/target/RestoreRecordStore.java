@@ -80,7 +80,7 @@ final class RestoreRecordStore {
   Optional<RestoreTargetRecord> findUnfinished(String path) throws IOException {
     return all().stream()
         .filter(record -> record.path().equals(path))
-        .filter(record -> record.progress() != RestoreTargetRecord.Progress.COMPLETE)
+        .filter(record -> record.progress() != RestoreTargetRecord.Phase.COMPLETE)
         .max(Comparator.comparing(RestoreTargetRecord::changed));
   }
 
@@ -117,7 +117,7 @@ final class RestoreRecordStore {
   }
 
   private static boolean isComplete(RestoreTargetRecord record) {
-    return record.progress() == RestoreTargetRecord.Progress.COMPLETE;
+    return record.progress() == RestoreTargetRecord.Phase.COMPLETE;
   }
 
   // ---- first MiB of targets that are written in place

@@ -23,23 +23,23 @@ record RestoreTargetRecord(
     String volume,
     long gid,
     String path,
-    WriteMode mode,
+    IncompleteTargetGuard mode,
     String identity,
     long sizeBytes,
     DeviceSink.InitialContent before,
     boolean wasEmpty,
     long durable,
-    Progress progress,
+    Phase progress,
     Optional<String> nonce,
     Instant changed) {
-  enum Progress {
+  enum Phase {
     CREATING,
     WRITING,
     COMPLETE
   }
 
   /** The method that keeps an incomplete target from looking complete. */
-  enum WriteMode {
+  enum IncompleteTargetGuard {
     /**
      * A new file has a temporary name until it is complete: {@link RestoreTargetRecord#PARTIAL}.
      */
@@ -73,7 +73,7 @@ record RestoreTargetRecord(
 
   /** The path to write to until the restore is complete. */
   String writtenPath() {
-    return mode == WriteMode.NEW_FILE ? partialPath(path) : path;
+    return mode == IncompleteTargetGuard.NEW_FILE ? partialPath(path) : path;
   }
 
   static String partialPath(String path) {
@@ -97,7 +97,7 @@ record RestoreTargetRecord(
   }
 
   RestoreTargetRecord asWriting(String newIdentity, Instant now) {
-    return with(newIdentity, durable, Progress.WRITING, wasEmpty, now);
+    return with(newIdentity, durable, Phase.WRITING, wasEmpty, now);
   }
 
   RestoreTargetRecord durable(long upTo, Instant now) {
@@ -105,11 +105,11 @@ record RestoreTargetRecord(
   }
 
   RestoreTargetRecord asComplete(Instant now) {
-    return with(identity, sizeBytes, Progress.COMPLETE, wasEmpty, now);
+    return with(identity, sizeBytes, Phase.COMPLETE, wasEmpty, now);
   }
 
   private RestoreTargetRecord with(
-      String newIdentity, long newDurable, Progress newProgress, boolean empty, Instant now) {
+      String newIdentity, long newDurable, Phase newProgress, boolean empty, Instant now) {
     return new RestoreTargetRecord(
         operation,
         volume,

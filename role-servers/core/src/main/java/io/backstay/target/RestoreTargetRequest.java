@@ -20,7 +20,7 @@ public record RestoreTargetRequest(
     OverwriteMode overwrite,
     Optional<SignedContent> grant) {
   /** A dry-run order, used to find problems that would remain with --overwrite. */
-  static RestoreTargetRequest forDryRun(Command.ExamineTarget target) {
+  static RestoreTargetRequest forDryRun(Command.ExamineRestoreTarget target) {
     return new RestoreTargetRequest(
         "",
         target.volume(),

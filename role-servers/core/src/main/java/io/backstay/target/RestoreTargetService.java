@@ -16,8 +16,8 @@ import io.backstay.server.PathAuthoriser;
 import io.backstay.server.PathClaim;
 import io.backstay.server.PathErrors;
 import io.backstay.server.ServerContext;
-import io.backstay.target.RestoreTargetRecord.Progress;
-import io.backstay.target.RestoreTargetRecord.WriteMode;
+import io.backstay.target.RestoreTargetRecord.IncompleteTargetGuard;
+import io.backstay.target.RestoreTargetRecord.Phase;
 import io.backstay.transfer.DeviceSink;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -41,7 +41,7 @@ import java.util.concurrent.ConcurrentHashMap;
  * interrupted restore resumes only on the same file or device.
  *
  * <p><b>Until the restore finishes</b>, the target does not look complete: see {@link
- * RestoreTargetRecord.WriteMode}.
+ * RestoreTargetRecord.IncompleteTargetGuard}.
  *
  * <p><b>A cancelled restore</b> leaves its data and its record behind. If the same restore is
  * started again, it resumes where it stopped. A different restore to that path starts over.
@@ -84,8 +84,8 @@ public final class RestoreTargetService {
   public void deleteExpiredConsoleFiles() throws IOException {
     for (RestoreTargetRecord record : records.all()) {
       boolean isExpired =
-          record.progress() == Progress.COMPLETE
-              && record.mode() == WriteMode.NEW_FILE
+          record.progress() == Phase.COMPLETE
+              && record.mode() == IncompleteTargetGuard.NEW_FILE
               && record.path().endsWith(Work.Restore.TEMPORARY_SUFFIX)
               && PathAuthoriser.isBelow(roots, record.path())
               && record.changed().plus(TEMPORARY_TTL).isBefore(context.env().now());
@@ -99,7 +99,8 @@ public final class RestoreTargetService {
         devices.openExclusive(record.path(), record.identity(), CacheMode.CACHED)) {
       context
           .pathClaims()
-          .requireClaimable(new PathClaim(PathClaim.Kind.TARGET, record.volume(), record.path()));
+          .requireClaimable(
+              new PathClaim(PathClaim.PathUsage.TARGET, record.volume(), record.path()));
       if (devices
           .lastModified(record.path())
           .filter(time -> !time.isAfter(record.changed()))
@@ -114,7 +115,7 @@ public final class RestoreTargetService {
       throws BackstayException, IOException, InterruptedException {
     MetadataFile<RestoreTargetRecord> file = records.fileOf(request.operation());
     Optional<RestoreTargetRecord> known = records.find(request.operation());
-    if (known.isPresent() && known.get().progress() == Progress.COMPLETE)
+    if (known.isPresent() && known.get().progress() == Phase.COMPLETE)
       return new RestoreTargetWriter(
           file, known.get(), context.env(), Optional.empty(), new TargetFinisher(request));
     acquirePath(request);
@@ -122,9 +123,9 @@ public final class RestoreTargetService {
     try {
       context.pathClaims().claim(finisher.use);
       RestoreTargetRecord record = known.isPresent() ? known.get() : admit(request, file);
-      if (record.mode() == WriteMode.IN_PLACE && !records.hasHeader(record.operation()))
+      if (record.mode() == IncompleteTargetGuard.IN_PLACE && !records.hasHeader(record.operation()))
         record = record.durable(0, context.env().now()); // the first MiB is missing, so start over
-      if (record.progress() == Progress.CREATING) record = create(request, file, record);
+      if (record.progress() == Phase.CREATING) record = create(request, file, record);
       return new RestoreTargetWriter(
           file, record, context.env(), openDevice(request, record), finisher);
     } catch (IOException e) {
@@ -156,7 +157,7 @@ public final class RestoreTargetService {
 
     TargetFinisher(RestoreTargetRequest request) {
       this.operation = request.operation();
-      this.use = new PathClaim(PathClaim.Kind.TARGET, request.volume(), request.path());
+      this.use = new PathClaim(PathClaim.PathUsage.TARGET, request.volume(), request.path());
     }
 
     @Override
@@ -180,14 +181,17 @@ public final class RestoreTargetService {
 
   // ---- checking whether the target may be written
 
-  /** The state of the path as {@link #open} would find it; see {@link Command.ExamineTarget}. */
-  public Reply.DeviceFound examineTarget(Command.ExamineTarget wanted)
+  /**
+   * The state of the path as {@link #open} would find it; see {@link Command.ExamineRestoreTarget}.
+   */
+  public Reply.DeviceFound examineTarget(Command.ExamineRestoreTarget wanted)
       throws BackstayException, IOException {
     RestoreTargetRequest request = RestoreTargetRequest.forDryRun(wanted);
     try {
       context
           .pathClaims()
-          .requireClaimable(new PathClaim(PathClaim.Kind.TARGET, request.volume(), request.path()));
+          .requireClaimable(
+              new PathClaim(PathClaim.PathUsage.TARGET, request.volume(), request.path()));
       DeviceInfo info = devices.examine(request.path());
       if (info.kind() == DeviceInfo.Kind.ABSENT) devices.fileSystemBytes(request.path());
       else if (!open.containsKey(request.path()))
@@ -247,21 +251,21 @@ public final class RestoreTargetService {
             request.gid(),
             request.path(),
             isNew
-                ? WriteMode.NEW_FILE
+                ? IncompleteTargetGuard.NEW_FILE
                 : DeferredHeaderDevice.isApplicable(request.sizeBytes())
-                    ? WriteMode.IN_PLACE
-                    : WriteMode.DIRECT,
+                    ? IncompleteTargetGuard.IN_PLACE
+                    : IncompleteTargetGuard.DIRECT,
             zeroes ? "" : info.identity(),
             request.sizeBytes(),
             zeroes ? DeviceSink.InitialContent.ZEROES : DeviceSink.InitialContent.ANYTHING,
             empty,
             0,
-            zeroes ? Progress.CREATING : Progress.WRITING,
+            zeroes ? Phase.CREATING : Phase.WRITING,
             nonce,
             context.env().now());
     RestoreTargetRecord record =
         earlier.isEmpty() ? wanted : takeOver(request, wanted, earlier.get());
-    if (isNew && record.progress() == Progress.CREATING) requireNoForeignFile(request, record);
+    if (isNew && record.progress() == Phase.CREATING) requireNoForeignFile(request, record);
     file.writeDurably(record);
     if (earlier.isPresent()) records.delete(earlier.get().operation());
     records.pruneCompleted();
@@ -272,7 +276,7 @@ public final class RestoreTargetService {
   private static boolean isEmpty(DeviceInfo info, Optional<RestoreTargetRecord> earlier) {
     return info.empty()
         || earlier
-            .filter(record -> record.mode() != WriteMode.NEW_FILE && record.wasEmpty())
+            .filter(record -> record.mode() != IncompleteTargetGuard.NEW_FILE && record.wasEmpty())
             .filter(record -> record.identity().equals(info.identity()))
             .isPresent();
   }
@@ -283,13 +287,13 @@ public final class RestoreTargetService {
       throws IOException {
     DeviceInfo left = devices.examine(earlier.writtenPath());
     boolean exists =
-        earlier.progress() == Progress.WRITING && left.identity().equals(earlier.identity());
+        earlier.progress() == Phase.WRITING && left.identity().equals(earlier.identity());
     if (exists && earlier.isSameRestoreAs(wanted)) {
       records.reassignHeader(earlier.operation(), request.operation());
       return wanted.resumedFrom(earlier);
     }
-    boolean madeOnly = earlier.progress() == Progress.CREATING && isNewlyCreated(left, earlier);
-    if (earlier.mode() == WriteMode.NEW_FILE && (exists || madeOnly))
+    boolean madeOnly = earlier.progress() == Phase.CREATING && isNewlyCreated(left, earlier);
+    if (earlier.mode() == IncompleteTargetGuard.NEW_FILE && (exists || madeOnly))
       devices.delete(earlier.writtenPath()); // only a partial copy; the archive still has the point
     return wanted;
   }
@@ -370,7 +374,7 @@ public final class RestoreTargetService {
     if (!isNewFile || !PathAuthoriser.isBelow(roots, request.path()))
       new PathAuthoriser(context)
           .requireOperatorApproval(
-              new PathClaim(PathClaim.Kind.TARGET, request.volume(), request.path()));
+              new PathClaim(PathClaim.PathUsage.TARGET, request.volume(), request.path()));
     return Optional.empty();
   }
 
@@ -456,7 +460,7 @@ public final class RestoreTargetService {
         devices.openExclusive(record.writtenPath(), record.identity(), CacheMode.DIRECT);
     try {
       BlockDevice written =
-          record.mode() == WriteMode.IN_PLACE ? deferHeader(record, device) : device;
+          record.mode() == IncompleteTargetGuard.IN_PLACE ? deferHeader(record, device) : device;
       return Optional.of(cleared(record, written));
     } catch (IOException | RuntimeException e) {
       device.close();
@@ -489,7 +493,7 @@ public final class RestoreTargetService {
   private void complete(RestoreTargetRecord record, BlockDevice device)
       throws BackstayException, IOException {
     if (device instanceof DeferredHeaderDevice deferred) deferred.commitHeader();
-    if (record.mode() != WriteMode.NEW_FILE) return;
+    if (record.mode() != IncompleteTargetGuard.NEW_FILE) return;
     try {
       devices.rename(record.writtenPath(), record.path());
     } catch (FileAlreadyExistsException e) {

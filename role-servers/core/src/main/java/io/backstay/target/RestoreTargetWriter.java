@@ -50,7 +50,7 @@ public final class RestoreTargetWriter implements RangeSink, AutoCloseable {
   }
 
   public boolean isComplete() {
-    return record.progress() == RestoreTargetRecord.Progress.COMPLETE;
+    return record.progress() == RestoreTargetRecord.Phase.COMPLETE;
   }
 
   /** All data before this offset is durable. */

@@ -14,9 +14,9 @@ import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
-import io.backstay.wire.FindLastWrites;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
+import io.backstay.wire.SampleLastArchivedWrites;
 import io.backstay.wire.ServerRpc;
 import java.time.Duration;
 import java.time.Instant;
@@ -83,7 +83,7 @@ class CommandAuthoriserTest {
     assertThatCode(() -> ask(Role.STORAGE, "s0", LIST)).doesNotThrowAnyException();
     assertThatCode(() -> ask(Role.ARCHIVE, "a0", LIST)).doesNotThrowAnyException();
     assertRefused(Role.STORAGE, "s2", LIST);
-    assertRefused(Role.STORAGE, "s2", new FindLastWrites("vol0"));
+    assertRefused(Role.STORAGE, "s2", new SampleLastArchivedWrites("vol0"));
     assertRefused(Role.ARCHIVE, "a2", new Command.ReleaseHold("run/x", "vol0"));
     assertRefused(Role.PROXY, "p0", new Command.TakeHold("r", "vol0", 1, Duration.ofDays(1)));
     assertRefused(Role.STORAGE, "a0", LIST);
@@ -104,7 +104,7 @@ class CommandAuthoriserTest {
     assertRefused(Role.CLIENT, "x", new Command.ListVolumes());
     assertRefused(Role.WORKER, "w0", new Command.StopVolume("vol0"));
     assertRefused(Role.WORKER, "w0", new Command.RemoveServer("a0"));
-    assertRefused(Role.WORKER, "w0", new Command.KeepSnapshot("vol0", 1, true));
+    assertRefused(Role.WORKER, "w0", new Command.SetMergeProtection("vol0", 1, true));
     assertRefused(Role.WORKER, "w0", new Command.OpenExport("vol0", 1, "x", false));
     assertRefused(Role.ARCHIVE, "a0", new Command.CloseExport("vol0", "x"));
     assertRefused(Role.ARCHIVE, "a0", new Command.ReleaseReservation("vol0", 1));

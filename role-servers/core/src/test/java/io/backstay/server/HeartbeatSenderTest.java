@@ -9,7 +9,7 @@ import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.platform.Env;
-import io.backstay.wire.Command.HostHeartbeat;
+import io.backstay.wire.Command.CloneDetectionHeartbeat;
 import io.backstay.wire.Reply;
 import java.nio.file.Path;
 import java.util.List;
@@ -25,12 +25,12 @@ class HeartbeatSenderTest {
 
   @TempDir private Path directory;
 
-  private void send(Function<HostHeartbeat, Reply> witness) throws Exception {
+  private void send(Function<CloneDetectionHeartbeat, Reply> witness) throws Exception {
     new HeartbeatSender(
             FileDirectory.openOrCreate(directory),
             KEY,
             () -> List.of(new ServerRecord("p1", Role.PROXY, "h2", "h2:1", "")),
-            (_, sign) -> witness.apply((HostHeartbeat) sign),
+            (_, sign) -> witness.apply((CloneDetectionHeartbeat) sign),
             Env.system())
         .send();
   }
@@ -42,7 +42,8 @@ class HeartbeatSenderTest {
       send(_ -> new Reply.Refused(lie));
       send(own -> new Reply.DuplicateServer(lie, own));
       send(own ->
-          new Reply.DuplicateServer(lie, new HostHeartbeat(own.count(), "other", own.seal())));
+          new Reply.DuplicateServer(
+              lie, new CloneDetectionHeartbeat(own.count(), "other", own.seal())));
       send(own ->
           new Reply.DuplicateServer(
               lie, HeartbeatSender.createSealed(own.count() + 1, "other", "his")));

@@ -132,7 +132,7 @@ class RemoteServerClientTest {
         case Command.ReadCatalog read
             when read.volumes().equals(Optional.of(records.hashOfVolumes())) -> {
           shortened.incrementAndGet();
-          yield new Reply.VolumesUnchanged(proven().withVolumes(List.of(), List.of()));
+          yield new Reply.CatalogWithoutVolumes(proven().withVolumes(List.of(), List.of()));
         }
         case Command.ReadCatalog read -> proven();
 

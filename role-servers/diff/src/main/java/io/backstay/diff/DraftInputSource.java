@@ -7,7 +7,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /** An incomplete wdiff without a sidecar. Its checksums are computed during the read. */
-final class DraftInputSource implements DiffInput.Source {
+final class DraftInputSource implements BufferedDiffInput.Source {
   private static final int WINDOW_BYTES = 16 * Payload.CHECKSUM_BLOCK;
 
   private final BlockDevice device;
@@ -18,8 +18,8 @@ final class DraftInputSource implements DiffInput.Source {
     this.checksums = checksums;
   }
 
-  static DiffInput input(BlockDevice device, BlockChecksums checksums) {
-    return new DiffInput(
+  static BufferedDiffInput input(BlockDevice device, BlockChecksums checksums) {
+    return new BufferedDiffInput(
         device.toString(),
         new DraftInputSource(device, checksums),
         BufferPool.allocateAligned(WINDOW_BYTES));

@@ -27,7 +27,7 @@ import java.util.Optional;
  * most 32 MiB plus one payload. An index often refers to the same payload twice, because a later
  * write has overwritten the middle of that payload.
  */
-public final class IndexedDiffReader implements DiffSource {
+public final class IndexedDiffReader implements DiffExtentReader {
   private static final int INDEX_WINDOW_RECORDS = 1024;
   private static final long CACHED_BYTES_MAX = 32 << 20;
 

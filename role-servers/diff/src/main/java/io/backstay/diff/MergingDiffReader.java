@@ -45,11 +45,11 @@ public final class MergingDiffReader implements Closeable {
   private DiffExtent current;
 
   private static final class Cursor {
-    final DiffSource source;
+    final DiffExtentReader source;
     final int age;
     DiffExtent diffExtent;
 
-    Cursor(DiffSource source, int age) {
+    Cursor(DiffExtentReader source, int age) {
       this.source = source;
       this.age = age;
     }
@@ -65,8 +65,8 @@ public final class MergingDiffReader implements Closeable {
    * @param oldestFirst the inputs, in the order in which they are applied; closed when this object
    *     is closed, or if this call fails
    */
-  public MergingDiffReader(List<? extends DiffSource> oldestFirst) throws IOException {
-    for (DiffSource source : oldestFirst) cursors.add(new Cursor(source, cursors.size()));
+  public MergingDiffReader(List<? extends DiffExtentReader> oldestFirst) throws IOException {
+    for (DiffExtentReader source : oldestFirst) cursors.add(new Cursor(source, cursors.size()));
     try {
       for (Cursor cursor : cursors) if (cursor.advance()) pending.add(cursor);
     } catch (IOException e) {

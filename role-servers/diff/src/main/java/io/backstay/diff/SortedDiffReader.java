@@ -24,8 +24,8 @@ import java.util.Optional;
  * <p>Memory holds one pack header and at most one payload, in both compressed and decompressed
  * form.
  */
-public final class SortedDiffReader implements DiffSource {
-  private final DiffInput in;
+public final class SortedDiffReader implements DiffExtentReader {
+  private final BufferedDiffInput in;
   private final DiffHeader header;
   private final LastPayloadCache unpacked = new LastPayloadCache();
   private Iterator<DiffRecord> records = List.<DiffRecord>of().iterator();
@@ -48,7 +48,7 @@ public final class SortedDiffReader implements DiffSource {
    *
    * @param in closed when this object is closed, or if this call fails
    */
-  public SortedDiffReader(DiffInput in) throws IOException {
+  public SortedDiffReader(BufferedDiffInput in) throws IOException {
     this.in = in;
     try {
       header = DiffHeader.read(in.read(DiffHeader.SIZE_BYTES));

@@ -112,7 +112,7 @@ public final class SortedDiffWriter implements DiffWriter {
 
   private void scanExisting(BlockDevice written) throws IOException {
     long bytes = written.sizeBytes();
-    DiffInput in = DraftInputSource.input(written, checksums);
+    BufferedDiffInput in = DraftInputSource.input(written, checksums);
     try (SortedDiffReader reader = new SortedDiffReader(in)) {
       for (int packs = 0; reader.position() < bytes; packs = reader.packsReadCount()) {
         DiffExtent diffExtent =

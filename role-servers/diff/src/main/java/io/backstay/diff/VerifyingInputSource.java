@@ -9,7 +9,7 @@ import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
 
 /** A stored wdiff, verified against its sidecar block by block. */
-final class VerifyingInputSource implements DiffInput.Source {
+final class VerifyingInputSource implements BufferedDiffInput.Source {
   private static final int WINDOW_BYTES = 2 * Payload.CHECKSUM_BLOCK;
 
   private final String name;

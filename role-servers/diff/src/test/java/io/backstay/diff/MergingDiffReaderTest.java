@@ -160,12 +160,12 @@ class MergingDiffReaderTest {
   }
 
   /** Counts the reads of a wdiff. */
-  private static final class CountingSource implements DiffSource {
-    private final DiffSource source;
+  private static final class CountingSource implements DiffExtentReader {
+    private final DiffExtentReader source;
     private int payloadReads;
     private int unpacked;
 
-    CountingSource(DiffSource source) {
+    CountingSource(DiffExtentReader source) {
       this.source = source;
     }
 

@@ -38,8 +38,8 @@ final class WdiffFixtures {
     }
   }
 
-  static DiffInput input(byte[] wdiff) {
-    return DiffInput.of("a wdiff", Channels.newChannel(new ByteArrayInputStream(wdiff)));
+  static BufferedDiffInput input(byte[] wdiff) {
+    return BufferedDiffInput.of("a wdiff", Channels.newChannel(new ByteArrayInputStream(wdiff)));
   }
 
   static SortedDiffReader sortedReader(byte[] wdiff) throws IOException {

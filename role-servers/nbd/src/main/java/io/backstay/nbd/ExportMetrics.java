@@ -25,7 +25,7 @@ import java.util.concurrent.atomic.AtomicLongArray;
  */
 final class ExportMetrics {
 
-  enum Kind {
+  enum RequestKind {
     READ,
     WRITE,
     FLUSH,
@@ -34,9 +34,9 @@ final class ExportMetrics {
     /** Extent queries and read-ahead requests. */
     OTHER;
 
-    private static final Kind[] ALL = values();
+    private static final RequestKind[] ALL = values();
 
-    static Kind of(int command) {
+    static RequestKind of(int command) {
       return switch (command) {
         case NbdProtocol.READ -> READ;
         case NbdProtocol.WRITE -> WRITE;
@@ -71,17 +71,17 @@ final class ExportMetrics {
   private final Env env;
   private final MeterRegistry registry;
   private final List<Meter> registered = new ArrayList<>();
-  private final Timer[] requests = new Timer[Kind.ALL.length];
-  private final Counter[] errors = new Counter[Kind.ALL.length];
+  private final Timer[] requests = new Timer[RequestKind.ALL.length];
+  private final Counter[] errors = new Counter[RequestKind.ALL.length];
   private final Counter rejected;
 
   /** Bytes transferred, by kind of request. Written only by the event loop. */
-  private final AtomicLongArray bytes = new AtomicLongArray(Kind.ALL.length);
+  private final AtomicLongArray bytes = new AtomicLongArray(RequestKind.ALL.length);
 
   private volatile int connections;
 
   /** Requests in this batch that were answered immediately: counts by kind, first arrival time. */
-  private final int[] immediateCounts = new int[Kind.ALL.length];
+  private final int[] immediateCounts = new int[RequestKind.ALL.length];
 
   private int batch;
   private long batchNanos;
@@ -91,7 +91,7 @@ final class ExportMetrics {
     this.registry = registry;
     this.env = env;
     Tags tags = Tags.of("volume", volume);
-    for (Kind kind : Kind.ALL)
+    for (RequestKind kind : RequestKind.ALL)
       register(kind, tags.and("kind", kind.name().toLowerCase(Locale.ROOT)));
     rejected =
         registered(
@@ -106,7 +106,7 @@ final class ExportMetrics {
             .register(registry));
   }
 
-  private void register(Kind kind, Tags tags) {
+  private void register(RequestKind kind, Tags tags) {
     int row = kind.ordinal();
     requests[row] =
         registered(
@@ -160,7 +160,7 @@ final class ExportMetrics {
 
   /** Called when the reply will be sent at the end of the batch. */
   void recordImmediateReply(NbdRequest request, int error) {
-    Kind kind = Kind.of(request.command);
+    RequestKind kind = RequestKind.of(request.command);
     if (batch++ == 0) batchNanos = request.startNanos;
     immediateCounts[kind.ordinal()]++;
     recordOutcome(kind, request, error);
@@ -168,12 +168,12 @@ final class ExportMetrics {
 
   /** Called when a deferred reply from another thread is sent. */
   void recordDeferredReply(NbdRequest request) {
-    Kind kind = Kind.of(request.command);
+    RequestKind kind = RequestKind.of(request.command);
     requests[kind.ordinal()].record(nowNanos - request.startNanos, TimeUnit.NANOSECONDS);
     recordOutcome(kind, request, request.error);
   }
 
-  private void recordOutcome(Kind kind, NbdRequest request, int error) {
+  private void recordOutcome(RequestKind kind, NbdRequest request, int error) {
     int row = kind.ordinal();
     if (error != Export.DONE) errors[row].increment();
     else if (kind.hasPayload()) bytes.lazySet(row, bytes.getPlain(row) + request.lengthBytes);

@@ -65,7 +65,13 @@ final class DiskAdmin {
     for (String path : paths)
       members.add(
           new DiskLabel.Member(
-              members.size() + 1, path, DiskLabel.Status.ACTIVE, true, 0, 0, Optional.empty()));
+              members.size() + 1,
+              path,
+              DiskLabel.MemberStatus.ACTIVE,
+              true,
+              0,
+              0,
+              Optional.empty()));
     DiskLabel label =
         new DiskLabel(
             definition.owner(),
@@ -75,7 +81,7 @@ final class DiskAdmin {
             DiskLabel.FIRST_EPOCH,
             members,
             List.of(),
-            NameStore.NO_JOURNAL);
+            MirroredMetadataStore.NO_JOURNAL);
     for (int i = 0; i < paths.size(); i++)
       mountPoints.writeLabel(sightings.get(i), label.forDisk(i + 1));
   }
@@ -124,7 +130,7 @@ final class DiskAdmin {
             0,
             List.of(),
             List.of(),
-            NameStore.NO_JOURNAL));
+            MirroredMetadataStore.NO_JOURNAL));
   }
 
   void add(OpenPool pool, String path) throws BackstayException, IOException {
@@ -143,8 +149,8 @@ final class DiskAdmin {
           "it is a copy or a second mount of the pool's disk " + disk.path,
           NEXT_BLANK);
     if (isUnused) {
-      if (disk.status == DiskLabel.Status.FAILED)
-        disk = PoolDisk.unlisted(label.get().disk(), path, DiskLabel.Status.ACTIVE, env);
+      if (disk.status == DiskLabel.MemberStatus.FAILED)
+        disk = PoolDisk.unlisted(label.get().disk(), path, DiskLabel.MemberStatus.ACTIVE, env);
       requireLargeEnough(pool, seen);
     } else if (seen.rejectionReason(newest).isPresent() && !holdsLostShards(pool, disk))
       throw error(
@@ -156,7 +162,7 @@ final class DiskAdmin {
               ? NEXT_BLANK
               : "if it is a new, empty file system, prepare it first: backstay disk init ARCHIVE PATH");
     if (!disk.isPresent()) pool.admitDisk(disk, seen);
-    disk.status = DiskLabel.Status.ACTIVE;
+    disk.status = DiskLabel.MemberStatus.ACTIVE;
     disk.resetErrors();
     disks.publishLabel();
     pool.onDisksChanged();
@@ -165,7 +171,7 @@ final class DiskAdmin {
   /** A disk that was given up may come back if files cannot be read without it. */
   private static boolean holdsLostShards(OpenPool pool, PoolDisk disk) {
     return pool.disks().all().contains(disk)
-        && disk.status == DiskLabel.Status.FAILED
+        && disk.status == DiskLabel.MemberStatus.FAILED
         && pool.repairer().info().lostFiles() > 0;
   }
 
@@ -197,7 +203,7 @@ final class DiskAdmin {
    */
   private static Optional<PoolDisk> member(DiskSet disks, String path) {
     return disks.all().stream()
-        .filter(disk -> disk.path.equals(path) && disk.status != DiskLabel.Status.FAILED)
+        .filter(disk -> disk.path.equals(path) && disk.status != DiskLabel.MemberStatus.FAILED)
         .min(Comparator.comparing(PoolDisk::isPresent));
   }
 
@@ -253,7 +259,7 @@ final class DiskAdmin {
   }
 
   /** Gives up a disk without which the pool refuses to open. */
-  void fail(DiskScanResult scanResult, String path, Pool.DataLossPolicy lossPolicy)
+  void fail(DiskDiscoveryResult scanResult, String path, Pool.DataLossPolicy lossPolicy)
       throws BackstayException, IOException {
     DiskLabel.Member gone =
         scanResult.missingMembers().stream()
@@ -282,7 +288,7 @@ final class DiskAdmin {
         new DiskLabel.Member(
             gone.id(),
             path,
-            DiskLabel.Status.FAILED,
+            DiskLabel.MemberStatus.FAILED,
             false,
             gone.epoch(),
             gone.errors(),
@@ -322,7 +328,7 @@ final class DiskAdmin {
           "each file needs %d disks, but the pool has only %d others"
               .formatted(disks.scheme().shardCount(), others),
           "mount a blank disk at another path, and run: backstay disk init ARCHIVE PATH && backstay disk add ARCHIVE PATH");
-    disk.status = DiskLabel.Status.DRAINING;
+    disk.status = DiskLabel.MemberStatus.DRAINING;
     disks.publishLabel();
   }
 }

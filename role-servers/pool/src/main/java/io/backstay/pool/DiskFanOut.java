@@ -28,7 +28,7 @@ final class DiskFanOut {
     void run(ByteBuffer scratch) throws IOException;
   }
 
-  private enum State {
+  private enum JobState {
     QUEUED,
     RUNNING,
     ENDED,
@@ -46,7 +46,7 @@ final class DiskFanOut {
   /** A task and its outcome, which is known after {@link #await}. */
   final class Job {
     private final DiskExecutor executor;
-    private final AtomicReference<State> state = new AtomicReference<>(State.QUEUED);
+    private final AtomicReference<JobState> state = new AtomicReference<>(JobState.QUEUED);
     private volatile Throwable thrown;
     private long finishedBefore;
     private int idleSeconds;
@@ -56,30 +56,30 @@ final class DiskFanOut {
     }
 
     private void run(Task task, ByteBuffer scratch) {
-      if (!state.compareAndSet(State.QUEUED, State.RUNNING)) return;
+      if (!state.compareAndSet(JobState.QUEUED, JobState.RUNNING)) return;
       try {
         task.run(scratch);
       } catch (IOException | RuntimeException | Error e) {
         thrown = e;
       }
-      if (state.compareAndSet(State.RUNNING, State.ENDED)) countDown();
+      if (state.compareAndSet(JobState.RUNNING, JobState.ENDED)) countDown();
       else executor.addHungTasks(-1);
     }
 
     /** Counts seconds instead of reading the clock, so that a suspended host blames no disk. */
     private void tick() {
-      State now = state.get();
-      if (now != State.QUEUED && now != State.RUNNING) return;
-      if (now == State.QUEUED && executor.completedCount() != finishedBefore) idleSeconds = 0;
+      JobState now = state.get();
+      if (now != JobState.QUEUED && now != JobState.RUNNING) return;
+      if (now == JobState.QUEUED && executor.completedCount() != finishedBefore) idleSeconds = 0;
       finishedBefore = executor.completedCount();
-      if (++idleSeconds < HANG_SECONDS || !state.compareAndSet(now, State.ABANDONED)) return;
-      if (now == State.RUNNING) executor.addHungTasks(1);
+      if (++idleSeconds < HANG_SECONDS || !state.compareAndSet(now, JobState.ABANDONED)) return;
+      if (now == JobState.RUNNING) executor.addHungTasks(1);
       countDown();
     }
 
     /** Whether the task may still be running, and so may still use its buffers. */
     boolean isAbandoned() {
-      return state.get() == State.ABANDONED;
+      return state.get() == JobState.ABANDONED;
     }
 
     Optional<IOException> failure() {

@@ -17,7 +17,7 @@ import java.util.Optional;
  * @param pool random; the same on all disks of a pool
  * @param disk random and positive
  * @param epoch 0 on a disk that is initialized but not added; grows with each new label
- * @param tables the tables of the {@link NameStore}, newest first
+ * @param tables the tables of the {@link MirroredMetadataStore}, newest first
  * @param journal the id of its journal
  */
 record DiskLabel(
@@ -34,7 +34,7 @@ record DiskLabel(
 
   private static final List<String> FILES = List.of("label", "label-copy");
 
-  enum Status {
+  enum MemberStatus {
     ACTIVE,
     DRAINING,
     /** Given up. Listed as long as files have shards on it. */
@@ -51,7 +51,7 @@ record DiskLabel(
   record Member(
       int id,
       String path,
-      Status status,
+      MemberStatus status,
       boolean current,
       long epoch,
       long errors,

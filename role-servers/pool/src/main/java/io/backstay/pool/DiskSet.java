@@ -92,7 +92,7 @@ final class DiskSet {
   /** The disk with this id. One that has left the pool counts as failed. */
   PoolDisk get(int id) {
     PoolDisk disk = members.get(id);
-    return disk != null ? disk : PoolDisk.unlisted(id, "", DiskLabel.Status.FAILED, env);
+    return disk != null ? disk : PoolDisk.unlisted(id, "", DiskLabel.MemberStatus.FAILED, env);
   }
 
   /** Makes a disk that has received the names a present member. */
@@ -107,7 +107,7 @@ final class DiskSet {
   /** Gives a disk up. Durable after the next {@link #publishLabel}. */
   void markFailed(PoolDisk disk, String reason) {
     try (var _ = membershipLock.acquire()) {
-      disk.status = DiskLabel.Status.FAILED;
+      disk.status = DiskLabel.MemberStatus.FAILED;
       disk.disconnect(reason);
       labelIsOutdated = true;
     }
@@ -168,7 +168,7 @@ final class DiskSet {
       throw new IOException("the archive's pool has stopped, because " + haltReason.get());
   }
 
-  /** Sets the files of the {@link NameStore} that the next label names. */
+  /** Sets the files of the {@link MirroredMetadataStore} that the next label names. */
   void setNameStoreFiles(List<SortedTable.Ref> tables, long journal) {
     try (var _ = labelLock.acquire()) {
       label = nextLabel(label.epoch(), tables, journal);

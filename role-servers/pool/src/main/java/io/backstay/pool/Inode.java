@@ -7,7 +7,7 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * What the {@link NameStore} knows about a file.
+ * What the {@link MirroredMetadataStore} knows about a file.
  *
  * <pre>
  *   1  number of shards; 0 for a small file, whose content follows

@@ -49,7 +49,7 @@ final class MountPointRegistry {
         return Optional.of("it belongs to another pool, of the archive " + found.owner());
       if (found.epoch() == 0) return Optional.of("it is initialized, but has not been added");
       Optional<DiskLabel.Member> member = newest.member(found.disk());
-      if (member.filter(current -> current.status() != DiskLabel.Status.FAILED).isEmpty())
+      if (member.filter(current -> current.status() != DiskLabel.MemberStatus.FAILED).isEmpty())
         return Optional.of("it is stale: it was given up or drained");
       if (found.epoch() < member.get().epoch())
         return Optional.of("it is stale: it is an older copy of one of the pool's disks");

@@ -40,7 +40,7 @@ final class OpenPool {
   private final Env env;
   private final DiskSet disks;
   private final PoolContext context;
-  private final FileTree tree;
+  private final PoolNamespace tree;
   private final ShardRepairer repairer;
   private final PoolCapacity capacity;
   private final Set<PoolDisk> unswept = new CopyOnWriteArraySet<>();
@@ -55,7 +55,7 @@ final class OpenPool {
    * before anything changes, and an interrupted overwrite must be completed before any other.
    */
   OpenPool(
-      DiskScanResult scanResult,
+      DiskDiscoveryResult scanResult,
       MountPointRegistry mountPoints,
       ErasureCode code,
       Env env,
@@ -76,7 +76,7 @@ final class OpenPool {
         disks.get(member.id()).connect(mountPoints.connect(scanResult.locate(member).get()));
         disks.markPresent(disks.get(member.id()));
       }
-    NameStore names = new NameStore(disks);
+    MirroredMetadataStore names = new MirroredMetadataStore(disks);
     StripeBatchPool batches = new StripeBatchPool(disks.scheme(), code);
     AtomicLong writes = new AtomicLong();
     OverwriteJournal overwrites = new OverwriteJournal(disks, batches, writes::incrementAndGet);
@@ -96,7 +96,7 @@ final class OpenPool {
 
     // Each start has an epoch of its own, so ids and numbers that begin with it are new.
     writes.set(disks.label().epoch() << Integer.SIZE);
-    this.tree = new FileTree(context, new AtomicLong(writes.get())::incrementAndGet);
+    this.tree = new PoolNamespace(context, new AtomicLong(writes.get())::incrementAndGet);
     replayOverwrites();
     this.repairer = new ShardRepairer(context, tree);
     this.capacity = new PoolCapacity(disks, tree);
@@ -128,7 +128,7 @@ final class OpenPool {
     return disks;
   }
 
-  FileTree tree() {
+  PoolNamespace tree() {
     return tree;
   }
 
@@ -208,7 +208,7 @@ final class OpenPool {
       if (disk.isMissing() && isTimeToReturn(disk) && tryToAdmit(disk, seen)) onDisksChanged();
     }
     for (PoolDisk disk : disks.all())
-      if (disk.status != DiskLabel.Status.ACTIVE && tree.shardCounts().shardsOn(disk) == 0)
+      if (disk.status != DiskLabel.MemberStatus.ACTIVE && tree.shardCounts().shardsOn(disk) == 0)
         retire(disk);
   }
 
@@ -312,7 +312,7 @@ final class OpenPool {
     List<String> used = disks.present().stream().map(disk -> disk.path).toList();
     List<String> ready = pathsAwaitingAdd.stream().filter(path -> !used.contains(path)).toList();
     for (PoolDisk disk : disks.all()) {
-      if (disk.status == DiskLabel.Status.FAILED
+      if (disk.status == DiskLabel.MemberStatus.FAILED
           && (used.contains(disk.path) || ready.contains(disk.path))) continue;
       PoolDisk.Space space = disk.space;
       lines.add(
@@ -332,9 +332,9 @@ final class OpenPool {
   }
 
   private PoolInfo.DiskState stateOf(PoolDisk disk) {
-    if (disk.status == DiskLabel.Status.FAILED) return PoolInfo.DiskState.FAILED;
+    if (disk.status == DiskLabel.MemberStatus.FAILED) return PoolInfo.DiskState.FAILED;
     if (!disk.isPresent()) return PoolInfo.DiskState.MISSING;
-    if (disk.status == DiskLabel.Status.DRAINING) return PoolInfo.DiskState.DRAINING;
+    if (disk.status == DiskLabel.MemberStatus.DRAINING) return PoolInfo.DiskState.DRAINING;
     if (repairer.isRebuilding(disk)) return PoolInfo.DiskState.REBUILDING;
     return disk.isSuspect() ? PoolInfo.DiskState.SUSPECT : PoolInfo.DiskState.HEALTHY;
   }

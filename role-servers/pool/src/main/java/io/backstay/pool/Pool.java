@@ -32,15 +32,15 @@ import org.slf4j.LoggerFactory;
  * A {@link Directory} that is spread over several disks with an erasure code, so that any m of them
  * may fail. Decision 0037 gives the reasons for its design.
  *
- * <p><b>Names</b> and small files are in a {@link NameStore}, of which every disk has a copy. The
- * {@link FileTree} makes directories of them.
+ * <p><b>Names</b> and small files are in a {@link MirroredMetadataStore}, of which every disk has a
+ * copy. The {@link PoolNamespace} makes directories of them.
  *
  * <p><b>Data</b> is in k+m {@link Shard} files on different disks. A {@link PoolFile} writes new
  * stripes straight to them, and changes old ones through the {@link OverwriteJournal}.
  *
- * <p><b>Disks</b> are recognized by their {@link DiskLabel}. The {@link DiskScanResult} decides
- * whether enough of them are there to start. {@link DiskSet} leaves out those that fail, and {@link
- * OpenPool} takes them back.
+ * <p><b>Disks</b> are recognized by their {@link DiskLabel}. The {@link DiskDiscoveryResult}
+ * decides whether enough of them are there to start. {@link DiskSet} leaves out those that fail,
+ * and {@link OpenPool} takes them back.
  *
  * <p><b>Repair.</b> The {@link ShardRepairer} runs a {@link ShardChecker} on every file that lacks
  * a shard.
@@ -102,7 +102,7 @@ public final class Pool implements Closeable {
     this.id = note.map(MountPointRegistry.SavedState::pool);
     this.changes = new DiskAdmin(mountPoints, env);
     this.whileClosed =
-        new DiskScanResult(List.of(), Optional.empty())
+        new DiskDiscoveryResult(List.of(), Optional.empty())
             .toPoolInfo(definition.scheme(), "the pool is being opened");
   }
 
@@ -176,7 +176,7 @@ public final class Pool implements Closeable {
   }
 
   private void tryToOpen() throws IOException {
-    DiskScanResult scanResult = DiskScanResult.scan(mountPoints, definition.owner(), id);
+    DiskDiscoveryResult scanResult = DiskDiscoveryResult.scan(mountPoints, definition.owner(), id);
     Optional<String> obstacle =
         scanResult
             .cannotOpenReason()
@@ -286,7 +286,9 @@ public final class Pool implements Closeable {
       throws BackstayException, IOException {
     try (var _ = membershipLock.acquire()) {
       if (open.isPresent()) changes.fail(open.get(), path, lossPolicy);
-      else changes.fail(DiskScanResult.scan(mountPoints, definition.owner(), id), path, lossPolicy);
+      else
+        changes.fail(
+            DiskDiscoveryResult.scan(mountPoints, definition.owner(), id), path, lossPolicy);
     }
   }
 
@@ -318,7 +320,7 @@ public final class Pool implements Closeable {
    */
   public List<String> listFiles(String path, Optional<String> after, int limit)
       throws BackstayException, IOException {
-    FileTree.DirEntry dirEntry = find(path);
+    PoolNamespace.DirEntry dirEntry = find(path);
     if (!dirEntry.isDirectory()) return after.isEmpty() ? List.of(path) : List.of();
     String prefix = path.isEmpty() ? "" : path + "/";
     List<String> begun =
@@ -333,9 +335,9 @@ public final class Pool implements Closeable {
     return found;
   }
 
-  private FileTree.DirEntry find(String path) throws BackstayException, IOException {
-    FileTree tree = requireOpen().tree();
-    if (path.isEmpty()) return new FileTree.DirEntry(FileTree.ROOT, true);
+  private PoolNamespace.DirEntry find(String path) throws BackstayException, IOException {
+    PoolNamespace tree = requireOpen().tree();
+    if (path.isEmpty()) return new PoolNamespace.DirEntry(PoolNamespace.ROOT, true);
     List<String> names = List.of(path.split("/", -1));
     try {
       return tree.find(names.subList(0, names.size() - 1), names.getLast())
@@ -350,7 +352,7 @@ public final class Pool implements Closeable {
   }
 
   /** Receives the progress of a check, and may slow it down or interrupt it. */
-  public interface CheckListener {
+  public interface CheckProgressListener {
     /**
      * Called after each step of about 1 MiB, while the file is not locked.
      *
@@ -361,7 +363,7 @@ public final class Pool implements Closeable {
   }
 
   /** Reads every shard of a file and checks the parity. Changes no shard. */
-  public PoolFileCheckReport verifyFile(String path, CheckListener listener)
+  public PoolFileCheckReport verifyFile(String path, CheckProgressListener listener)
       throws BackstayException, IOException, InterruptedException {
     PoolContext context = requireOpen().context();
     return report(
@@ -376,7 +378,7 @@ public final class Pool implements Closeable {
   }
 
   /** Like {@link #verifyFile}, but rewrites bad units, and moves missing shards to spare disks. */
-  public PoolFileCheckReport repairFile(String path, CheckListener listener)
+  public PoolFileCheckReport repairFile(String path, CheckProgressListener listener)
       throws BackstayException, IOException, InterruptedException {
     ShardRepairer repairer = requireOpen().repairer();
     return report(path, listener, file -> repairer.repair(file, listener));
@@ -384,8 +386,8 @@ public final class Pool implements Closeable {
 
   private PoolFileCheckReport report(
       String path,
-      CheckListener listener,
-      FileTree.FileAction<ShardChecker, InterruptedException> check)
+      CheckProgressListener listener,
+      PoolNamespace.FileAction<ShardChecker, InterruptedException> check)
       throws BackstayException, IOException, InterruptedException {
     return requireOpen()
         .tree()

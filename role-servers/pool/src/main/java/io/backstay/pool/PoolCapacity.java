@@ -16,10 +16,10 @@ final class PoolCapacity {
   private static final long PLENTY_BYTES = 4L << 30;
 
   private final DiskSet disks;
-  private final FileTree tree;
+  private final PoolNamespace tree;
   private volatile BooleanSupplier deleteUnneeded = () -> false;
 
-  PoolCapacity(DiskSet disks, FileTree tree) {
+  PoolCapacity(DiskSet disks, PoolNamespace tree) {
     this.disks = disks;
     this.tree = tree;
   }

@@ -12,7 +12,7 @@ import java.util.function.LongSupplier;
  */
 record PoolContext(
     DiskSet disks,
-    NameStore names,
+    MirroredMetadataStore names,
     StripeBatchPool batches,
     OverwriteJournal overwrites,
     LongSupplier writeNumbers,

@@ -25,7 +25,7 @@ final class PoolDirectory implements Directory {
   private static final Logger LOG = LoggerFactory.getLogger(PoolDirectory.class);
 
   private final OpenPool pool;
-  private final FileTree tree;
+  private final PoolNamespace tree;
   private final List<String> path;
 
   PoolDirectory(OpenPool pool, List<String> path) {
@@ -277,7 +277,7 @@ final class PoolDirectory implements Directory {
 
     @Override
     public String toString() {
-      return "pool:/" + FileTree.formatPath(path, name);
+      return "pool:/" + PoolNamespace.formatPath(path, name);
     }
   }
 }

@@ -40,7 +40,7 @@ final class PoolDisk {
 
   final int id;
   volatile String path;
-  volatile DiskLabel.Status status;
+  volatile DiskLabel.MemberStatus status;
 
   /** The epoch of the last label written to this disk. An older label reveals a stale copy. */
   volatile long labelEpoch;
@@ -70,7 +70,7 @@ final class PoolDisk {
   }
 
   /** A disk that is not, or not yet, in any label. */
-  static PoolDisk unlisted(int id, String path, DiskLabel.Status status, Env env) {
+  static PoolDisk unlisted(int id, String path, DiskLabel.MemberStatus status, Env env) {
     return new PoolDisk(new DiskLabel.Member(id, path, status, false, 0, 0, Optional.empty()), env);
   }
 
@@ -111,12 +111,12 @@ final class PoolDisk {
 
   /** Whether the disk is absent but expected back. */
   boolean isMissing() {
-    return !isPresent() && status != DiskLabel.Status.FAILED;
+    return !isPresent() && status != DiskLabel.MemberStatus.FAILED;
   }
 
   /** Whether the disk takes new shards. */
   boolean isWritable() {
-    return isPresent() && status == DiskLabel.Status.ACTIVE;
+    return isPresent() && status == DiskLabel.MemberStatus.ACTIVE;
   }
 
   Duration absentDuration() {

@@ -52,7 +52,7 @@ final class PoolFile {
 
   final long id;
 
-  private final FileTree tree;
+  private final PoolNamespace tree;
   private final PoolContext context;
   private final int stripeBytes;
   private final ReadWriteLock lock = new ReentrantReadWriteLock(true);
@@ -65,7 +65,7 @@ final class PoolFile {
   private Inode.Health health;
   private Inode saved;
 
-  PoolFile(long id, Inode inode, FileTree tree, PoolContext context) {
+  PoolFile(long id, Inode inode, PoolNamespace tree, PoolContext context) {
     this.id = id;
     this.tree = tree;
     this.context = context;
@@ -365,7 +365,7 @@ final class PoolFile {
 
   /**
    * Makes the data durable, and only then records the new size and committed end. That record is
-   * durable after {@link NameStore#commit}.
+   * durable after {@link MirroredMetadataStore#commit}.
    */
   void persist() throws IOException {
     withWriteLock(() -> {

@@ -21,7 +21,7 @@ import java.util.zip.CRC32C;
  * way. A stripe that cannot be decoded keeps every unit that it has.
  */
 final class ShardChecker {
-  private enum Mode {
+  private enum VerifyOrRepair {
     VERIFY,
     REPAIR
   }
@@ -37,7 +37,7 @@ final class ShardChecker {
   private final PoolFile file;
   private final ShardSet shards;
   private final PoolContext context;
-  private final Mode mode;
+  private final VerifyOrRepair orRepair;
   private final List<ShardStats> tallies;
   private final long overwritesBefore;
 
@@ -47,22 +47,22 @@ final class ShardChecker {
   private long lostStripes;
   private long readBytes;
 
-  private ShardChecker(PoolFile file, PoolContext context, Mode mode) {
+  private ShardChecker(PoolFile file, PoolContext context, VerifyOrRepair orRepair) {
     this.file = file;
     this.shards = file.shards().orElseThrow();
     this.context = context;
-    this.mode = mode;
+    this.orRepair = orRepair;
     this.overwritesBefore = file.overwriteCount();
     this.tallies =
         Stream.generate(ShardStats::new).limit(context.disks().scheme().shardCount()).toList();
   }
 
   static ShardChecker forVerify(PoolFile file, PoolContext context) {
-    return new ShardChecker(file, context, Mode.VERIFY);
+    return new ShardChecker(file, context, VerifyOrRepair.VERIFY);
   }
 
   static ShardChecker forRepair(PoolFile file, PoolContext context) {
-    return new ShardChecker(file, context, Mode.REPAIR);
+    return new ShardChecker(file, context, VerifyOrRepair.REPAIR);
   }
 
   long readBytes() {
@@ -78,7 +78,7 @@ final class ShardChecker {
   }
 
   /** Checks the whole file, letting other users in between the steps. */
-  void checkAll(Pool.CheckListener listener) throws IOException, InterruptedException {
+  void checkAll(Pool.CheckProgressListener listener) throws IOException, InterruptedException {
     long doneBytes = 0;
     for (OptionalLong at = OptionalLong.of(0); at.isPresent(); ) {
       long readBefore = readBytes;
@@ -130,7 +130,7 @@ final class ShardChecker {
     readBytes +=
         (long) written.cardinality() * Integer.bitCount(batch.loaded) * StripeUnitBuffer.BYTES;
     unseen |= shards.allMask() & ~present;
-    if (mode == Mode.VERIFY) return batch;
+    if (orRepair == VerifyOrRepair.VERIFY) return batch;
     List<Shard> faulty =
         shards.shardsAt(present).stream().filter(shard -> !bad[shard.position].isEmpty()).toList();
     for (Shard shard : rewrite(batch, count, faulty, shard -> bad[shard.position]))
@@ -200,7 +200,7 @@ final class ShardChecker {
     ShardStats shardStats = tallies.get(position);
     if (shardStats.bad++ > 0) return;
     shardStats.firstFault = "unit %d %s".formatted(stripe, detail);
-    if ((shards.staleMask() >> position & 1) == 0 && mode == Mode.REPAIR)
+    if ((shards.staleMask() >> position & 1) == 0 && orRepair == VerifyOrRepair.REPAIR)
       shards
           .shards()
           .get(position)
@@ -243,7 +243,7 @@ final class ShardChecker {
   /** Makes the repairs of a partial check durable, and records any loss. */
   void finish() throws IOException {
     file.withWriteLock(() -> {
-      if (mode == Mode.REPAIR) shards.flush();
+      if (orRepair == VerifyOrRepair.REPAIR) shards.flush();
       if (lostStripes > 0) file.setHealth(healthAfterLoss());
       return file.saveShardState();
     });

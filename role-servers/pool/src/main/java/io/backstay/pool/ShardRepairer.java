@@ -62,7 +62,7 @@ final class ShardRepairer {
 
   private final PoolContext context;
   private final DiskSet disks;
-  private final FileTree tree;
+  private final PoolNamespace tree;
   private final Env env;
 
   /** Held while files are repaired, or orphans are deleted. */
@@ -76,7 +76,7 @@ final class ShardRepairer {
   private volatile List<String> lostPaths = List.of();
   private FileCountsByLayout.Count lostWhenListed = FileCountsByLayout.Count.NONE;
 
-  ShardRepairer(PoolContext context, FileTree tree) {
+  ShardRepairer(PoolContext context, PoolNamespace tree) {
     this.context = context;
     this.disks = context.disks();
     this.tree = tree;
@@ -114,7 +114,7 @@ final class ShardRepairer {
   }
 
   private boolean mustLeave(PoolDisk disk) {
-    return disk.status != DiskLabel.Status.ACTIVE
+    return disk.status != DiskLabel.MemberStatus.ACTIVE
         || (disk.isMissing()
             && (urgent || disk.absentDuration().compareTo(MISSING_DISK_GRACE) > 0));
   }
@@ -331,7 +331,7 @@ final class ShardRepairer {
   }
 
   /** Shows the progress within a file, and throttles its repair. */
-  private Pool.CheckListener throttle(Progress before, String path, AtomicLong doneBytes) {
+  private Pool.CheckProgressListener throttle(Progress before, String path, AtomicLong doneBytes) {
     AtomicLong stepBegan = new AtomicLong(env.nanoTime());
     return (readBytes, fileBytes) -> {
       progress =
@@ -350,7 +350,7 @@ final class ShardRepairer {
   }
 
   /** Repairs one file now, also if its missing disks may still return. */
-  ShardChecker repair(PoolFile file, Pool.CheckListener throttle)
+  ShardChecker repair(PoolFile file, Pool.CheckProgressListener throttle)
       throws IOException, InterruptedException {
     try (var _ = repairLock.acquireInterruptibly()) {
       return repair(file, disk -> !disk.isWritable(), throttle);
@@ -360,7 +360,8 @@ final class ShardRepairer {
   /**
    * The caller, or the thread that waits for it in {@link #runAll}, must hold {@link #repairLock}.
    */
-  private ShardChecker repair(PoolFile file, Predicate<PoolDisk> leave, Pool.CheckListener throttle)
+  private ShardChecker repair(
+      PoolFile file, Predicate<PoolDisk> leave, Pool.CheckProgressListener throttle)
       throws IOException, InterruptedException {
     ShardSet shards = file.shards().orElseThrow();
     try {
@@ -392,7 +393,7 @@ final class ShardRepairer {
       Optional<PoolDisk> spare = spare(taken).filter(_ -> leave.test(shard.disk));
       if (spare.isEmpty()) continue;
       taken.add(spare.get().id);
-      if (shard.disk.status == DiskLabel.Status.FAILED)
+      if (shard.disk.status == DiskLabel.MemberStatus.FAILED)
         shards.reassign(shard.position, spare.get());
       else shards.beginShardMove(shard.position, spare.get());
     }

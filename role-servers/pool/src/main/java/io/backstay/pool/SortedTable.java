@@ -20,9 +20,9 @@ import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
- * An immutable, sorted part of the {@link NameStore}. Every disk has a copy. The file is a sequence
- * of pages of {@link EntryBlockFormat}, each padded to 4 KiB. Only the first key of each page is in
- * memory.
+ * An immutable, sorted part of the {@link MirroredMetadataStore}. Every disk has a copy. The file
+ * is a sequence of pages of {@link EntryBlockFormat}, each padded to 4 KiB. Only the first key of
+ * each page is in memory.
  */
 final class SortedTable {
   static final String PREFIX = "table-";

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Test;
 
 /** Rules Q13 and Q15 to Q17: disks that fail, rot, fill up and return. */
 class PoolFaultsIT {
-  private static final Pool.CheckListener FAST = (read, file) -> {};
+  private static final Pool.CheckProgressListener FAST = (read, file) -> {};
 
   @AutoClose private TestPool pool = TestPool.create("4+2", 6);
 

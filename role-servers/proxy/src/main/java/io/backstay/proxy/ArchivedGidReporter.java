@@ -20,14 +20,14 @@ final class ArchivedGidReporter implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(ArchivedGidReporter.class);
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
-  private final VolumeForwarder volume;
+  private final VolumeDiffForwarder volume;
   private final LogSession session;
   private final Channel channel;
   private final WakeSignal signal;
   private volatile boolean closed;
 
   private ArchivedGidReporter(
-      VolumeForwarder volume, LogSession session, Channel channel, WakeSignal signal) {
+      VolumeDiffForwarder volume, LogSession session, Channel channel, WakeSignal signal) {
     this.volume = volume;
     this.session = session;
     this.channel = channel;
@@ -35,7 +35,7 @@ final class ArchivedGidReporter implements AutoCloseable {
   }
 
   static ArchivedGidReporter start(
-      Env env, VolumeForwarder volume, LogSession session, Channel channel) {
+      Env env, VolumeDiffForwarder volume, LogSession session, Channel channel) {
     ArchivedGidReporter archived =
         new ArchivedGidReporter(volume, session, channel, volume.progressSignal());
     env.startVirtualThread("archived " + volume.name(), archived::run);

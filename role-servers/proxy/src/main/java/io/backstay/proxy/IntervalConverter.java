@@ -74,7 +74,7 @@ final class IntervalConverter {
       DiffBuilder builder = new DiffBuilder();
       PackHeaderReader packs =
           new PackHeaderReader(
-              LogLayout.LOG_BLOCK, interval.salt(), PackHeaderReader.PaddingMode.FILLED);
+              LogLayout.LOG_BLOCK, interval.salt(), PackHeaderReader.EmptyPaddingPolicy.FILLED);
       for (long lsid = interval.begin().lsid(); lsid < interval.end().lsid(); ) {
         PackHeader pack = pack(interval, packs, lsid);
         ByteBuffer data = blocks(interval, lsid + 1, pack.dataBlockCount());

@@ -87,7 +87,7 @@ public final class ProxyService implements RoleService {
   public void stop() throws InterruptedException {
     context.crashLoopBreaker().recordCleanShutdown();
     operations.suspendAllOperations();
-    for (VolumeForwarder volume : volumes.all()) ingests.stopTransfers(volume.name());
+    for (VolumeDiffForwarder volume : volumes.all()) ingests.stopTransfers(volume.name());
     volumes.close();
   }
 
@@ -96,7 +96,7 @@ public final class ProxyService implements RoleService {
       throws BackstayException, IOException, InterruptedException {
     authoriser.authorise(peer, command);
     return switch (command) {
-      case Command.ForOperations operation -> operations.handle(operation);
+      case Command.ForVolumeServers operation -> operations.handle(operation);
       case Command.ListVolumes list ->
           new Reply.Volumes(
               store.all().stream()
@@ -105,11 +105,11 @@ public final class ProxyService implements RoleService {
                   .map(this::info)
                   .toList());
       case Command.Kick kick -> {
-        volumes.find(kick.volume()).ifPresent(VolumeForwarder::kick);
+        volumes.find(kick.volume()).ifPresent(VolumeDiffForwarder::kick);
         yield new Reply.Done();
       }
       case FindNewestCut find -> {
-        Optional<VolumeForwarder> volume = volumes.find(find.volume());
+        Optional<VolumeDiffForwarder> volume = volumes.find(find.volume());
         yield new NewestCut(
             volume.isEmpty() ? Optional.empty() : volume.get().spool().newestCut(find.session()));
       }
@@ -130,7 +130,7 @@ public final class ProxyService implements RoleService {
         operations.runningKinds(volume.volume()).stream().map(kind -> kind.externalName()).toList(),
         List.of(),
         Optional.empty(),
-        volumes.find(volume.volume()).map(VolumeForwarder::spoolInfo),
+        volumes.find(volume.volume()).map(VolumeDiffForwarder::spoolInfo),
         Optional.empty());
   }
 

@@ -4,7 +4,7 @@ import io.backstay.model.OperationKind;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
 import io.backstay.operation.OperationLedger;
-import io.backstay.operation.StateTable;
+import io.backstay.operation.StateTransitionTable;
 import io.backstay.operation.VolumeMetadata;
 import java.util.List;
 import java.util.Objects;
@@ -31,12 +31,13 @@ public record ProxyVolumeMetadata(
     STARTED
   }
 
-  public static final StateTable<State> TABLE =
-      new StateTable<>(
+  public static final StateTransitionTable<State> TABLE =
+      new StateTransitionTable<>(
           "proxy",
           List.of(
-              new StateTable.Transition<>(State.CLEAR, OperationKind.DELETE_VOLUME, State.CLEAR),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
+                  State.CLEAR, OperationKind.DELETE_VOLUME, State.CLEAR),
+              new StateTransitionTable.Transition<>(
                   State.STARTED, OperationKind.DELETE_VOLUME, State.CLEAR)));
 
   public ProxyVolumeMetadata {

@@ -32,7 +32,7 @@ final class ProxyVolumeRegistry {
   private final VolumeMetadataStore<ProxyVolumeMetadata> store;
   private final WakeSignal ended;
   private final CloseableLock lock = new CloseableLock();
-  private final Map<String, VolumeForwarder> open = new ConcurrentSkipListMap<>();
+  private final Map<String, VolumeDiffForwarder> open = new ConcurrentSkipListMap<>();
 
   ProxyVolumeRegistry(ServerContext context, VolumeMetadataStore<ProxyVolumeMetadata> store) {
     this.context = context;
@@ -90,15 +90,15 @@ final class ProxyVolumeRegistry {
     }
   }
 
-  VolumeForwarder open(String name) throws BackstayException, IOException {
+  VolumeDiffForwarder open(String name) throws BackstayException, IOException {
     try (var _ = lock.acquire()) {
-      VolumeForwarder known = open.get(name);
+      VolumeDiffForwarder known = open.get(name);
       if (known == null) {
         var directory = store.ensureVolumeDirectory(name);
         var spool = directory.child(SPOOL);
         directory.sync();
         known =
-            new VolumeForwarder(
+            new VolumeDiffForwarder(
                 name, context, store, Spool.open(name, spool, context.env()), spoolDisk());
         open.put(name, known);
       }
@@ -126,18 +126,18 @@ final class ProxyVolumeRegistry {
     return new SpoolDiskUsage(context.directory(), open.values());
   }
 
-  List<VolumeForwarder> all() {
+  List<VolumeDiffForwarder> all() {
     return new ArrayList<>(open.values());
   }
 
-  Optional<VolumeForwarder> find(String name) {
+  Optional<VolumeDiffForwarder> find(String name) {
     return Optional.ofNullable(open.get(name));
   }
 
   /** Stops all work for the volume and deletes its diffs. */
   void remove(String name) throws IOException, InterruptedException {
     try (var _ = lock.acquireInterruptibly()) {
-      VolumeForwarder known = open.remove(name);
+      VolumeDiffForwarder known = open.remove(name);
       if (known != null) known.close();
       var directory = store.ensureVolumeDirectory(name);
       directory.delete(SPOOL);
@@ -147,6 +147,6 @@ final class ProxyVolumeRegistry {
 
   void close() throws InterruptedException {
     ended.signal();
-    for (VolumeForwarder volume : all()) volume.close();
+    for (VolumeDiffForwarder volume : all()) volume.close();
   }
 }

@@ -1,7 +1,7 @@
 package io.backstay.proxy;
 
-import io.backstay.diff.DiffInput;
-import io.backstay.diff.DiffSource;
+import io.backstay.diff.BufferedDiffInput;
+import io.backstay.diff.DiffExtentReader;
 import io.backstay.diff.MergingDiffReader;
 import io.backstay.diff.SortedDiffReader;
 import io.backstay.proxy.IntervalConverter.ConvertedDiff;
@@ -27,15 +27,15 @@ final class SpillFiles implements AutoCloseable {
 
   /** Merges all parts. Close the result before closing this object. */
   MergingDiffReader merge() throws IOException {
-    List<DiffSource> sources = new ArrayList<>();
+    List<DiffExtentReader> sources = new ArrayList<>();
     try {
       for (ConvertedDiff run : runs)
         sources.add(
             new SortedDiffReader(
-                DiffInput.of(
+                BufferedDiffInput.of(
                     "a part of an interval", run.draft().openFinishedForReading(), run.sidecar())));
     } catch (IOException e) {
-      for (DiffSource source : sources) source.close();
+      for (DiffExtentReader source : sources) source.close();
       throw e;
     }
     return new MergingDiffReader(sources);

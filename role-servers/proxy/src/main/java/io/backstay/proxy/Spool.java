@@ -245,14 +245,14 @@ final class Spool {
   void markDelivered(SpooledDiff diff, String archive, Collection<String> archives)
       throws IOException {
     try (var _ = changeLock.acquire()) {
-      SettledDiffAction diffAction = disposition(diff, archive, archives);
-      if (diffAction == SettledDiffAction.KEEP) {
+      DiffDisposition diffAction = disposition(diff, archive, archives);
+      if (diffAction == DiffDisposition.KEEP) {
         dueBookmark(archive, diff.id()).ifPresent(id -> files.writeBookmark(archive, id));
         return;
       }
       boolean gone = false;
       try {
-        if (diffAction == SettledDiffAction.QUARANTINE) files.quarantineRejected(diff);
+        if (diffAction == DiffDisposition.QUARANTINE) files.quarantineRejected(diff);
         else files.delete(diff);
         gone = true;
       } finally {
@@ -269,25 +269,25 @@ final class Spool {
     markDelivered(diff, archive, archives);
   }
 
-  private enum SettledDiffAction {
+  private enum DiffDisposition {
     KEEP,
     DELETE,
     QUARANTINE
   }
 
-  private SettledDiffAction disposition(
+  private DiffDisposition disposition(
       SpooledDiff diff, String archive, Collection<String> archives) {
     try (var _ = lock.acquire()) {
       DiffId id = diff.id();
-      if (!diffs.contains(id)) return SettledDiffAction.KEEP;
+      if (!diffs.contains(id)) return DiffDisposition.KEEP;
       ArchiveQueue archiveQueue = recipient(archive);
       if (archiveQueue.settled.add(id)) archiveQueue.settledBytes += diff.fileBytes();
       Set<String> missing = new TreeSet<>(archives);
       missing.addAll(diff.archives());
       missing.removeIf(candidate -> recipient(candidate).settled.contains(id));
       laggingArchives.addAll(missing);
-      if (!missing.isEmpty()) return SettledDiffAction.KEEP;
-      return unwanted.contains(id) ? SettledDiffAction.QUARANTINE : SettledDiffAction.DELETE;
+      if (!missing.isEmpty()) return DiffDisposition.KEEP;
+      return unwanted.contains(id) ? DiffDisposition.QUARANTINE : DiffDisposition.DELETE;
     }
   }
 

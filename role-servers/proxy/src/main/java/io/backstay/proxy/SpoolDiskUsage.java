@@ -13,12 +13,12 @@ final class SpoolDiskUsage {
   private static final int INODES_PER_DIFF = 2;
 
   private final Directory directory;
-  private final Collection<VolumeForwarder> volumes;
+  private final Collection<VolumeDiffForwarder> volumes;
 
   /**
    * @param volumes a live view of all volumes
    */
-  SpoolDiskUsage(Directory directory, Collection<VolumeForwarder> volumes) {
+  SpoolDiskUsage(Directory directory, Collection<VolumeDiffForwarder> volumes) {
     this.directory = directory;
     this.volumes = volumes;
   }
@@ -41,7 +41,7 @@ final class SpoolDiskUsage {
   /** Time until the disk is full at the current rate. Empty if it is not filling up. */
   Optional<Long> secondsToFull() {
     try {
-      long growth = volumes.stream().mapToLong(VolumeForwarder::growthRate).sum();
+      long growth = volumes.stream().mapToLong(VolumeDiffForwarder::growthRate).sum();
       if (growth <= 0) return Optional.empty();
       long kept = DiskSpaceInfo.requiredFreeBytes(directory.totalBytes());
       return FillForecast.secondsToFull(directory.usableBytes() - kept, growth);

@@ -40,7 +40,7 @@ final class SpoolEvictor {
   private static final int BATCH_MAX = 200;
 
   private final ServerContext context;
-  private final VolumeForwarder volume;
+  private final VolumeDiffForwarder volume;
   private final String archive;
   private final Set<String> behind = new HashSet<>();
   private final Map<String, OldestMissing> oldest = new HashMap<>();
@@ -56,7 +56,7 @@ final class SpoolEvictor {
   /**
    * @param archive the archive that has stored the diffs
    */
-  SpoolEvictor(ServerContext context, VolumeForwarder volume, String archive) {
+  SpoolEvictor(ServerContext context, VolumeDiffForwarder volume, String archive) {
     this.context = context;
     this.volume = volume;
     this.archive = archive;

@@ -60,9 +60,9 @@ final class SpoolMetrics {
 
   /** Call this every few seconds. */
   void refresh() {
-    volumes.all().forEach(VolumeForwarder::sampleGrowth);
-    pending.register(rows(Reply.DeliveryInfo::diffs), true);
-    pendingBytes.register(rows(Reply.DeliveryInfo::bytes), true);
+    volumes.all().forEach(VolumeDiffForwarder::sampleGrowth);
+    pending.register(rows(Reply.DiffDeliveryInfo::diffs), true);
+    pendingBytes.register(rows(Reply.DiffDeliveryInfo::bytes), true);
     lag.register(rows(delivery -> secondsSince(delivery.oldest())), true);
     failing.register(rows(delivery -> secondsSince(delivery.failingSince())), true);
     quarantineCount.register(
@@ -89,10 +89,10 @@ final class SpoolMetrics {
         .orElse(0.0);
   }
 
-  private List<MultiGauge.Row<?>> rows(ToDoubleFunction<Reply.DeliveryInfo> value) {
+  private List<MultiGauge.Row<?>> rows(ToDoubleFunction<Reply.DiffDeliveryInfo> value) {
     List<MultiGauge.Row<?>> rows = new ArrayList<>();
-    for (VolumeForwarder volume : volumes.all()) {
-      for (Reply.DeliveryInfo delivery : volume.deliveries()) {
+    for (VolumeDiffForwarder volume : volumes.all()) {
+      for (Reply.DiffDeliveryInfo delivery : volume.deliveries()) {
         Tags tags = Tags.of("volume", volume.name(), "archive", delivery.archive());
         rows.add(MultiGauge.Row.of(tags, delivery, value));
       }

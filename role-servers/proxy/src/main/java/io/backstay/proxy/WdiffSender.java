@@ -36,21 +36,21 @@ final class WdiffSender implements Runnable {
   private static final Duration RETRY_MAX = Duration.ofSeconds(10);
 
   private final ServerContext context;
-  private final VolumeForwarder volume;
+  private final VolumeDiffForwarder volume;
   private final String archive;
   private final WakeSignal arrivals;
   private final WakeSignal kicked;
   private final SpoolEvictor evictor;
   private Thread thread;
 
-  private Optional<VolumeForwarder.IdleReport> reportedIdle = Optional.empty();
+  private Optional<VolumeDiffForwarder.IdleReport> reportedIdle = Optional.empty();
   private volatile boolean stopped;
   private volatile Optional<Instant> failingSince = Optional.empty();
   private volatile Optional<String> error = Optional.empty();
   private Optional<Channel> open = Optional.empty();
   private final ReadFailureTracker<SpooledDiff> failureTracker;
 
-  private WdiffSender(ServerContext context, VolumeForwarder volume, String archive) {
+  private WdiffSender(ServerContext context, VolumeDiffForwarder volume, String archive) {
     this.context = context;
     this.volume = volume;
     this.archive = archive;
@@ -60,7 +60,7 @@ final class WdiffSender implements Runnable {
     this.evictor = new SpoolEvictor(context, volume, archive);
   }
 
-  static WdiffSender start(ServerContext context, VolumeForwarder volume, String archive) {
+  static WdiffSender start(ServerContext context, VolumeDiffForwarder volume, String archive) {
     WdiffSender sender = new WdiffSender(context, volume, archive);
     String name = "send diffs of %s to %s".formatted(volume.name(), archive);
     sender.thread = context.env().startVirtualThread(name, sender);
@@ -89,7 +89,7 @@ final class WdiffSender implements Runnable {
   }
 
   /** The newest idle report for the volume, if it has not been sent yet. */
-  private Optional<VolumeForwarder.IdleReport> idleReport() {
+  private Optional<VolumeDiffForwarder.IdleReport> idleReport() {
     return volume.idleReport().filter(now -> !reportedIdle.equals(Optional.of(now)));
   }
 
@@ -264,7 +264,7 @@ final class WdiffSender implements Runnable {
     return true;
   }
 
-  private void sendMessage(Channel channel, VolumeForwarder.IdleReport idle)
+  private void sendMessage(Channel channel, VolumeDiffForwarder.IdleReport idle)
       throws IOException, InterruptedException {
     channel.send(Frame.of(new Message.WdiffIdle(idle.session(), idle.gid(), idle.at())));
     reportedIdle = Optional.of(idle);
@@ -312,9 +312,9 @@ final class WdiffSender implements Runnable {
     thread.join();
   }
 
-  Reply.DeliveryInfo deliveryInfo() {
+  Reply.DiffDeliveryInfo deliveryInfo() {
     Spool.Backlog backlog = volume.spool().backlog(archive);
-    return new Reply.DeliveryInfo(
+    return new Reply.DiffDeliveryInfo(
         archive, backlog.diffs(), backlog.bytes(), backlog.oldest(), failingSince, error);
   }
 }

@@ -41,7 +41,7 @@ final class WlogIngest {
   private static final Logger LOG = LoggerFactory.getLogger(WlogIngest.class);
 
   private final ServerContext context;
-  private final VolumeForwarder volume;
+  private final VolumeDiffForwarder volume;
   private final LogSession session;
   private final int salt;
   private final BufferPool received;
@@ -64,7 +64,7 @@ final class WlogIngest {
 
   WlogIngest(
       ServerContext context,
-      VolumeForwarder volume,
+      VolumeDiffForwarder volume,
       Message.OpenWlog open,
       BufferPool received,
       BufferPool memory,

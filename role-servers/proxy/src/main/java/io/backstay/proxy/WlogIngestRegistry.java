@@ -8,7 +8,7 @@ import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
 import io.backstay.platform.BufferPool;
 import io.backstay.platform.CloseableLock;
-import io.backstay.server.RoleCheck;
+import io.backstay.server.PeerRoleAuthoriser;
 import io.backstay.server.ServerContext;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Message;
@@ -68,7 +68,10 @@ final class WlogIngestRegistry {
   }
 
   private void accept(
-      Channel channel, Message.OpenWlog open, VolumeForwarder volume, Optional<SignedContent> newer)
+      Channel channel,
+      Message.OpenWlog open,
+      VolumeDiffForwarder volume,
+      Optional<SignedContent> newer)
       throws BackstayException, IOException, InterruptedException {
     volume.beginReceiving(open.session().number());
     try {
@@ -79,7 +82,7 @@ final class WlogIngestRegistry {
   }
 
   private void authorise(Peer peer, VolumeRecord record) throws BackstayException {
-    RoleCheck.require(peer, "send the log of " + record.volume(), Role.STORAGE);
+    PeerRoleAuthoriser.require(peer, "send the log of " + record.volume(), Role.STORAGE);
     requireSender(peer, record);
     String self = context.config().name();
     if (record.shipping().filter(shipping -> shipping.proxies().contains(self)).isEmpty())

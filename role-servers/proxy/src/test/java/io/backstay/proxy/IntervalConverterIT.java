@@ -3,7 +3,7 @@ package io.backstay.proxy;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.backstay.diff.DiffInput;
+import io.backstay.diff.BufferedDiffInput;
 import io.backstay.diff.SortedDiffReader;
 import io.backstay.fake.MemoryDisk;
 import io.backstay.fake.RecordFixtures;
@@ -74,7 +74,8 @@ class IntervalConverterIT {
       spool.add(made);
       SortedDiffReader reader =
           new SortedDiffReader(
-              DiffInput.of("it", directory.openDevice(made.diff().fileName()), made.sidecar()));
+              BufferedDiffInput.of(
+                  "it", directory.openDevice(made.diff().fileName()), made.sidecar()));
       long sectors = 0;
       for (var next = reader.next(); next.isPresent(); next = reader.next()) {
         assertThat(next.get().kind()).isEqualTo(Kind.DISCARD);

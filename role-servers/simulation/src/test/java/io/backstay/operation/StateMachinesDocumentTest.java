@@ -2,7 +2,7 @@ package io.backstay.operation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.model.ConcurrencyRules;
 import io.backstay.model.OperationKind;
 import io.backstay.proxy.ProxyVolumeMetadata;
@@ -40,7 +40,7 @@ class StateMachinesDocumentTest {
             """
             # State machines
 
-            `StateMachinesDocumentTest` generates this page from the code (`StateTable`, `ConcurrencyRules`). Do not edit it by hand.
+            `StateMachinesDocumentTest` generates this page from the code (`StateTransitionTable`, `ConcurrencyRules`). Do not edit it by hand.
 
             Each server keeps a state for each volume. An operation is allowed only in the states listed here;
             otherwise it is refused, and the error names the state. The state changes when the operation succeeds. If it
@@ -56,23 +56,23 @@ class StateMachinesDocumentTest {
             | STARTED | proxy: it forwards the volume's data |
             | ARCHIVED | archive: a backup is complete |
             """);
-    for (StateTable<?> table :
+    for (StateTransitionTable<?> table :
         List.of(
             StorageVolumeMetadata.PLAIN,
             StorageVolumeMetadata.LOGGED,
             ProxyVolumeMetadata.TABLE,
-            ArchiveVolume.TABLE)) append(out, table);
+            ArchiveVolumeMetadata.TABLE)) append(out, table);
     appendExclusion(out);
     return out.toString();
   }
 
   /** One row for all operations that lead from one state to another. */
-  private static void append(StringBuilder out, StateTable<?> table) {
+  private static void append(StringBuilder out, StateTransitionTable<?> table) {
     out.append("\n## ")
         .append(table.role())
         .append("\n\n| state | possible operations | state afterwards |\n|---|---|---|\n");
     Map<String, List<String>> operations = new LinkedHashMap<>();
-    for (StateTable.Transition<?> transition : table.transitions())
+    for (StateTransitionTable.Transition<?> transition : table.transitions())
       operations
           .computeIfAbsent(
               "| %s | %%s | %s |\n".formatted(transition.from(), transition.to()),

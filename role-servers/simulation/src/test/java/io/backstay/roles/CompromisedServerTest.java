@@ -190,11 +190,11 @@ class CompromisedServerTest {
     assertThat(agree(1, 1).number()).isEqualTo(1);
   }
 
-  private Reply.SessionNegotiated agree(long epoch, int numberMin) throws Exception {
-    return (Reply.SessionNegotiated)
+  private Reply.LogSessionNegotiated agree(long epoch, int numberMin) throws Exception {
+    return (Reply.LogSessionNegotiated)
         group.archive.service.handle(
             group.storage.self,
-            new Command.NegotiateSession(
+            new Command.NegotiateLogSession(
                 "run/full", "vol0", epoch, new SessionUuid(1, 1), numberMin, 0));
   }
 

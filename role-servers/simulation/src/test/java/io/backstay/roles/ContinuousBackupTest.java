@@ -279,7 +279,7 @@ class ContinuousBackupTest {
         .volumes()
         .getFirst()
         .chain()
-        .flatMap(Reply.ChainInfo::missing)
+        .flatMap(Reply.DiffChainInfo::missing)
         .orElse("");
   }
 }

@@ -157,7 +157,7 @@ class ExclusivePathClaimTest {
             FakeServerContexts.config(new Peer("g", "a1", Role.ARCHIVE), "n0", "", List.of()),
             disk.directory("/other"),
             List.of())
-        .claim(new PathClaim(PathClaim.Kind.TARGET, "vol9", "/target"));
+        .claim(new PathClaim(PathClaim.PathUsage.TARGET, "vol9", "/target"));
     assertThat(refused("vol1", logged("vol1", "/target", "/log1")).code())
         .isEqualTo(ErrorCode.IN_USE);
   }

@@ -8,7 +8,7 @@ import io.backstay.metadata.MetadataFile;
 import io.backstay.model.Cut;
 import io.backstay.model.Role;
 import io.backstay.model.ShippingSettings;
-import io.backstay.model.Standby;
+import io.backstay.model.StandbyServer;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
@@ -78,7 +78,7 @@ class FlowRegressionTest {
   void anAgreedSessionThatNeverStartedDoesNotBlockTheOneThatDid() throws Exception {
     group.archive.service.handle(
         group.storage.self,
-        new Command.NegotiateSession("run/b", "vol0", 1, new SessionUuid(1, 1), 1, 0));
+        new Command.NegotiateLogSession("run/b", "vol0", 1, new SessionUuid(1, 1), 1, 0));
     LoggedVolume volume = (LoggedVolume) group.storage.endpoint.export("vol0");
     volume.startShippingSession(1, new SessionUuid(2, 2), 0);
     write(volume);
@@ -92,15 +92,15 @@ class FlowRegressionTest {
   @Test
   void theFutureTargetAssignsDifferentGids() throws Exception {
     WriteLogConfig log = record.log().orElseThrow();
-    var standbys = List.of(new Standby("s1", "/data", log, null, true));
+    var standbys = List.of(new StandbyServer("s1", "/data", log, null, true));
     group.archive.start(
         "set", 1, InMemoryGroup.setVolumeWork(record.withStandbys(standbys).withVersion(2)));
     group.archive.await("set");
     var agreed =
-        (Reply.SessionNegotiated)
+        (Reply.LogSessionNegotiated)
             group.archive.service.handle(
                 new Peer("g", "s1", Role.STORAGE),
-                new Command.NegotiateSession("run/b", "vol0", 1, new SessionUuid(1, 1), 1, 0));
+                new Command.NegotiateLogSession("run/b", "vol0", 1, new SessionUuid(1, 1), 1, 0));
     assertThat(agreed.firstGid()).isGreaterThanOrEqualTo(1L << 32);
   }
 
@@ -111,7 +111,7 @@ class FlowRegressionTest {
     volume.startShippingSession(1, new SessionUuid(2, 2), 0);
     group.archive.service.handle(
         group.storage.self,
-        new Command.NegotiateSession("run/b", "vol0", 1, new SessionUuid(1, 1), 1, 0));
+        new Command.NegotiateLogSession("run/b", "vol0", 1, new SessionUuid(1, 1), 1, 0));
     assertThat(group.backUp("run/full", 2).gid()).isPositive();
   }
 

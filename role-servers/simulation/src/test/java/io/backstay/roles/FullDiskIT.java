@@ -204,7 +204,7 @@ class FullDiskIT {
     long first = snapshots.getFirst();
     long oldest = snapshots.get(2);
     group.archive.service.handle(
-        InMemoryGroup.OPERATOR, new Command.KeepSnapshot("vol0", snapshots.get(1), false));
+        InMemoryGroup.OPERATOR, new Command.SetMergeProtection("vol0", snapshots.get(1), false));
     String kept = "%d-%d".formatted(first, oldest);
     OperationReport report =
         run(

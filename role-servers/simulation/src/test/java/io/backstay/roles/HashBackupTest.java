@@ -51,7 +51,7 @@ class HashBackupTest {
   /** The log since the newest snapshot is lost before an archive gets it. */
   private void loseTheLog() throws Exception {
     group.storage.service.handle(
-        OPERATOR, new Command.ResetVolume("vol0", source.logInfo().session()));
+        OPERATOR, new Command.ResetVolumeLog("vol0", source.logInfo().session()));
   }
 
   private OperationReport hash(String operation, long epoch) throws Exception {

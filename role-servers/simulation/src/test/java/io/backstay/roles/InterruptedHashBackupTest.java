@@ -136,7 +136,7 @@ class InterruptedHashBackupTest {
     source.putRandom(2 * MIB, 4096);
     source.putRandom(10 * MIB, 4096);
     group.storage.service.handle(
-        OPERATOR, new Command.ResetVolume("vol0", source.logInfo().session()));
+        OPERATOR, new Command.ResetVolumeLog("vol0", source.logInfo().session()));
   }
 
   /** Writes to both halves: the log has one of the changes, the comparison finds the other. */

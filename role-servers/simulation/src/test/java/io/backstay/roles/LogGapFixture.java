@@ -47,7 +47,7 @@ abstract class LogGapFixture {
 
   void reset() throws Exception {
     group.storage.service.handle(
-        OPERATOR, new Command.ResetVolume("vol0", source.logInfo().session()));
+        OPERATOR, new Command.ResetVolumeLog("vol0", source.logInfo().session()));
   }
 
   OperationReport hashBackup() throws Exception {

@@ -22,7 +22,7 @@ class LostArchiveTest extends ReplicationFixture {
     group.otherArchive.loseDisk();
     group.otherArchive.start();
     group.storage.service.handle(
-        OPERATOR, new Command.ResetVolume("vol0", source.logInfo().session()));
+        OPERATOR, new Command.ResetVolumeLog("vol0", source.logInfo().session()));
     source.write(20);
     runToCompletion(group.storage, new Work.HashBackup("a0", group.archive.address, 0), 100);
     takeSnapshots(1);

@@ -50,7 +50,7 @@ class PlannedRemovalTest {
     source.awaitPoint(source.newestGid());
     for (long gid : plain.subList(0, 3))
       group.archive.service.handle(
-          InMemoryGroup.OPERATOR, new Command.KeepSnapshot("vol0", gid, false));
+          InMemoryGroup.OPERATOR, new Command.SetMergeProtection("vol0", gid, false));
   }
 
   @AfterEach
@@ -59,7 +59,8 @@ class PlannedRemovalTest {
   }
 
   private List<PointRemovalDecision> plan(Work work) throws Exception {
-    Reply reply = group.archive.service.handle(WORKER, new Command.PlanRemoval("vol0", work, 0));
+    Reply reply =
+        group.archive.service.handle(WORKER, new Command.PreviewPointRemoval("vol0", work, 0));
     return group.decisions(reply);
   }
 

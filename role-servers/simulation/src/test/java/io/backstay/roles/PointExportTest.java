@@ -93,7 +93,9 @@ class PointExportTest {
     group.archive.killAndRestart();
     assertThat(errorCode(OPERATOR, delete("r3/delete", 0))).isEqualTo(ErrorCode.HELD);
     Work deletion = new Work.DeleteVolume(Optional.of(grant("delete-volume", "", "n2")));
-    assertThat(errorCode(OPERATOR, new Command.StartOperation("r3/delete", "vol0", 4, deletion)))
+    assertThat(
+            errorCode(
+                OPERATOR, new Command.StartOperation("r3/delete-volume", "vol0", 4, deletion)))
         .isEqualTo(ErrorCode.HELD);
     group.archive.service.handle(OPERATOR, new Command.CloseExport("vol0", "then"));
     group.archive.service.handle(OPERATOR, delete("r4/delete", 0));

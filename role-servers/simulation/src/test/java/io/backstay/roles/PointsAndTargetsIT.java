@@ -97,7 +97,7 @@ class PointsAndTargetsIT {
   }
 
   private DeviceInfo examined(String path, long sizeBytes) throws Exception {
-    Command examine = new Command.ExamineTarget("vol0", 0, sizeBytes, path);
+    Command examine = new Command.ExamineRestoreTarget("vol0", 0, sizeBytes, path);
     return ((Reply.DeviceFound) group.archive.service.handle(WORKER, examine)).info();
   }
 

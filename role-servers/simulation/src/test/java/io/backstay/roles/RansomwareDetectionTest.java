@@ -3,7 +3,7 @@ package io.backstay.roles;
 import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.model.Point;
 import io.backstay.operation.VolumeMetadataStore;
@@ -59,8 +59,8 @@ class RansomwareDetectionTest {
     var store =
         new VolumeMetadataStore<>(
             ReserveBackedDirectory.wrap(group.archive.disk.directory("/state"), 0),
-            ArchiveVolume.class,
-            ArchiveVolume::empty);
+            ArchiveVolumeMetadata.class,
+            ArchiveVolumeMetadata::empty);
     store.loadAll();
     List<ImageRecord> images = store.get("vol0").images();
     return images.getLast();

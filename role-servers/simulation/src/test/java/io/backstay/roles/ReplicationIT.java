@@ -296,7 +296,7 @@ class ReplicationIT extends ReplicationFixture {
     runReplication();
     source.write(20);
     group.storage.service.handle(
-        OPERATOR, new Command.ResetVolume("vol0", source.logInfo().session()));
+        OPERATOR, new Command.ResetVolumeLog("vol0", source.logInfo().session()));
     runToCompletion(group.storage, new Work.HashBackup("a0", group.archive.address, 0), 5);
     takeSnapshots(2);
     assertThat(runReplication().method()).isEqualTo(ReplicationMethod.DIFFS);
@@ -344,7 +344,7 @@ class ReplicationIT extends ReplicationFixture {
     runReplication();
     takeSnapshots(3);
     group.storage.service.handle(
-        OPERATOR, new Command.ResetVolume("vol0", source.logInfo().session()));
+        OPERATOR, new Command.ResetVolumeLog("vol0", source.logInfo().session()));
     source.write(20);
     source.history.put(group.backUp("run/again", 9).gid(), source.model.clone());
     takeSnapshots(3);

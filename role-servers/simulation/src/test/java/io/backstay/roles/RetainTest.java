@@ -93,7 +93,7 @@ class RetainTest {
   private List<PointRemovalDecision> planned() throws Exception {
     Reply reply =
         group.archive.service.handle(
-            InMemoryGroup.WORKER, Command.PlanRetention.forCurrentPolicy("vol0"));
+            InMemoryGroup.WORKER, Command.PreviewRetention.forCurrentPolicy("vol0"));
     return group.decisions(reply);
   }
 
@@ -247,7 +247,7 @@ class RetainTest {
     for (int i = 0; i < 5; i++) group.backUp("run/" + i, 2 + i);
     done("long", retaining("*", LAST_HUNDRED));
     group.archive.killAndRestart();
-    Command plan = new Command.PlanRetention("vol0", Optional.empty(), Optional.of(LAST_TWO), 0);
+    Command plan = new Command.PreviewRetention("vol0", Optional.empty(), Optional.of(LAST_TWO), 0);
     assertThat(group.decisions(group.archive.service.handle(InMemoryGroup.WORKER, plan)))
         .hasSize(5)
         .allMatch(PointRemovalDecision::isRetained);

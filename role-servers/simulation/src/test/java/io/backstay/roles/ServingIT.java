@@ -110,7 +110,7 @@ class ServingIT {
   void theContentIdChangesWithAnAcceptedLossButNotWithARestartOrAGap() throws Exception {
     String uri = volume().log().orElseThrow().nbdUri();
     group.storage.killAndRestart();
-    ask(OPERATOR, new Command.ResetVolume("vol0", Integer.MAX_VALUE));
+    ask(OPERATOR, new Command.ResetVolumeLog("vol0", Integer.MAX_VALUE));
     assertThat(volume().log().orElseThrow().nbdUri()).isEqualTo(uri);
 
     group.storage.disk.devices().delete(group.defaultPaths().log());
@@ -161,7 +161,7 @@ class ServingIT {
   /** Rule M2: a repeated command does not reset the log again. */
   @Test
   void aResetStartsTheNextSessionOnce() throws Exception {
-    Command reset = new Command.ResetVolume("vol0", 0);
+    Command reset = new Command.ResetVolumeLog("vol0", 0);
     for (int i = 0; i < 2; i++) {
       Reply.LogInfo log = one(ask(OPERATOR, reset)).log().orElseThrow();
       assertThat(log.session()).isEqualTo(1);
@@ -191,7 +191,7 @@ class ServingIT {
         List.of(
             new Command.StopVolume("vol0"),
             new Command.StartVolume("vol0"),
-            new Command.ResetVolume("vol0", 0),
+            new Command.ResetVolumeLog("vol0", 0),
             new Command.AcceptLoss("vol0")))
       assertThat(errorCode(InMemoryGroup.WORKER, command)).isEqualTo(ErrorCode.NOT_AUTHORISED);
     assertThat(volume().log().orElseThrow().session()).isZero();

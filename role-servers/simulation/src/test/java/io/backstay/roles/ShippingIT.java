@@ -52,7 +52,7 @@ class ShippingIT {
     group.killAll();
   }
 
-  private Reply.DeliveryInfo delivery() throws Exception {
+  private Reply.DiffDeliveryInfo delivery() throws Exception {
     Reply reply = group.proxy.service.handle(InMemoryGroup.WORKER, new Command.ListVolumes());
     return ((Reply.Volumes) reply)
         .volumes()
@@ -243,7 +243,7 @@ class ShippingIT {
   void aVolumeThatRanOutOfSpaceIsServedAgainWhenSpaceIsFreed() throws Exception {
     begin(AcceleratedEnv.withFactor(FASTER), ShippingSettings.defaults(List.of("p0")));
     group.storage.service.handle(
-        OPERATOR, new Command.ResetVolume("vol0", source.logInfo().session()));
+        OPERATOR, new Command.ResetVolumeLog("vol0", source.logInfo().session()));
     group.storage.disk.beforeEachOperation(operation -> {
       if (operation.contains(LoggedVolume.STATE_FILE)) group.storage.disk.capacity(0);
     });

@@ -11,7 +11,7 @@ import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
 import io.backstay.model.Role;
 import io.backstay.model.ShippingSettings;
-import io.backstay.model.Standby;
+import io.backstay.model.StandbyServer;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
@@ -55,7 +55,7 @@ class StandbyIT {
             .record(1, BYTES, ShippingSettings.defaults(List.of("p0")))
             .withStandbys(
                 List.of(
-                    new Standby(
+                    new StandbyServer(
                         "s1",
                         own.data(),
                         RecordFixtures.writeLogConfig(own.log(), 32L * MIB, MIB),
@@ -108,7 +108,7 @@ class StandbyIT {
 
   /** Makes the standby the target by a hash backup. Returns the gid of its point. */
   private long succeed() throws Exception {
-    Standby next = record.findStandby("s1").orElseThrow().withSuccessorFlag(true);
+    StandbyServer next = record.findStandby("s1").orElseThrow().withSuccessorFlag(true);
     goBy(record.withStandbys(List.of(next)), group.archive, group.otherStorage);
     var backup = new Work.HashBackup("a0", group.archive.address, 0);
     long gid = ((WorkResult.BackedUp) done(group.otherStorage, backup)).gid();
@@ -201,7 +201,7 @@ class StandbyIT {
   void aSessionStartedByTheOldTargetIsOlderThanAllLaterOnes() throws Exception {
     succeed();
     group.storage.service.handle(
-        OPERATOR, new Command.ResetVolume("vol0", info(group.storage).log().get().session()));
+        OPERATOR, new Command.ResetVolumeLog("vol0", info(group.storage).log().get().session()));
     var backup = new Work.HashBackup("a0", group.archive.address, 0);
     source.awaitPoint(((WorkResult.BackedUp) done(group.storage, backup)).gid());
     goBy(record.withTargetStorage("s1"), group.otherStorage);

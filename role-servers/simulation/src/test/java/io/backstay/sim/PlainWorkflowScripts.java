@@ -105,7 +105,7 @@ final class PlainWorkflowScripts {
                       steps.query(
                           "c0",
                           new Command.WriteVolumeRecord(epoch, plan.record()),
-                          Reply.SignedRecord.class))
+                          Reply.SignedVolumeRecord.class))
               .record();
       for (String server : plan.servers()) {
         steps.execute(

@@ -1,6 +1,6 @@
 package io.backstay.storage;
 
-import io.backstay.operation.DeletionMarker;
+import io.backstay.operation.SoftDeleteMarker;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.NoSpaceException;
 import io.backstay.server.ServerContext;
@@ -32,7 +32,7 @@ final class DataFilePurger {
   /** Purges expired volumes, and also unexpired ones while the disk is full. Call regularly. */
   void purge() {
     try {
-      for (ManagedVolumeFiles.DeletedFile file : oldestFirst())
+      for (ManagedVolumeFiles.FileAwaitingPurge file : oldestFirst())
         if (isExpired(file)) delete(file, "its undelete period has expired");
       context.directory().requireSpace(0);
     } catch (NoSpaceException e) {
@@ -43,19 +43,19 @@ final class DataFilePurger {
   }
 
   /** The file name records only the day, so the file may be kept a few hours longer. */
-  private boolean isExpired(ManagedVolumeFiles.DeletedFile file) {
+  private boolean isExpired(ManagedVolumeFiles.FileAwaitingPurge file) {
     return context
         .holdClock()
         .isExpired(
             file.day()
-                .plusDays(1 + DeletionMarker.GRACE_PERIOD.toDays())
+                .plusDays(1 + SoftDeleteMarker.GRACE_PERIOD.toDays())
                 .atStartOfDay()
                 .toInstant(ZoneOffset.UTC));
   }
 
   private boolean deleteOldest() {
     try {
-      List<ManagedVolumeFiles.DeletedFile> files = oldestFirst();
+      List<ManagedVolumeFiles.FileAwaitingPurge> files = oldestFirst();
       if (files.isEmpty()) return false;
       delete(files.getFirst(), "the disk is full");
       return true;
@@ -65,18 +65,18 @@ final class DataFilePurger {
     }
   }
 
-  private static void delete(ManagedVolumeFiles.DeletedFile file, String reason)
+  private static void delete(ManagedVolumeFiles.FileAwaitingPurge file, String reason)
       throws IOException {
     file.purge();
     LOG.info("{}: permanently deleted because {}", file, reason);
   }
 
-  private List<ManagedVolumeFiles.DeletedFile> oldestFirst() throws IOException {
-    List<ManagedVolumeFiles.DeletedFile> files = new ArrayList<>();
+  private List<ManagedVolumeFiles.FileAwaitingPurge> oldestFirst() throws IOException {
+    List<ManagedVolumeFiles.FileAwaitingPurge> files = new ArrayList<>();
     for (StorageVolumeMetadata volume : store.all())
       files.addAll(
           new ManagedVolumeFiles(store.ensureVolumeDirectory(volume.volume())).listDeleted());
-    files.sort(Comparator.comparing(ManagedVolumeFiles.DeletedFile::day));
+    files.sort(Comparator.comparing(ManagedVolumeFiles.FileAwaitingPurge::day));
     return files;
   }
 }

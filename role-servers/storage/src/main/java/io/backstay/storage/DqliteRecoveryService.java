@@ -1,14 +1,14 @@
 package io.backstay.storage;
 
 import io.backstay.device.WriterDetector;
-import io.backstay.dqlite.DqliteCommandHandler;
-import io.backstay.dqlite.NodeDirectory;
+import io.backstay.dqlite.DqliteRecoveryHandler;
+import io.backstay.dqlite.NodeDirectoryReplacer;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.server.GrantVerifier;
 import io.backstay.server.PathErrors;
-import io.backstay.wire.DqliteCommand;
-import io.backstay.wire.DqliteSwapPlan;
+import io.backstay.wire.DqliteDirectorySwap;
+import io.backstay.wire.DqliteRecoveryCommand;
 import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -33,7 +33,8 @@ final class DqliteRecoveryService {
     boolean anyMatch(Predicate<String> matcher) throws IOException, InterruptedException;
   }
 
-  Reply handle(DqliteCommand command) throws BackstayException, IOException, InterruptedException {
+  Reply handle(DqliteRecoveryCommand command)
+      throws BackstayException, IOException, InterruptedException {
     if (!isPermitted(command.path())) {
       if (isRecoveryOver(command)) return new Reply.Done();
       throw ErrorCode.PATH_NOT_APPROVED
@@ -43,9 +44,10 @@ final class DqliteRecoveryService {
           .attempted("recover a dqlite node")
           .next("to find the ID: backstay run list --open");
     }
-    if (command instanceof DqliteCommand.QuarantineDqlite quarantine) requireApproved(quarantine);
+    if (command instanceof DqliteRecoveryCommand.QuarantineOldDirectory quarantine)
+      requireApproved(quarantine);
     try {
-      return new DqliteCommandHandler(WriterDetector::findWriter).handle(command);
+      return new DqliteRecoveryHandler(WriterDetector::findWriter).handle(command);
     } catch (IOException e) {
       throw PathErrors.throwIfPermanent(e, "recover a dqlite node");
     }
@@ -55,11 +57,12 @@ final class DqliteRecoveryService {
    * Whether the command needs no approval. A run that was never approved has nothing to roll back.
    * A run that has installed all directories may be repeating the step because a reply was lost.
    */
-  private static boolean isRecoveryOver(DqliteCommand command) throws IOException {
+  private static boolean isRecoveryOver(DqliteRecoveryCommand command) throws IOException {
     return switch (command) {
-      case DqliteCommand.RollBackDqlite _ -> true;
-      case DqliteCommand.InstallDqlite install ->
-          !NodeDirectory.resolveAllowingMissing(Path.of(install.path()), WriterDetector::findWriter)
+      case DqliteRecoveryCommand.RollBackNodeDirectory _ -> true;
+      case DqliteRecoveryCommand.InstallRecoveredDirectory install ->
+          !NodeDirectoryReplacer.resolveAllowingMissing(
+                  Path.of(install.path()), WriterDetector::findWriter)
               .isInstallPending(install.run());
       default -> false;
     };
@@ -73,15 +76,17 @@ final class DqliteRecoveryService {
 
   private static Path home(String path) {
     try {
-      return NodeDirectory.resolveAllowingMissing(Path.of(path), WriterDetector::findWriter).path();
+      return NodeDirectoryReplacer.resolveAllowingMissing(Path.of(path), WriterDetector::findWriter)
+          .path();
     } catch (IOException e) {
       return Path.of(path);
     }
   }
 
   /** Checks the grant. No other step modifies the live directory. */
-  private void requireApproved(DqliteCommand.QuarantineDqlite quarantine) throws BackstayException {
-    DqliteSwapPlan exchange = quarantine.exchange();
+  private void requireApproved(DqliteRecoveryCommand.QuarantineOldDirectory quarantine)
+      throws BackstayException {
+    DqliteDirectorySwap exchange = quarantine.exchange();
     String server = exchange.nodes().get(quarantine.node()).server();
     if (!server.equals(self))
       throw ErrorCode.BAD_INPUT
@@ -93,7 +98,7 @@ final class DqliteRecoveryService {
           .next("backstay run approve recover/" + exchange.cluster());
     grants.verify(
         quarantine.grant().get(),
-        DqliteSwapPlan.GRANT,
+        DqliteDirectorySwap.GRANT,
         exchange.cluster(),
         exchange.grantTarget(),
         quarantine.originalRunId());

@@ -7,9 +7,9 @@ import io.backstay.model.Point;
 import io.backstay.model.VolumeRecord;
 import io.backstay.operation.RunningOperation;
 import io.backstay.server.ServerContext;
+import io.backstay.storage.log.LogDecommissioner;
 import io.backstay.storage.log.LogSessionStatus;
 import io.backstay.storage.log.LoggedVolume;
-import io.backstay.storage.log.OfflineLog;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.UnreachableException;
@@ -51,7 +51,7 @@ final class FinalPointCreator {
   Optional<Long> create(
       RunningOperation operation, VolumeRecord record, String archive, boolean isLost)
       throws BackstayException, IOException, InterruptedException {
-    if (!OfflineLog.wasShipping(logged.files().logContext(record))) return Optional.empty();
+    if (!LogDecommissioner.wasShipping(logged.files().logContext(record))) return Optional.empty();
     Optional<LoggedVolume> opened = open(record, isLost);
     if (opened.isEmpty()) return Optional.empty();
     LoggedVolume volume = opened.get();

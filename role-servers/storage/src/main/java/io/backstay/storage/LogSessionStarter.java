@@ -75,7 +75,7 @@ final class LogSessionStarter {
     firstGid = lastGid.orElse(-1L) + 1;
     List<String> reached = queryAll(uuid, archive, lastGid.isPresent());
     for (String candidate : reached) {
-      Reply.SessionNegotiated agreed = query(candidate, uuid);
+      Reply.LogSessionNegotiated agreed = query(candidate, uuid);
       if (agreed.number() != number || agreed.firstGid() != firstGid)
         throw new IOException(
             "%s expects session %d from gid %d, but the others expect session %d from gid %d"
@@ -104,7 +104,7 @@ final class LogSessionStarter {
             .toList();
     for (String candidate : inOrder) {
       try {
-        Reply.SessionNegotiated agreed = query(candidate, uuid);
+        Reply.LogSessionNegotiated agreed = query(candidate, uuid);
         number = Math.max(number, agreed.number());
         firstGid = Math.max(firstGid, agreed.firstGid());
         reached.add(candidate);
@@ -127,12 +127,12 @@ final class LogSessionStarter {
         "volume {}: starting a session without {}, which is unreachable", record.volume(), archive);
   }
 
-  private Reply.SessionNegotiated query(String archive, SessionUuid uuid)
+  private Reply.LogSessionNegotiated query(String archive, SessionUuid uuid)
       throws BackstayException, IOException, InterruptedException {
     var request =
-        new Command.NegotiateSession(operation, record.volume(), epoch, uuid, number, firstGid);
+        new Command.NegotiateLogSession(operation, record.volume(), epoch, uuid, number, firstGid);
     return switch (context.servers().call(archive, request)) {
-      case Reply.SessionNegotiated agreed -> agreed;
+      case Reply.LogSessionNegotiated agreed -> agreed;
       case Reply.Refused refused -> throw new BackstayException(refused.error());
       case Reply other ->
           throw ErrorCode.UNSUPPORTED

@@ -68,7 +68,7 @@ final class LoggedVolumeCommandHandler {
         if (logged.logInfo(volume).flatMap(Reply.LogInfo::rolledBack).isPresent())
           requireServed(volume).resetToLocalSession();
       }
-      case Command.ResetVolume reset -> {
+      case Command.ResetVolumeLog reset -> {
         destroyAuthoriser.requireUnreserved(volume, OperationKind.RESET_VOLUME);
         change(volume, OperationKind.RESET_VOLUME);
         requireServed(volume).resetToLocalSession(reset.session());

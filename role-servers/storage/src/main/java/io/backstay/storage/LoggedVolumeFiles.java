@@ -10,10 +10,10 @@ import io.backstay.platform.DeviceProvider.CacheMode;
 import io.backstay.platform.SharedMemoryStore;
 import io.backstay.server.ServerContext;
 import io.backstay.storage.log.LogContext;
-import io.backstay.storage.log.LogRestarter;
+import io.backstay.storage.log.LogDecommissioner;
+import io.backstay.storage.log.LogResetter;
 import io.backstay.storage.log.LogSettings;
 import io.backstay.storage.log.LoggedVolume;
-import io.backstay.storage.log.OfflineLog;
 import io.backstay.wlog.LogLayout;
 import java.io.IOException;
 import java.util.Optional;
@@ -73,7 +73,7 @@ final class LoggedVolumeFiles {
    */
   void createLog(VolumeRecord record, Optional<String> lacking) throws IOException {
     WriteLogConfig plan = record.log().orElseThrow();
-    OfflineLog.deleteTailAndStateFiles(logContext(record));
+    LogDecommissioner.deleteTailAndStateFiles(logContext(record));
     createMissing(plan.path(), plan.sizeBytes() / LogLayout.LOG_BLOCK * LogLayout.LOG_BLOCK);
     // Check that no mount, volume group or virtual machine uses the data device. The log device is
     // checked when it is formatted.
@@ -97,14 +97,14 @@ final class LoggedVolumeFiles {
   void restartLog(VolumeRecord record) throws IOException {
     WriteLogConfig plan = record.log().orElseThrow();
     ManagedVolumeFiles own = new ManagedVolumeFiles(store.ensureVolumeDirectory(record.volume()));
-    if (plan.path().equals(own.location().log()) && !OfflineLog.exists(logContext(record)))
+    if (plan.path().equals(own.location().log()) && !LogDecommissioner.exists(logContext(record)))
       own.quarantineLog();
     createMissing(plan.path(), plan.sizeBytes() / LogLayout.LOG_BLOCK * LogLayout.LOG_BLOCK);
-    LogRestarter.discardLogAndRestart(logContext(record), record.sizeBytes());
+    LogResetter.discardLogAndRestart(logContext(record), record.sizeBytes());
   }
 
   void deleteLog(VolumeRecord record) throws IOException {
     new ManagedVolumeFiles(store.ensureVolumeDirectory(record.volume())).deleteLog();
-    OfflineLog.deleteTailAndStateFiles(logContext(record));
+    LogDecommissioner.deleteTailAndStateFiles(logContext(record));
   }
 }

@@ -14,10 +14,10 @@ import io.backstay.platform.WakeSignal;
 import io.backstay.server.ServerContext;
 import io.backstay.space.FillForecast;
 import io.backstay.storage.log.LogContext;
+import io.backstay.storage.log.LogDecommissioner;
 import io.backstay.storage.log.LogSessionStatus;
 import io.backstay.storage.log.LogSettings;
 import io.backstay.storage.log.LoggedVolume;
-import io.backstay.storage.log.OfflineLog;
 import io.backstay.wire.AttachmentStatus;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
@@ -126,8 +126,8 @@ final class LoggedVolumeService {
     }
   }
 
-  LocalRecordStore recordStore(String volume) {
-    return new LocalRecordStore(volume, store, context, this::applyRecord);
+  LocalVolumeRecordStore recordStore(String volume) {
+    return new LocalVolumeRecordStore(volume, store, context, this::applyRecord);
   }
 
   private void stopFailed(String name) throws InterruptedException {
@@ -205,7 +205,7 @@ final class LoggedVolumeService {
       boolean isOwn =
           record.log().orElseThrow().path().equals(managedLocation(record.volume()).log());
       boolean isComplete =
-          (isOwn || lossAccepted) && OfflineLog.recoverWithoutLog(files.logContext(record));
+          (isOwn || lossAccepted) && LogDecommissioner.recoverWithoutLog(files.logContext(record));
       if (!lossAccepted && !isComplete) throw e;
       LOG.warn(
           "volume {}: {}. Starting a new log; {}",
@@ -229,7 +229,7 @@ final class LoggedVolumeService {
           hasManagedDataFile(record)
               ? Optional.empty()
               : directWrites.beforeOpen(
-                  record, OfflineLog.wasStoppedOrRebooted(files.logContext(record)));
+                  record, LogDecommissioner.wasStoppedOrRebooted(files.logContext(record)));
       LoggedVolume volume = LoggedVolume.open(files.logContext(record), lossAccepted);
       LiveVolumeHasher hasher = new LiveVolumeHasher(volume);
       String uri = openExport(record, volume, contentId);
@@ -260,7 +260,7 @@ final class LoggedVolumeService {
     String name = record.volume();
     ContentId stored = contentIds.loadOrCreate(name);
     if (!attachments.hasSeenLaterLogGeneration(
-        name, stored, OfflineLog.generation(files.logContext(record)))) return stored;
+        name, stored, LogDecommissioner.generation(files.logContext(record)))) return stored;
     renewContentId(name, "a rollback of the storage server's files");
     return contentIds.loadOrCreate(name);
   }
@@ -329,7 +329,7 @@ final class LoggedVolumeService {
       throws IOException {
     try {
       attachments.onVolumeOpened(
-          record.volume(), contentId, OfflineLog.generation(files.logContext(record)));
+          record.volume(), contentId, LogDecommissioner.generation(files.logContext(record)));
       return endpoint.open(volume, Optional.of(contentId));
     } catch (IOException e) {
       try {
@@ -480,9 +480,9 @@ final class LoggedVolumeService {
     try {
       stopServing(name);
       LogContext context = files.logContext(record);
-      if (!OfflineLog.isFullyApplied(context)) {
+      if (!LogDecommissioner.isFullyApplied(context)) {
         paths.requireServable(record);
-        OfflineLog.applyAll(context);
+        LogDecommissioner.applyAll(context);
       }
       operation.throwIfStopped();
       store.update(name, StorageVolumeMetadata::asStopped);

@@ -108,16 +108,16 @@ final class ManagedVolumeFiles {
         .map(Matcher::group);
   }
 
-  List<DeletedFile> listDeleted() throws IOException {
+  List<FileAwaitingPurge> listDeleted() throws IOException {
     return directory.list().stream()
         .filter(name -> name.startsWith(DELETED))
         .map(QUARANTINE::matcher)
         .filter(Matcher::matches)
-        .map(name -> new DeletedFile(this, name.group(), LocalDate.parse(name.group(1))))
+        .map(name -> new FileAwaitingPurge(this, name.group(), LocalDate.parse(name.group(1))))
         .toList();
   }
 
-  record DeletedFile(ManagedVolumeFiles owner, String name, LocalDate day) {
+  record FileAwaitingPurge(ManagedVolumeFiles owner, String name, LocalDate day) {
     void purge() throws IOException {
       owner.directory.delete(name);
       owner.directory.sync();

@@ -10,7 +10,7 @@ import io.backstay.platform.DeviceInfo;
 import io.backstay.platform.DeviceProvider;
 import io.backstay.platform.NoSpaceException;
 import io.backstay.server.ServerContext;
-import io.backstay.storage.log.OfflineLog;
+import io.backstay.storage.log.LogDecommissioner;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Optional;
@@ -69,7 +69,7 @@ final class PreRestoreCopier {
   /** The newest writes may be only in the log. */
   private void applyLog(VolumeRecord record) throws InterruptedException {
     try {
-      OfflineLog.applyAll(logged.files().logContext(record));
+      LogDecommissioner.applyAll(logged.files().logContext(record));
     } catch (IOException e) {
       LOG.warn(
           "{}: the log cannot be applied, so the copy lacks writes that exist only in the log",

@@ -38,7 +38,7 @@ final class ProxySelector {
   private static final Duration CUT_OFF_AFTER = Duration.ofSeconds(15);
 
   private final ServerContext context;
-  private final LocalRecordStore records;
+  private final LocalVolumeRecordStore records;
   private final String volume;
   private final WlogSenderState state;
 
@@ -48,7 +48,7 @@ final class ProxySelector {
   private final Set<String> cutOff = ConcurrentHashMap.newKeySet();
 
   ProxySelector(
-      ServerContext context, LocalRecordStore records, String volume, WlogSenderState state) {
+      ServerContext context, LocalVolumeRecordStore records, String volume, WlogSenderState state) {
     this.context = context;
     this.records = records;
     this.volume = volume;
@@ -107,13 +107,13 @@ final class ProxySelector {
   /** An archive that this server can reach, but to which the proxy cannot deliver. */
   private Optional<String> missedArchive(String proxy) throws InterruptedException {
     if (records.shippingSettings().releaseOn() != LogReleasePolicy.ARCHIVE) return Optional.empty();
-    for (Reply.DeliveryInfo delivery : deliveries(proxy))
+    for (Reply.DiffDeliveryInfo delivery : deliveries(proxy))
       if (delivery.failingSince().isPresent() && isReachable(delivery.archive()))
         return Optional.of(delivery.archive());
     return Optional.empty();
   }
 
-  private List<Reply.DeliveryInfo> deliveries(String proxy) throws InterruptedException {
+  private List<Reply.DiffDeliveryInfo> deliveries(String proxy) throws InterruptedException {
     try {
       return context
           .servers()

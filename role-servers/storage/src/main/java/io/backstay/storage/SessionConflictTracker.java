@@ -24,13 +24,13 @@ final class SessionConflictTracker {
   record Conflict(LogSession session, ErrorInfo reason) {}
 
   private final ServerContext context;
-  private final LocalRecordStore records;
+  private final LocalVolumeRecordStore records;
   private final LoggedVolume log;
   private final AtomicReference<Conflict> unresolved = new AtomicReference<>();
   private volatile boolean allReplied;
   private volatile long queriedNanos;
 
-  SessionConflictTracker(ServerContext context, LocalRecordStore records, LoggedVolume log) {
+  SessionConflictTracker(ServerContext context, LocalVolumeRecordStore records, LoggedVolume log) {
     this.context = context;
     this.records = records;
     this.log = log;

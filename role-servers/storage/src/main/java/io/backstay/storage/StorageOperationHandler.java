@@ -19,10 +19,10 @@ import java.util.Collection;
 
 final class StorageOperationHandler implements OperationHandler<StorageVolumeMetadata> {
   private final ServerContext context;
-  private final AddSourceTask addTask;
-  private final UpdateSourceTask<Work.Resize> resizeTask;
-  private final UpdateSourceTask<Work.SetVolume> setTask;
-  private final DeleteSourceTask deleteTask;
+  private final AddVolumeTask addTask;
+  private final UpdateVolumeTask<Work.Resize> resizeTask;
+  private final UpdateVolumeTask<Work.SetVolume> setTask;
+  private final DeleteVolumeTask deleteTask;
   private final BackupTask<Work.FullBackup> fullBackupTask;
   private final BackupTask<Work.HashBackup> hashBackupTask;
   private final SnapshotTask snapshotTask;
@@ -33,14 +33,14 @@ final class StorageOperationHandler implements OperationHandler<StorageVolumeMet
       VolumeMetadataStore<StorageVolumeMetadata> store,
       LoggedVolumeService logged) {
     this.context = context;
-    this.addTask = new AddSourceTask(context, store, logged);
+    this.addTask = new AddVolumeTask(context, store, logged);
     this.resizeTask =
-        new UpdateSourceTask<>(
+        new UpdateVolumeTask<>(
             context, store, logged, record -> new WorkResult.VolumeResized(record.sizeBytes()));
     this.setTask =
-        new UpdateSourceTask<>(
+        new UpdateVolumeTask<>(
             context, store, logged, record -> new WorkResult.VolumeSet(record.version()));
-    this.deleteTask = new DeleteSourceTask(context, store, logged);
+    this.deleteTask = new DeleteVolumeTask(context, store, logged);
     this.fullBackupTask = new BackupTask<>(context, store, logged);
     this.hashBackupTask = new BackupTask<>(context, store, logged);
     this.snapshotTask = new SnapshotTask(context, store, logged);
@@ -68,7 +68,7 @@ final class StorageOperationHandler implements OperationHandler<StorageVolumeMet
       StorageVolumeMetadata before, Command.StartOperation start, Collection<OperationKind> running)
       throws BackstayException, IOException {
     BoundTask<StorageVolumeMetadata, ?> boundTask = taskFor(start.work());
-    if (start.work() instanceof Work.AddVolume add && AddSourceTask.hasSameRecord(before, add))
+    if (start.work() instanceof Work.AddVolume add && AddVolumeTask.hasSameRecord(before, add))
       return before;
     VolumeKind kind = kind(before, start);
     if (kind == VolumeKind.PLAIN && start.work() instanceof Work.Snapshot)

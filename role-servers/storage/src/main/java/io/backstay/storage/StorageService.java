@@ -21,12 +21,12 @@ import io.backstay.server.DestroyAuthoriser;
 import io.backstay.server.PathAuthoriser;
 import io.backstay.server.PathClaim;
 import io.backstay.server.PathErrors;
-import io.backstay.server.RoleCheck;
+import io.backstay.server.PeerRoleAuthoriser;
 import io.backstay.server.RoleService;
 import io.backstay.server.SavedHoldClock;
 import io.backstay.server.ServerContext;
 import io.backstay.storage.log.LogSettings;
-import io.backstay.target.RestoreTargetErrors;
+import io.backstay.target.RestoreDiskFullErrors;
 import io.backstay.target.RestoreTargetRequest;
 import io.backstay.target.RestoreTargetService;
 import io.backstay.target.RestoreTargetWriter;
@@ -34,13 +34,13 @@ import io.backstay.transfer.ImageReceiver;
 import io.backstay.wire.AttachmentStatus;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
-import io.backstay.wire.CommonSnapshotCommand;
 import io.backstay.wire.ComputeRangeHashes;
 import io.backstay.wire.ComputeSourceHashes;
 import io.backstay.wire.CrashStatus;
-import io.backstay.wire.DqliteCommand;
+import io.backstay.wire.DqliteRecoveryCommand;
 import io.backstay.wire.Frame;
 import io.backstay.wire.Message;
+import io.backstay.wire.MultiVolumeSnapshotCommand;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
@@ -70,7 +70,7 @@ public final class StorageService implements RoleService {
   private final VolumePathRegistry paths;
   private final CommandAuthoriser authoriser;
   private final LoggedVolumeCommandHandler loggedCommands;
-  private final CommonSnapshotService commonSnapshots;
+  private final MultiVolumeSnapshotService multiVolumeSnapshots;
 
   /**
    * @param memories memory for the tails of logged volumes
@@ -129,7 +129,7 @@ public final class StorageService implements RoleService {
             context, store, new StorageOperationHandler(context, store, logged), destroyAuthoriser);
     this.loggedCommands =
         new LoggedVolumeCommandHandler(store, operations, logged, destroyAuthoriser);
-    this.commonSnapshots = new CommonSnapshotService(context, store, logged);
+    this.multiVolumeSnapshots = new MultiVolumeSnapshotService(context, store, logged);
     this.targets = new RestoreTargetService(context);
   }
 
@@ -205,18 +205,18 @@ public final class StorageService implements RoleService {
       throws BackstayException, IOException, InterruptedException {
     authoriser.authorise(peer, command);
     return switch (command) {
-      case Command.ForOperations operation -> operations.handle(operation);
+      case Command.ForVolumeServers operation -> operations.handle(operation);
       case Command.ListVolumes list -> volumes(list);
       case VmCommand vm -> vms.handle(vm);
       case Command.ExamineDevice examine -> examineDevice(examine);
-      case Command.ExamineTarget target -> targets.examineTarget(target);
+      case Command.ExamineRestoreTarget target -> targets.examineTarget(target);
       case Command.ForLoggedVolume change ->
           loggedCommands.handle(change, () -> volumes(new Command.ListVolumes(change.volume())));
 
-      case CommonSnapshotCommand step -> commonSnapshots.handle(step);
+      case MultiVolumeSnapshotCommand step -> multiVolumeSnapshots.handle(step);
       case ComputeRangeHashes hash -> logged.hasher(hash.volume()).hash(hash, context.bufferPool());
       case ComputeSourceHashes hash -> hashSource(hash);
-      case DqliteCommand dqlite ->
+      case DqliteRecoveryCommand dqlite ->
           new DqliteRecoveryService(
                   context.config().name(),
                   context.grantVerifier(),
@@ -307,7 +307,8 @@ public final class StorageService implements RoleService {
           wanted.volume().isPresent()
               ? context
                   .pathClaims()
-                  .findConflict(new PathClaim(PathClaim.Kind.SOURCE, wanted.volume().get(), path))
+                  .findConflict(
+                      new PathClaim(PathClaim.PathUsage.SOURCE, wanted.volume().get(), path))
               : Optional.empty();
       return new Reply.DeviceFound(info, identity(path), user);
     } catch (IOException e) {
@@ -343,7 +344,7 @@ public final class StorageService implements RoleService {
       throw ErrorCode.UNSUPPORTED.exception(
           "a storage server does not accept a " + opening.getClass().getSimpleName());
     }
-    RoleCheck.require(channel.peer(), "write a restore target", Role.ARCHIVE);
+    PeerRoleAuthoriser.require(channel.peer(), "write a restore target", Role.ARCHIVE);
     authoriser.requireAssignedToVolume(channel.peer(), open.volume());
     RestoreTargetRequest targetRequest =
         new RestoreTargetRequest(
@@ -366,7 +367,7 @@ public final class StorageService implements RoleService {
       target.finish();
       channel.send(Frame.of(committed));
     } catch (NoSpaceException e) {
-      throw RestoreTargetErrors.noSpace(context.devices(), targetRequest, e);
+      throw RestoreDiskFullErrors.noSpace(context.devices(), targetRequest, e);
     } catch (UncheckedIOException e) {
       throw e.getCause();
     }

@@ -7,7 +7,7 @@ import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.operation.OperationLedger;
-import io.backstay.operation.StateTable;
+import io.backstay.operation.StateTransitionTable;
 import io.backstay.operation.VolumeMetadata;
 import io.backstay.platform.ChangeStamp;
 import io.backstay.platform.SourceIdentity;
@@ -130,92 +130,112 @@ public record StorageVolumeMetadata(
     }
   }
 
-  public static final StateTable<State> PLAIN =
-      new StateTable<>(
+  public static final StateTransitionTable<State> PLAIN =
+      new StateTransitionTable<>(
           "storage, plain volume",
           List.of(
-              new StateTable.Transition<>(State.CLEAR, OperationKind.ADD_VOLUME, State.READY),
-              new StateTable.Transition<>(State.READY, OperationKind.FULL_BACKUP, State.READY),
-              new StateTable.Transition<>(State.READY, OperationKind.HASH_BACKUP, State.READY),
-              new StateTable.Transition<>(State.READY, OperationKind.RESIZE, State.READY),
-              new StateTable.Transition<>(State.READY, OperationKind.SET_VOLUME, State.READY),
-              new StateTable.Transition<>(State.CLEAR, OperationKind.RESTORE_SOURCE, State.READY),
-              new StateTable.Transition<>(State.READY, OperationKind.RESTORE_SOURCE, State.READY),
-              new StateTable.Transition<>(State.READY, OperationKind.DELETE_VOLUME, State.CLEAR),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
+                  State.CLEAR, OperationKind.ADD_VOLUME, State.READY),
+              new StateTransitionTable.Transition<>(
+                  State.READY, OperationKind.FULL_BACKUP, State.READY),
+              new StateTransitionTable.Transition<>(
+                  State.READY, OperationKind.HASH_BACKUP, State.READY),
+              new StateTransitionTable.Transition<>(State.READY, OperationKind.RESIZE, State.READY),
+              new StateTransitionTable.Transition<>(
+                  State.READY, OperationKind.SET_VOLUME, State.READY),
+              new StateTransitionTable.Transition<>(
+                  State.CLEAR, OperationKind.RESTORE_SOURCE, State.READY),
+              new StateTransitionTable.Transition<>(
+                  State.READY, OperationKind.RESTORE_SOURCE, State.READY),
+              new StateTransitionTable.Transition<>(
+                  State.READY, OperationKind.DELETE_VOLUME, State.CLEAR),
+              new StateTransitionTable.Transition<>(
                   State.RESTORING, OperationKind.RESTORE_SOURCE, State.READY),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
                   State.RESTORING, OperationKind.SET_VOLUME, State.RESTORING),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
                   State.RESTORING, OperationKind.DELETE_VOLUME, State.CLEAR)));
 
-  public static final StateTable<State> LOGGED =
-      new StateTable<>(
+  public static final StateTransitionTable<State> LOGGED =
+      new StateTransitionTable<>(
           "storage, logged volume",
           List.of(
-              new StateTable.Transition<>(State.CLEAR, OperationKind.ADD_VOLUME, State.SYNC_READY),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
+                  State.CLEAR, OperationKind.ADD_VOLUME, State.SYNC_READY),
+              new StateTransitionTable.Transition<>(
                   State.SYNC_READY, OperationKind.FULL_BACKUP, State.TARGET),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
                   State.SYNC_READY, OperationKind.HASH_BACKUP, State.TARGET),
-              new StateTable.Transition<>(State.SYNC_READY, OperationKind.RESIZE, State.SYNC_READY),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
+                  State.SYNC_READY, OperationKind.RESIZE, State.SYNC_READY),
+              new StateTransitionTable.Transition<>(
                   State.SYNC_READY, OperationKind.SET_VOLUME, State.SYNC_READY),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
                   State.SYNC_READY, OperationKind.STOP_VOLUME, State.STOPPED),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
                   State.SYNC_READY, OperationKind.RESET_VOLUME, State.SYNC_READY),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
                   State.SYNC_READY, OperationKind.ACCEPT_LOSS, State.SYNC_READY),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
                   State.SYNC_READY, OperationKind.SNAPSHOT, State.SYNC_READY),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
                   State.SYNC_READY, OperationKind.DELETE_VOLUME, State.CLEAR),
-              new StateTable.Transition<>(State.TARGET, OperationKind.FULL_BACKUP, State.TARGET),
-              new StateTable.Transition<>(State.TARGET, OperationKind.HASH_BACKUP, State.TARGET),
-              new StateTable.Transition<>(State.TARGET, OperationKind.SNAPSHOT, State.TARGET),
-              new StateTable.Transition<>(State.TARGET, OperationKind.RESIZE, State.TARGET),
-              new StateTable.Transition<>(State.TARGET, OperationKind.SET_VOLUME, State.TARGET),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
+                  State.TARGET, OperationKind.FULL_BACKUP, State.TARGET),
+              new StateTransitionTable.Transition<>(
+                  State.TARGET, OperationKind.HASH_BACKUP, State.TARGET),
+              new StateTransitionTable.Transition<>(
+                  State.TARGET, OperationKind.SNAPSHOT, State.TARGET),
+              new StateTransitionTable.Transition<>(
+                  State.TARGET, OperationKind.RESIZE, State.TARGET),
+              new StateTransitionTable.Transition<>(
+                  State.TARGET, OperationKind.SET_VOLUME, State.TARGET),
+              new StateTransitionTable.Transition<>(
                   State.TARGET, OperationKind.STOP_VOLUME, State.TARGET_STOPPED),
-              new StateTable.Transition<>(State.TARGET, OperationKind.START_VOLUME, State.TARGET),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
+                  State.TARGET, OperationKind.START_VOLUME, State.TARGET),
+              new StateTransitionTable.Transition<>(
                   State.TARGET, OperationKind.RESET_VOLUME, State.SYNC_READY),
-              new StateTable.Transition<>(State.TARGET, OperationKind.ACCEPT_LOSS, State.TARGET),
-              new StateTable.Transition<>(State.TARGET, OperationKind.DELETE_VOLUME, State.CLEAR),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
+                  State.TARGET, OperationKind.ACCEPT_LOSS, State.TARGET),
+              new StateTransitionTable.Transition<>(
+                  State.TARGET, OperationKind.DELETE_VOLUME, State.CLEAR),
+              new StateTransitionTable.Transition<>(
                   State.TARGET_STOPPED, OperationKind.STOP_VOLUME, State.TARGET_STOPPED),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
                   State.TARGET_STOPPED, OperationKind.SET_VOLUME, State.TARGET_STOPPED),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
                   State.TARGET_STOPPED, OperationKind.START_VOLUME, State.TARGET),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
                   State.TARGET_STOPPED, OperationKind.DELETE_VOLUME, State.CLEAR),
-              new StateTable.Transition<>(State.STOPPED, OperationKind.STOP_VOLUME, State.STOPPED),
-              new StateTable.Transition<>(State.STOPPED, OperationKind.SET_VOLUME, State.STOPPED),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
+                  State.STOPPED, OperationKind.STOP_VOLUME, State.STOPPED),
+              new StateTransitionTable.Transition<>(
+                  State.STOPPED, OperationKind.SET_VOLUME, State.STOPPED),
+              new StateTransitionTable.Transition<>(
                   State.STOPPED, OperationKind.START_VOLUME, State.SYNC_READY),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
                   State.SYNC_READY, OperationKind.START_VOLUME, State.SYNC_READY),
-              new StateTable.Transition<>(State.STOPPED, OperationKind.DELETE_VOLUME, State.CLEAR),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
+                  State.STOPPED, OperationKind.DELETE_VOLUME, State.CLEAR),
+              new StateTransitionTable.Transition<>(
                   State.CLEAR, OperationKind.RESTORE_SOURCE, State.SYNC_READY),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
                   State.SYNC_READY, OperationKind.RESTORE_SOURCE, State.SYNC_READY),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
                   State.TARGET, OperationKind.RESTORE_SOURCE, State.SYNC_READY),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
                   State.STOPPED, OperationKind.RESTORE_SOURCE, State.SYNC_READY),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
                   State.TARGET_STOPPED, OperationKind.RESTORE_SOURCE, State.SYNC_READY),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
                   State.RESTORING, OperationKind.RESTORE_SOURCE, State.SYNC_READY),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
                   State.RESTORING, OperationKind.SET_VOLUME, State.RESTORING),
-              new StateTable.Transition<>(
+              new StateTransitionTable.Transition<>(
                   State.RESTORING, OperationKind.DELETE_VOLUME, State.CLEAR)));
 
-  static StateTable<State> stateTable(VolumeKind kind) {
+  static StateTransitionTable<State> stateTable(VolumeKind kind) {
     return switch (kind) {
       case PLAIN -> PLAIN;
       case LOGGED -> LOGGED;

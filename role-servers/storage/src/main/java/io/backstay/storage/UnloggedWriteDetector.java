@@ -33,7 +33,7 @@ final class UnloggedWriteDetector {
    * @param closedWith the disk's stamp when the volume was last closed
    * @param exposedUntil when the volume was last opened without proof that it was unchanged
    */
-  record State(ChangeStamp closedWith, Optional<Instant> exposedUntil) {}
+  record SavedChangeStamp(ChangeStamp closedWith, Optional<Instant> exposedUntil) {}
 
   /**
    * Call before the volume is opened.
@@ -42,23 +42,26 @@ final class UnloggedWriteDetector {
    * @return when it was last exposed to other writers; points verified later are known to be right
    */
   Optional<Instant> beforeOpen(VolumeRecord record, boolean wasReleased) throws IOException {
-    Optional<State> before = file(record).load();
-    if (!wasReleased) return before.flatMap(State::exposedUntil);
+    Optional<SavedChangeStamp> before = file(record).load();
+    if (!wasReleased) return before.flatMap(SavedChangeStamp::exposedUntil);
     ChangeStamp stamp = devices.changeStamp(record.device());
-    if (stamp.isKnown() && before.map(State::closedWith).filter(stamp::equals).isPresent())
+    if (stamp.isKnown()
+        && before.map(SavedChangeStamp::closedWith).filter(stamp::equals).isPresent())
       return before.get().exposedUntil();
-    State exposed = new State(stamp, Optional.of(env.now()));
+    SavedChangeStamp exposed = new SavedChangeStamp(stamp, Optional.of(env.now()));
     file(record).writeDurably(exposed);
     return exposed.exposedUntil();
   }
 
   /** Call after the volume has been closed cleanly. */
   void afterClose(VolumeRecord record) throws IOException {
-    Optional<Instant> exposedUntil = file(record).load().flatMap(State::exposedUntil);
-    file(record).writeDurably(new State(devices.changeStamp(record.device()), exposedUntil));
+    Optional<Instant> exposedUntil = file(record).load().flatMap(SavedChangeStamp::exposedUntil);
+    file(record)
+        .writeDurably(new SavedChangeStamp(devices.changeStamp(record.device()), exposedUntil));
   }
 
-  private MirroredFile<State> file(VolumeRecord record) throws IOException {
-    return new MirroredFile<>(store.ensureVolumeDirectory(record.volume()), FILE, State.class);
+  private MirroredFile<SavedChangeStamp> file(VolumeRecord record) throws IOException {
+    return new MirroredFile<>(
+        store.ensureVolumeDirectory(record.volume()), FILE, SavedChangeStamp.class);
   }
 }

@@ -14,7 +14,7 @@ import io.backstay.platform.SourceIdentity;
 import io.backstay.server.PathAuthoriser;
 import io.backstay.server.PathClaim;
 import io.backstay.server.ServerContext;
-import io.backstay.storage.log.OfflineLog;
+import io.backstay.storage.log.LogDecommissioner;
 import io.backstay.wire.ReportedProblem;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -42,13 +42,13 @@ final class VolumePathRegistry {
   List<PathClaim> claims(VolumeRecord record) throws IOException {
     String volume = record.volume();
     if (record.kind() == VolumeKind.PLAIN)
-      return List.of(new PathClaim(PathClaim.Kind.SOURCE, volume, record.device()));
+      return List.of(new PathClaim(PathClaim.PathUsage.SOURCE, volume, record.device()));
     List<PathClaim> claims = new ArrayList<>();
     if (!logged.hasManagedDataFile(record))
-      claims.add(new PathClaim(PathClaim.Kind.DATA, volume, record.device()));
+      claims.add(new PathClaim(PathClaim.PathUsage.DATA, volume, record.device()));
     String log = record.log().map(WriteLogConfig::path).orElseThrow();
     if (!log.equals(logged.managedLocation(volume).log()))
-      claims.add(new PathClaim(PathClaim.Kind.LOG, volume, log));
+      claims.add(new PathClaim(PathClaim.PathUsage.LOG, volume, log));
     return claims;
   }
 
@@ -260,7 +260,7 @@ final class VolumePathRegistry {
       throw new LogMissingException("the volume's log %s does not exist".formatted(log));
     // A device that contains other data may be the wrong disk, so never create a log on it.
     boolean isForThis = info.empty() || log.equals(logged.managedLocation(record.volume()).log());
-    if (isForThis && !OfflineLog.exists(logged.files().logContext(record)))
+    if (isForThis && !LogDecommissioner.exists(logged.files().logContext(record)))
       throw new LogMissingException(
           "%s is damaged: it does not contain a complete log".formatted(log));
   }

@@ -57,7 +57,7 @@ final class WlogConnection {
   /** State shared by all conversations of one sender. */
   record Context(
       ServerContext server,
-      LocalRecordStore records,
+      LocalVolumeRecordStore records,
       LoggedVolume log,
       BufferPool buffers,
       WlogSenderState state,
@@ -65,7 +65,7 @@ final class WlogConnection {
       ProxySelector proxySelector) {}
 
   private final Context context;
-  private final LocalRecordStore records;
+  private final LocalVolumeRecordStore records;
   private final LoggedVolume log;
   private final WlogSenderState state;
   private final Channel channel;

@@ -48,7 +48,7 @@ final class WlogSender implements Runnable {
   private static final Duration RETRY_MAX = Duration.ofSeconds(10);
 
   private final ServerContext context;
-  private final LocalRecordStore records;
+  private final LocalVolumeRecordStore records;
   private final String volume;
   private final LoggedVolume log;
   private final CutFeed feed;
@@ -64,7 +64,7 @@ final class WlogSender implements Runnable {
   /** A damaged part of the log, identified by the last cut sent before the damage was found. */
   private record Damage(Optional<Cut> sent) {}
 
-  WlogSender(ServerContext context, LocalRecordStore records, LoggedVolume log) {
+  WlogSender(ServerContext context, LocalVolumeRecordStore records, LoggedVolume log) {
     this.context = context;
     this.records = records;
     this.volume = log.name();

@@ -8,8 +8,8 @@ import io.backstay.model.Bytes;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.SignedContent;
 import io.backstay.server.GrantVerifier;
-import io.backstay.wire.DqliteCommand;
-import io.backstay.wire.DqliteSwapPlan;
+import io.backstay.wire.DqliteDirectorySwap;
+import io.backstay.wire.DqliteRecoveryCommand;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -33,13 +33,13 @@ class DqliteRecoveryServiceTest {
     approved = directory;
   }
 
-  private DqliteCommand quarantineCommand(String server, Optional<SignedContent> grant) {
-    var node = new DqliteSwapPlan.Node(server, directory.toString(), "10.0.0.1:8443", "state");
-    return new DqliteCommand.QuarantineDqlite(
-        new DqliteSwapPlan("lxd", "run1", 1, 1, List.of(node)), 0, "hash", grant);
+  private DqliteRecoveryCommand quarantineCommand(String server, Optional<SignedContent> grant) {
+    var node = new DqliteDirectorySwap.Node(server, directory.toString(), "10.0.0.1:8443", "state");
+    return new DqliteRecoveryCommand.QuarantineOldDirectory(
+        new DqliteDirectorySwap("lxd", "run1", 1, 1, List.of(node)), 0, "hash", grant);
   }
 
-  private void assertRefused(DqliteCommand command, ErrorCode code) {
+  private void assertRefused(DqliteRecoveryCommand command, ErrorCode code) {
     GrantVerifier grants =
         (_, _, _, _, _) -> {
           throw ErrorCode.NOT_AUTHORISED.exception("another exchange");
@@ -64,7 +64,7 @@ class DqliteRecoveryServiceTest {
   @Test
   void onlyCompletedStepsCanBeRepeatedWithoutAnApproval() throws Exception {
     approved = Path.of("/elsewhere");
-    var install = new DqliteCommand.InstallDqlite(directory.toString(), "run1");
+    var install = new DqliteRecoveryCommand.InstallRecoveredDirectory(directory.toString(), "run1");
     new DqliteRecoveryService("s0", (_, _, _, _, _) -> null, _ -> false).handle(install);
     Files.createDirectory(Path.of(directory + ".recovered-run1"));
     assertRefused(install, ErrorCode.PATH_NOT_APPROVED);
@@ -78,13 +78,16 @@ class DqliteRecoveryServiceTest {
     approved = Files.createSymbolicLink(link, directory);
     String path = directory.toString();
     new DqliteRecoveryService("s0", (_, _, _, _, _) -> null, fits -> fits.test(approved.toString()))
-        .handle(new DqliteCommand.ReadDqlite(path, "metadata1", 0));
+        .handle(new DqliteRecoveryCommand.ReadNodeFile(path, "metadata1", 0));
     Files.delete(link);
     approved = Path.of("/elsewhere");
-    assertRefused(new DqliteCommand.FindDqlite(path), ErrorCode.PATH_NOT_APPROVED);
-    assertRefused(new DqliteCommand.ReadDqlite(path, "metadata1", 0), ErrorCode.PATH_NOT_APPROVED);
     assertRefused(
-        new DqliteCommand.WriteDqlite(path, "run1", "metadata1", 0, Bytes.of(new byte[1])),
+        new DqliteRecoveryCommand.ExamineNodeDirectory(path), ErrorCode.PATH_NOT_APPROVED);
+    assertRefused(
+        new DqliteRecoveryCommand.ReadNodeFile(path, "metadata1", 0), ErrorCode.PATH_NOT_APPROVED);
+    assertRefused(
+        new DqliteRecoveryCommand.WriteRecoveredFile(
+            path, "run1", "metadata1", 0, Bytes.of(new byte[1])),
         ErrorCode.PATH_NOT_APPROVED);
   }
 }

@@ -4,8 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.nbd.DirtyBitmap;
 import io.backstay.nbd.NbdConnector;
 import io.backstay.platform.FrozenDisk;
+import io.backstay.vm.Libvirt.DescriptionAndQmpReplies;
 import io.backstay.vm.Libvirt.QemuCommand;
-import io.backstay.vm.Libvirt.QmpResult;
 import io.backstay.vm.VirtualMachine.Disk;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -180,11 +180,11 @@ final class DirtyBitmapTracker {
   /**
    * Checked after the backup moment, because a snapshot may have been taken just before it.
    *
-   * @param qmpResult includes the response to {@link #NODES}
+   * @param qmpReplies includes the response to {@link #NODES}
    */
-  private boolean isTrusted(QmpResult qmpResult, BlockNode node, String name) {
-    if (!qmpResult.vm().equals(vm)) return false;
-    for (JsonNode job : qmpResult.responses().getFirst()) {
+  private boolean isTrusted(DescriptionAndQmpReplies qmpReplies, BlockNode node, String name) {
+    if (!qmpReplies.vm().equals(vm)) return false;
+    for (JsonNode job : qmpReplies.responses().getFirst()) {
       if (!job.path("node-name").asText().equals(node.name())) continue;
       for (JsonNode bitmap : job.path("dirty-bitmaps"))
         if (bitmap.path("name").asText().equals(name))
@@ -204,7 +204,7 @@ final class DirtyBitmapTracker {
   private Optional<DirtyBitmap> read(BlockNode node, String name, String copy, NbdConnector nbd)
       throws IOException {
     try {
-      QmpResult qmpResult =
+      DescriptionAndQmpReplies qmpReplies =
           libvirt.describeAndSendQmp(
               vm.uuid(),
               NODES,
@@ -223,7 +223,7 @@ final class DirtyBitmapTracker {
                       copy,
                       "bitmaps",
                       List.of(copy))));
-      return isTrusted(qmpResult, node, name)
+      return isTrusted(qmpReplies, node, name)
           ? Optional.of(DirtyBitmap.read(nbd, copy, copy, BLOCK_BYTES))
           : Optional.empty();
     } finally {

@@ -289,15 +289,17 @@ public final class Libvirt {
    * @param responses QEMU's responses to the commands, which were sent right after describing the
    *     VM
    */
-  record QmpResult(VirtualMachine vm, List<JsonNode> responses) {}
+  record DescriptionAndQmpReplies(VirtualMachine vm, List<JsonNode> responses) {}
 
   /** Like {@link #sendQmp}, but also describes the VM in the same call. */
-  QmpResult describeAndSendQmp(String uuid, QemuCommand... commands) throws IOException {
+  DescriptionAndQmpReplies describeAndSendQmp(String uuid, QemuCommand... commands)
+      throws IOException {
     String[] output =
         virsh("dumpxml %s;echo %s;%s".formatted(uuid, NEXT, line(uuid, commands)))
             .split("\\R" + NEXT + "\\R", 2);
     if (output.length < 2) throw new IOException("virsh returned no definition for VM " + uuid);
-    return new QmpResult(VirtualMachine.parse(output[0]), parseResponses(output[1], commands));
+    return new DescriptionAndQmpReplies(
+        VirtualMachine.parse(output[0]), parseResponses(output[1], commands));
   }
 
   private static String line(String uuid, QemuCommand... commands) throws IOException {

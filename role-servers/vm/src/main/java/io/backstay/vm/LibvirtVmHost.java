@@ -39,7 +39,7 @@ import java.util.stream.Stream;
 
 /**
  * The virtual machines of a storage server's host. Only this server calls libvirt, so commands work
- * from any host. {@link VmCoverageResolver} decides what is backed up, {@link VmCutRegistry}
+ * from any host. {@link VmBackupCoverageResolver} decides what is backed up, {@link VmCutRegistry}
  * captures the moments, and {@link VmRestoreService} brings VMs back.
  */
 public final class LibvirtVmHost implements VmHost {
@@ -175,7 +175,7 @@ public final class LibvirtVmHost implements VmHost {
   private Reply.Vms list(VmCommand.ListVms list) throws IOException, InterruptedException {
     if (!libvirt.tools().isInstalled(Libvirt.PROGRAM))
       return Reply.Vms.unavailable("virsh is not installed", false, List.of());
-    VmCoverageResolver coverage;
+    VmBackupCoverageResolver coverage;
     try {
       coverage = coverage(list.fresh() ? inventory.listFresh() : inventory.listCached());
     } catch (IOException e) {
@@ -197,8 +197,8 @@ public final class LibvirtVmHost implements VmHost {
         settings.get().rehearsals());
   }
 
-  private VmCoverageResolver coverage(List<VmInventory.VmEntry> present) {
-    return new VmCoverageResolver(self.name(), present, settings.get());
+  private VmBackupCoverageResolver coverage(List<VmInventory.VmEntry> present) {
+    return new VmBackupCoverageResolver(self.name(), present, settings.get());
   }
 
   private Collection<VolumeRecord> records() throws IOException, InterruptedException {
@@ -206,10 +206,11 @@ public final class LibvirtVmHost implements VmHost {
   }
 
   /** Records each VM's present name, and the choices that it has inherited. */
-  private void updateChoices(VmCoverageResolver coverage, Collection<VmVolumes> known)
+  private void updateChoices(VmBackupCoverageResolver coverage, Collection<VmVolumes> known)
       throws IOException {
     settings.update(all -> {
-      VmCoverageResolver now = new VmCoverageResolver(self.name(), coverage.present(), all);
+      VmBackupCoverageResolver now =
+          new VmBackupCoverageResolver(self.name(), coverage.present(), all);
       for (VmInventory.VmEntry vmEntry : now.present()) {
         Optional<VmVolumes> volumes =
             now.volumesOf(vmEntry.vm(), known)
@@ -259,7 +260,7 @@ public final class LibvirtVmHost implements VmHost {
     Set<String> excluded = new TreeSet<>(wanted.excluded());
     List<String> warnings = new ArrayList<>();
     if (wanted.uuid().isPresent()) {
-      VmCoverageResolver coverage = coverage(inventory.listFresh());
+      VmBackupCoverageResolver coverage = coverage(inventory.listFresh());
       VmInventory.VmEntry vmEntry =
           coverage
               .findVm(key)

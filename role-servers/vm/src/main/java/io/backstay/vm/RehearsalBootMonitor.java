@@ -31,34 +31,34 @@ final class RehearsalBootMonitor {
   }
 
   /** Empty while the guest may still be booting. */
-  Optional<VmInfo.RehearsalResult> outcome() throws IOException {
+  Optional<VmInfo.BootRehearsalResult> outcome() throws IOException {
     Optional<VirtualMachine> vm = context.libvirt().findVm(job.uuid());
     if (vm.isEmpty())
-      return Optional.of(finalOutcome(VmInfo.RehearsalResult.Outcome.FAILED, Optional.empty()));
+      return Optional.of(finalOutcome(VmInfo.BootRehearsalResult.Outcome.FAILED, Optional.empty()));
     boolean hasAgent = vm.get().hasAgent();
     if (hasAgent && context.libvirt().isAgentResponding(job.uuid()))
-      return Optional.of(finalOutcome(VmInfo.RehearsalResult.Outcome.BOOTED, Optional.empty()));
+      return Optional.of(finalOutcome(VmInfo.BootRehearsalResult.Outcome.BOOTED, Optional.empty()));
     Duration timeout = job.request().timeout().orElse(hasAgent ? AGENT_TIMEOUT : SCREENSHOT_DELAY);
     if (elapsed().compareTo(timeout) < 0) return Optional.empty();
     return Optional.of(
         finalOutcome(
             hasAgent
-                ? VmInfo.RehearsalResult.Outcome.FAILED
-                : VmInfo.RehearsalResult.Outcome.UNCONFIRMED,
+                ? VmInfo.BootRehearsalResult.Outcome.FAILED
+                : VmInfo.BootRehearsalResult.Outcome.UNCONFIRMED,
             screenshot()));
   }
 
-  VmInfo.RehearsalResult notStartedOutcome() {
-    return finalOutcome(VmInfo.RehearsalResult.Outcome.FAILED, Optional.empty());
+  VmInfo.BootRehearsalResult notStartedOutcome() {
+    return finalOutcome(VmInfo.BootRehearsalResult.Outcome.FAILED, Optional.empty());
   }
 
   private Duration elapsed() {
     return Duration.between(job.since(), context.env().now());
   }
 
-  private VmInfo.RehearsalResult finalOutcome(
-      VmInfo.RehearsalResult.Outcome outcome, Optional<String> screenshot) {
-    return new VmInfo.RehearsalResult(
+  private VmInfo.BootRehearsalResult finalOutcome(
+      VmInfo.BootRehearsalResult.Outcome outcome, Optional<String> screenshot) {
+    return new VmInfo.BootRehearsalResult(
         context.env().now(), outcome, elapsed().toMillis() / 1000.0, screenshot);
   }
 
@@ -66,8 +66,8 @@ final class RehearsalBootMonitor {
    * Replaces the VM's previous screenshot. The format depends on the versions of libvirt and QEMU.
    */
   private Optional<String> screenshot() {
-    Path png = context.directory().resolve(job.request().volumePrefix() + "-drill.png");
-    Path ppm = context.directory().resolve(job.request().volumePrefix() + "-drill.ppm");
+    Path png = context.directory().resolve(job.request().sourceVolumePrefix() + "-drill.png");
+    Path ppm = context.directory().resolve(job.request().sourceVolumePrefix() + "-drill.ppm");
     try {
       context.libvirt().screenshot(job.uuid(), png);
       boolean isPpm = Files.readAllBytes(png)[0] == 'P';

@@ -10,10 +10,10 @@ import io.backstay.nbd.Export;
 import io.backstay.nbd.Export.ExtentConsumer;
 import io.backstay.platform.Env;
 import io.backstay.wire.Command;
-import io.backstay.wire.RemoteReadCommand;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
+import io.backstay.wire.VmRestoreReadCommand;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
@@ -115,11 +115,11 @@ final class RemotePointDisk implements Export {
       throws BackstayException, IOException, InterruptedException {
     for (long at = offset; into.hasRemaining(); ) {
       long from = at;
-      int length = Math.min(into.remaining(), RemoteReadCommand.PART_BYTES);
+      int length = Math.min(into.remaining(), VmRestoreReadCommand.PART_BYTES);
       Bytes bytes =
           call(
                   gid ->
-                      new RemoteReadCommand.ReadRemoteBytes(
+                      new VmRestoreReadCommand.ReadRemoteBytes(
                           access, disk.volume(), gid, from, length),
                   Reply.RemoteBytes.class)
               .bytes();
@@ -133,7 +133,7 @@ final class RemotePointDisk implements Export {
       throws BackstayException, IOException, InterruptedException {
     Reply.RemoteExtent extent =
         call(
-            gid -> new RemoteReadCommand.FindRemoteExtent(access, disk.volume(), gid, offset),
+            gid -> new VmRestoreReadCommand.FindRemoteExtent(access, disk.volume(), gid, offset),
             Reply.RemoteExtent.class);
     if (extent.from() != offset || extent.to() <= offset)
       throw new IOException("the archive described a wrong range");

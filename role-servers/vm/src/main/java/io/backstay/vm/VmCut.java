@@ -74,7 +74,7 @@ final class VmCut {
     if (targets.contains(VmDisk.DEFINITION)) {
       Set<String> excluded = settings.get().excludedParts(vm.uuid());
       var stateFiles =
-          VmStateFiles.of(described.current(), libvirt.stateDirectories(), excluded).read();
+          VmAuxiliaryFiles.of(described.current(), libvirt.stateDirectories(), excluded).read();
       if (described.autostart()) stateFiles.put(VmConfigBundle.AUTOSTART, new byte[0]);
       definition =
           Optional.of(

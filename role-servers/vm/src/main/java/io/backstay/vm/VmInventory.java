@@ -44,7 +44,7 @@ final class VmInventory {
       VirtualMachine vm,
       Map<String, Long> sizes,
       Map<String, String> problems,
-      VmStateFiles stateFiles) {}
+      VmAuxiliaryFiles stateFiles) {}
 
   private record CachedListing(
       List<VmEntry> vms, Optional<IOException> failure, long validUntilNanos) {}
@@ -174,7 +174,7 @@ final class VmInventory {
     }
     Set<String> excluded = settings.get().excludedParts(vm.uuid());
     return new VmEntry(
-        vm, sizes, problems, VmStateFiles.of(definition, libvirt.stateDirectories(), excluded));
+        vm, sizes, problems, VmAuxiliaryFiles.of(definition, libvirt.stateDirectories(), excluded));
   }
 
   private Optional<Long> sizeInPool(VirtualMachine vm, VirtualMachine.Disk disk) {

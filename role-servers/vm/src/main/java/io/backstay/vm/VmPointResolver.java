@@ -14,10 +14,10 @@ import io.backstay.model.VolumeRecord;
 import io.backstay.platform.Env;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
-import io.backstay.wire.RemoteReadCommand;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
+import io.backstay.wire.VmRestoreReadCommand;
 import java.io.IOException;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -198,7 +198,7 @@ final class VmPointResolver {
         Reply.Points page =
             servers.query(
                 archive,
-                new RemoteReadCommand.ListRemotePoints(access, list.get()),
+                new VmRestoreReadCommand.ListRemotePoints(access, list.get()),
                 Reply.Points.class);
         points.addAll(page.points());
         list = list.get().nextPageRequest(page);

@@ -36,7 +36,7 @@ record VmRestoreJob(
     Phase phase,
     Instant since,
     Optional<ErrorInfo> failure,
-    Optional<VmInfo.RehearsalResult> rehearsal) {
+    Optional<VmInfo.BootRehearsalResult> rehearsal) {
 
   /** Each phase is durable before its first effect. */
   enum Phase {
@@ -73,7 +73,7 @@ record VmRestoreJob(
         rehearsal);
   }
 
-  VmRestoreJob withRehearsalResult(VmInfo.RehearsalResult outcome) {
+  VmRestoreJob withRehearsalResult(VmInfo.BootRehearsalResult outcome) {
     return new VmRestoreJob(
         request, access, preview, files, sizes, kinds, phase, since, failure, Optional.of(outcome));
   }

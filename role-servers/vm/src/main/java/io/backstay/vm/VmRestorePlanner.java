@@ -126,7 +126,7 @@ final class VmRestorePlanner {
 
   private VmVolumes volumes(CatalogView view) throws BackstayException {
     VmVolumes volumes =
-        VmVolumes.groupByPrefix(view.volumes().values()).get(request.volumePrefix());
+        VmVolumes.groupByPrefix(view.volumes().values()).get(request.sourceVolumePrefix());
     if (volumes != null && volumes.definition().volume().equals(request.volume())) return volumes;
     throw ErrorCode.UNKNOWN_VOLUME
         .exception(request.volume() + " is not the definition of a VM")
@@ -457,7 +457,8 @@ final class VmRestorePlanner {
     throw ErrorCode.UNSUPPORTED
         .exception("the host lacks something that the virtual machine needs")
         .attempted(
-            "restore %s on the host of %s".formatted(request.volumePrefix(), request.storage()))
+            "restore %s on the host of %s"
+                .formatted(request.sourceVolumePrefix(), request.storage()))
         .found("missing: " + String.join("; ", missing))
         .next("provide it on that host, or choose another host with --host. Nothing was copied");
   }

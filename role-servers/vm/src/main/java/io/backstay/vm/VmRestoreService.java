@@ -200,11 +200,11 @@ final class VmRestoreService {
   }
 
   /** The jobs that are past the phase PREPARED, and not over. */
-  List<Reply.Vms.LaunchedVm> activeJobs() {
+  List<Reply.Vms.LaunchedVmRestore> activeJobs() {
     return activeJobs.keySet().stream()
         .map(jobs::get)
         .map(job ->
-            new Reply.Vms.LaunchedVm(
+            new Reply.Vms.LaunchedVmRestore(
                 job.request().volume(),
                 job.preview().vm(),
                 job.isRehearsal(),

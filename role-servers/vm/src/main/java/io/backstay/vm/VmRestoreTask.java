@@ -465,7 +465,7 @@ final class VmRestoreTask {
   private void rehearse() throws IOException {
     RehearsalBootMonitor monitor = new RehearsalBootMonitor(context, job);
     if (job.rehearsal().isEmpty() && !isCancelled) {
-      Optional<VmInfo.RehearsalResult> outcome = monitor.outcome();
+      Optional<VmInfo.BootRehearsalResult> outcome = monitor.outcome();
       if (outcome.isEmpty()) return;
       job = restores.save(job.withRehearsalResult(outcome.get()));
     }
@@ -497,7 +497,8 @@ final class VmRestoreTask {
     if (job.rehearsal().isPresent())
       context
           .settings()
-          .update(all -> all.rehearsals().put(job.request().volumePrefix(), job.rehearsal().get()));
+          .update(all ->
+              all.rehearsals().put(job.request().sourceVolumePrefix(), job.rehearsal().get()));
   }
 
   /** The next process continues the job. */

@@ -58,7 +58,7 @@ final class VmSettingsStore {
   record VmSettings(
       Map<String, BackupSelection> choices,
       Map<String, VmInfo.ScratchShortage> shortages,
-      Map<String, VmInfo.RehearsalResult> rehearsals,
+      Map<String, VmInfo.BootRehearsalResult> rehearsals,
       Map<String, String> failures) {
     VmSettings copy() {
       return new VmSettings(

@@ -10,7 +10,7 @@ import io.backstay.fake.Await;
 import io.backstay.fake.Prerequisites;
 import io.backstay.gateway.api.ApiRoutes;
 import io.backstay.gateway.http.Route;
-import io.backstay.host.group.GroupFile;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.nbd.NbdTools;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -96,7 +96,7 @@ class ConsoleIT {
   @AutoClose private Browser browser;
   private HttpClient http;
   private Path directory;
-  private GroupFile groupFile;
+  private GroupConfigFile groupFile;
   private String scriptToken;
 
   /** The points of the volume "docs", oldest first. */
@@ -119,7 +119,8 @@ class ConsoleIT {
     group =
         LiveGroup.create(
             directory.resolve("group"), "--gateways", "2", "--console-url", nginx.url());
-    groupFile = Cbor.jsonMapper().readValue(group.layout().groupFile().toFile(), GroupFile.class);
+    groupFile =
+        Cbor.jsonMapper().readValue(group.layout().groupFile().toFile(), GroupConfigFile.class);
     nginx.start(address("g0"), address("g1"));
     http = HttpClient.newBuilder().sslContext(nginx.trust()).build();
     addVolumes();

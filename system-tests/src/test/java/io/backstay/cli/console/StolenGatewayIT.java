@@ -18,7 +18,7 @@ import io.backstay.server.ServerConfig;
 import io.backstay.server.ServerProcess;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
-import io.backstay.wire.DqliteSwapPlan;
+import io.backstay.wire.DqliteDirectorySwap;
 import io.backstay.wire.Frame;
 import io.backstay.wire.Message;
 import io.backstay.wire.Reply;
@@ -46,13 +46,13 @@ class StolenGatewayIT {
   private static final Set<String> ANSWERED =
       Set.of(
           "DescribeServer",
-          "DescribeNode",
+          "DescribeCatalogNode",
           "DescribeWorker",
           "ListVolumes",
           "ListPoints",
           "ListVms",
           "SummarizePoints",
-          "OutlinePoints",
+          "OutlinePointCoverage",
           "ReadCatalog",
           "ListSchedules",
           "ListRuns",
@@ -159,7 +159,7 @@ class StolenGatewayIT {
     if (type == boolean.class || type == Boolean.class) return false;
     if (type == Optional.class) return Optional.empty();
     if (type == List.class && name.equals("nodes"))
-      return List.of(example(DqliteSwapPlan.Node.class, "path"));
+      return List.of(example(DqliteDirectorySwap.Node.class, "path"));
     if (type == List.class) return name.matches("archives|volumes") ? List.of("vol0") : List.of();
     if (type == Map.class || type == SortedMap.class) return new TreeMap<>();
     if (type == SignedContent.class) return record;

@@ -14,7 +14,7 @@ public interface BackupPlanActivities {
 
   SnapshotPlan planSnapshot(SnapshotWorkflow.Input input);
 
-  CommonSnapshotPlan planCommonSnapshot(CommonSnapshotWorkflow.Input input);
+  MultiVolumeSnapshotPlan planMultiVolumeSnapshot(MultiVolumeSnapshotWorkflow.Input input);
 
   CloseGapWorkflow.GapState checkGap(CloseGapWorkflow.Input input);
 }

@@ -8,8 +8,8 @@ import io.backstay.model.OperationKind;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
+import io.backstay.workflow.core.AwaitPointSteps;
 import io.backstay.workflow.core.DetachedRunStarter;
-import io.backstay.workflow.core.PointSteps;
 import io.backstay.workflow.core.RunSteps;
 import io.backstay.workflow.replication.ReplicateWorkflow;
 import io.backstay.workflow.volume.ResizeSteps;
@@ -102,7 +102,7 @@ public final class BackupSteps {
   public TransferResult awaitRestorable(TransferResult transfer) {
     FullBackupPlan plan = transfer.plan();
     if (plan.kind() == VolumeKind.LOGGED)
-      new PointSteps(steps)
+      new AwaitPointSteps(steps)
           .awaitRestorable(
               new AwaitedPoint(
                   plan.volume(),

@@ -5,7 +5,7 @@ import io.backstay.model.Cut;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.workflow.core.PointSteps;
+import io.backstay.workflow.core.AwaitPointSteps;
 import io.backstay.workflow.core.RunSteps;
 import java.util.Optional;
 
@@ -23,7 +23,7 @@ public final class SnapshotWorkflowImpl implements SnapshotWorkflow {
     Cut cut = steps.executeOperation(request, description, WorkResult.SnapshotMade.class).cut();
     Optional<String> archive =
         input.await()
-            ? Optional.of(new PointSteps(steps).awaitRestorable(plan.awaitedPoint(cut)))
+            ? Optional.of(new AwaitPointSteps(steps).awaitRestorable(plan.awaitedPoint(cut)))
             : Optional.empty();
     steps.progressLog().finish();
     return new Result(

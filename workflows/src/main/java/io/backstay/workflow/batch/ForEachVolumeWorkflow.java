@@ -43,7 +43,7 @@ public interface ForEachVolumeWorkflow {
     public static final Set<String> RUNS =
         Set.of(
             "ChangePrimary",
-            "CommonSnapshot",
+            "MultiVolumeSnapshot",
             "FullBackup",
             "HashBackup",
             "VmDrill",
@@ -114,7 +114,7 @@ public interface ForEachVolumeWorkflow {
 
     /** Whether all volumes share one run, which gets their names separated by commas. */
     public boolean isOneRunForAllVolumes() {
-      return run.equals("CommonSnapshot");
+      return run.equals("MultiVolumeSnapshot");
     }
 
     /** The input of the run for one volume. */

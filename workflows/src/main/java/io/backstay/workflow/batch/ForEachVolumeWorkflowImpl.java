@@ -6,8 +6,8 @@ import io.backstay.platform.ExponentialBackoff;
 import io.backstay.policy.BatchRunId;
 import io.backstay.policy.ForEachPlan;
 import io.backstay.policy.ForEachPlan.ChildSpec;
-import io.backstay.policy.RunQueue;
-import io.backstay.policy.RunQueue.RunGroup;
+import io.backstay.policy.PerServerRunLimiter;
+import io.backstay.policy.PerServerRunLimiter.RunGroup;
 import io.backstay.workflow.core.ChildRunBatch;
 import io.backstay.workflow.core.ChildRunner;
 import io.backstay.workflow.core.RunControlActivities;
@@ -33,7 +33,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Starts one child workflow per volume, when {@link RunQueue} permits it.
+ * Starts one child workflow per volume, when {@link PerServerRunLimiter} permits it.
  *
  * <p><b>Rounds overlap.</b> A schedule starts a round whenever one is due. The new round takes over
  * the queue of the previous one and puts those volumes first, so that every volume gets its turn
@@ -69,7 +69,7 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
   private Input input;
   private BatchRunId id;
   private ForEachPlan plan;
-  private RunQueue queue;
+  private PerServerRunLimiter queue;
   private int stepsTaken;
   private int groupsEnded;
   private boolean handedOver;
@@ -84,8 +84,10 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
             ForEachVolumePlanActivities.class, planner -> planner.planForEachVolume(input));
     if (input.rest() == null) reconcileVms();
     queue =
-        new RunQueue(
-            plan, Objects.requireNonNullElse(input.concurrency(), RunQueue.CONCURRENCY_DEFAULT));
+        new PerServerRunLimiter(
+            plan,
+            Objects.requireNonNullElse(
+                input.concurrency(), PerServerRunLimiter.CONCURRENCY_DEFAULT));
     fillQueue();
     try {
       startAll();

@@ -5,7 +5,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.policy.ForEachPlan;
 import io.backstay.policy.ForEachPlan.ChildSpec;
-import io.backstay.policy.RunQueue;
+import io.backstay.policy.PerServerRunLimiter;
 import io.temporal.failure.ApplicationFailure;
 import io.temporal.failure.CanceledFailure;
 import io.temporal.failure.TemporalFailure;
@@ -90,7 +90,7 @@ public final class ChildRunBatch<R> {
     progressLog.beginStep("running " + plan.description());
     Deque<ChildSpec> left = new ArrayDeque<>(plan.runs());
     List<Promise<Void>> runners = new ArrayList<>();
-    for (int i = 0; i < RunQueue.CONCURRENCY_DEFAULT; i++)
+    for (int i = 0; i < PerServerRunLimiter.CONCURRENCY_DEFAULT; i++)
       runners.add(Async.procedure(() -> runAll(plan, left)));
     awaitAll(runners);
   }

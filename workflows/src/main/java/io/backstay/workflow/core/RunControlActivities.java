@@ -1,6 +1,6 @@
 package io.backstay.workflow.core;
 
-import io.backstay.policy.RunQueue;
+import io.backstay.policy.PerServerRunLimiter;
 import io.temporal.activity.ActivityInterface;
 import io.temporal.activity.ActivityMethod;
 import java.util.List;
@@ -13,7 +13,7 @@ public interface RunControlActivities {
    * @param superseded whether the schedule has already started a later round
    * @param first volumes that the earlier round did not reach, in queue order
    */
-  record TakeoverResult(boolean superseded, List<String> first) {}
+  record RoundHandoverResult(boolean superseded, List<String> first) {}
 
   /**
    * Tells the previous round of the same schedule to stop starting runs. Runs that have already
@@ -22,11 +22,11 @@ public interface RunControlActivities {
    * @param startedMillis start time of the calling round, in milliseconds since the epoch
    */
   @ActivityMethod(name = "TakeOverRound")
-  TakeoverResult takeOverRound(long startedMillis);
+  RoundHandoverResult takeOverRound(long startedMillis);
 
   /** The open runs of these workflow types, by workflow id. */
   @ActivityMethod(name = "FindOpenRuns")
-  Map<String, RunQueue.RunState> findOpenRuns(List<String> types);
+  Map<String, PerServerRunLimiter.RunState> findOpenRuns(List<String> types);
 
   /** Terminates a run without any cleanup. Returns false if it had already ended. */
   @ActivityMethod(name = "TerminateRun")

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Optional;
 
 /** A run's progress, shown by the {@code status} query and in the web UI. */
-public final class RunProgressLog implements RunHandlers {
+public final class RunProgressLog implements RunQueryAndSignals {
   /** Limits the length, because anybody can send a signal. */
   private static final int TEXT_BYTES_MAX = 1000;
 

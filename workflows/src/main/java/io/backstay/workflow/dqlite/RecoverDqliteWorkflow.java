@@ -1,10 +1,10 @@
 package io.backstay.workflow.dqlite;
 
-import io.backstay.activity.DqliteActivities;
-import io.backstay.dqlite.NodeDirectory;
+import io.backstay.activity.DqliteRecoveryActivities;
+import io.backstay.dqlite.NodeDirectoryReplacer;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
-import io.backstay.wire.DqliteSwapPlan;
+import io.backstay.wire.DqliteDirectorySwap;
 import io.backstay.workflow.core.HostPath;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.recovery.RecoverWorkflow;
@@ -80,8 +80,8 @@ public interface RecoverDqliteWorkflow {
    * @param index last index of the log
    */
   record Result(String cluster, boolean complete, long term, long index, List<Node> nodes) {
-    static Result of(DqliteActivities.PreparedRecovery made) {
-      DqliteSwapPlan exchange = made.exchange();
+    static Result of(DqliteRecoveryActivities.PreparedRecovery made) {
+      DqliteDirectorySwap exchange = made.exchange();
       return new Result(
           exchange.cluster(),
           made.isComplete(),
@@ -93,7 +93,7 @@ public interface RecoverDqliteWorkflow {
                       node.address(),
                       node.server(),
                       node.path(),
-                      NodeDirectory.oldPath(node.path(), exchange.run())))
+                      NodeDirectoryReplacer.oldPath(node.path(), exchange.run())))
               .toList());
     }
   }

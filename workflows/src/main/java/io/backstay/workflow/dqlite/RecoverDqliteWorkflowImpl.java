@@ -1,14 +1,14 @@
 package io.backstay.workflow.dqlite;
 
 import io.backstay.activity.ApplicationFailures;
-import io.backstay.activity.DqliteActivities;
-import io.backstay.activity.DqliteActivities.ClusterSpec;
-import io.backstay.activity.DqliteActivities.PreparedRecovery;
+import io.backstay.activity.DqliteRecoveryActivities;
+import io.backstay.activity.DqliteRecoveryActivities.ClusterSpec;
+import io.backstay.activity.DqliteRecoveryActivities.PreparedRecovery;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
 import io.backstay.workflow.core.RunSteps;
-import io.backstay.workflow.recovery.ApprovalState;
+import io.backstay.workflow.recovery.PendingApproval;
 import io.backstay.workflow.recovery.RecoverWorkflow;
 import io.temporal.failure.TemporalFailure;
 import java.util.Optional;
@@ -21,14 +21,14 @@ public final class RecoverDqliteWorkflowImpl implements RecoverDqliteWorkflow {
 
   private final RunSteps steps = new RunSteps(OperationKind.RECOVER);
 
-  private final ApprovalState approval = new ApprovalState();
+  private final PendingApproval approval = new PendingApproval();
 
   @Override
   public Result run(Input input) {
     steps.beginRun(input);
     DqliteRecoveryPlan plan =
         steps.runPlanActivity(
-            DqlitePlanActivities.class, planner -> planner.planRecoverDqlite(input));
+            DqliteRecoveryPlanActivities.class, planner -> planner.planRecoverDqlite(input));
     String id = steps.originalRunId();
     String run = id.substring(id.length() - CHARACTERS);
     ClusterSpec clusterSpec = new ClusterSpec(input.cluster(), run, plan.places());
@@ -51,9 +51,9 @@ public final class RecoverDqliteWorkflowImpl implements RecoverDqliteWorkflow {
     return Result.of(made);
   }
 
-  private <R> R step(String description, Function<DqliteActivities, R> activity) {
+  private <R> R step(String description, Function<DqliteRecoveryActivities, R> activity) {
     steps.progressLog().beginStep(description);
-    R result = steps.callWithHeartbeats(DqliteActivities.class, description, activity);
+    R result = steps.callWithHeartbeats(DqliteRecoveryActivities.class, description, activity);
     steps.progressLog().recordCompleted(description);
     return result;
   }

@@ -5,7 +5,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.Point;
 import io.backstay.model.ShippingSettings;
-import io.backstay.model.Standby;
+import io.backstay.model.StandbyServer;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
@@ -145,7 +145,7 @@ public record DrainPlan(
       Optional<String> standby =
           request
               .to()
-              .or(() -> record.standbys().stream().map(Standby::storage).findFirst())
+              .or(() -> record.standbys().stream().map(StandbyServer::storage).findFirst())
               .filter(to -> record.findStandby(to).isPresent());
       if (standby.isPresent()) return step(Step.SWITCH_TARGET, standby.get());
       throw error(

@@ -4,7 +4,7 @@ import io.backstay.activity.ApplicationFailures;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
-import io.backstay.workflow.core.PointSteps;
+import io.backstay.workflow.core.AwaitPointSteps;
 import io.backstay.workflow.core.RunSteps;
 import io.backstay.workflow.placement.DrainPlan.Step;
 
@@ -52,7 +52,7 @@ public final class DrainVolumeWorkflowImpl implements DrainVolumeWorkflow {
    */
   private void leave(Input input, DrainPlan plan, String step) {
     if (!plan.provenBy().isEmpty())
-      new PointSteps(steps).snapshotAndAwaitRestorable(plan.record(), plan.provenBy(), step);
+      new AwaitPointSteps(steps).snapshotAndAwaitRestorable(plan.record(), plan.provenBy(), step);
     steps.withReservation(
         OperationKind.SET_VOLUME,
         epoch -> {

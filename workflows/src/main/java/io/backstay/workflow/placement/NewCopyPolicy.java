@@ -9,7 +9,7 @@ import io.backstay.policy.DurationFormatter;
 import io.backstay.policy.PlacementPolicy;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.DiskSpaceInfo;
-import io.backstay.wire.ReplicaRepairInfo.Reason;
+import io.backstay.wire.ReplicaReplacementInfo.DelayReason;
 import io.backstay.wire.Reply;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -67,7 +67,7 @@ public final class NewCopyPolicy {
       implements Decision {}
 
   /** The volume lacks a copy, but does not get one now. */
-  public record Deferred(String volume, Reason reason, String message) implements Decision {}
+  public record Deferred(String volume, DelayReason reason, String message) implements Decision {}
 
   /** Substitutes make up for all unreachable copies. */
   public record Satisfied(String volume) implements Decision {}
@@ -137,7 +137,8 @@ public final class NewCopyPolicy {
     String reason =
         "%d of %d archives do not answer, so the network may be at fault; if they are really lost, run 'backstay repair start'"
             .formatted(unreachable, all);
-    return (volume, _, _) -> Optional.of(new Deferred(volume, Reason.MAJORITY_UNREACHABLE, reason));
+    return (volume, _, _) ->
+        Optional.of(new Deferred(volume, DelayReason.MAJORITY_UNREACHABLE, reason));
   }
 
   /**
@@ -164,7 +165,7 @@ public final class NewCopyPolicy {
         return Optional.of(
             new Deferred(
                 volume,
-                Reason.NO_POLICY,
+                DelayReason.NO_POLICY,
                 "no active policy has --repair; to make new copies now, run 'backstay repair start'"));
       // The substitutes stand for the archives that have been down the longest.
       String archive =
@@ -175,7 +176,7 @@ public final class NewCopyPolicy {
       return Optional.of(
           new Deferred(
               volume,
-              Reason.DELAY,
+              DelayReason.DELAY,
               "copying starts in %s unless %s returns; to start now, run 'backstay repair start'"
                   .formatted(DurationFormatter.format(left), archive)));
     };
@@ -202,7 +203,7 @@ public final class NewCopyPolicy {
     if (from.isEmpty())
       return new Deferred(
           volume,
-          Reason.NO_SOURCE,
+          DelayReason.NO_SOURCE,
           "no reachable archive has a point to copy; start %1$s, or if it is permanently lost, run 'backstay server drain %1$s --accept-gap'"
               .formatted(lost.getFirst()));
 
@@ -223,7 +224,7 @@ public final class NewCopyPolicy {
     if (to.isEmpty())
       return new Deferred(
           volume,
-          Reason.NO_TARGET,
+          DelayReason.NO_TARGET,
           others.stream().noneMatch(usable)
               ? "no other archive is reachable; add one with 'backstay up --archives N' or 'backstay host invite'"
               : "there is not enough space on %s, where a tenth of the disk must stay free; free some space, or add an archive"
@@ -278,7 +279,7 @@ public final class NewCopyPolicy {
     boolean hasGap =
         archiveInfo(record, substitute)
             .flatMap(Reply.ArchiveVolumeInfo::chain)
-            .flatMap(Reply.ChainInfo::missing)
+            .flatMap(Reply.DiffChainInfo::missing)
             .isPresent();
     Point lacking =
         archiveInfo(record, best).flatMap(Reply.ArchiveVolumeInfo::newest).orElseThrow();

@@ -5,9 +5,9 @@ import io.backstay.model.SignedContent;
 import io.backstay.workflow.core.RunControlActivities;
 import io.backstay.workflow.core.RunSteps;
 import io.backstay.workflow.placement.NewCopyPlan.Step;
+import io.backstay.workflow.replication.LogShippingChangeSteps;
 import io.backstay.workflow.replication.ReplicateWorkflow;
 import io.backstay.workflow.replication.ReplicationSteps;
-import io.backstay.workflow.replication.SynchronizationSteps;
 import io.backstay.workflow.replication.SynchronizeWorkflow;
 
 /** Records which archive replaces the lost one, then fills it by replication or synchronization. */
@@ -24,7 +24,7 @@ public final class NewCopyWorkflowImpl implements NewCopyWorkflow {
           steps.withReservation(OperationKind.SET_VOLUME, epoch -> recordSubstitute(input, epoch));
     switch (plan.step()) {
       case SYNCHRONIZE ->
-          new SynchronizationSteps(
+          new LogShippingChangeSteps(
                   steps,
                   new SynchronizeWorkflow.Input(input.volume(), input.to(), null, null),
                   input.from())

@@ -2,7 +2,7 @@ package io.backstay.workflow.pool;
 
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
-import io.backstay.model.PoolNames;
+import io.backstay.model.PoolPathSyntax;
 import io.backstay.model.PoolWork;
 import io.backstay.model.WorkResult;
 import io.backstay.workflow.core.RunInput;
@@ -31,7 +31,7 @@ public interface ChangeDiskWorkflow {
       Names.requireValid("server", archive);
       if (change == null)
         throw new IllegalArgumentException("'change' is missing: specify add, fail or drain");
-      path = PoolNames.normalizeMountPoint(path);
+      path = PoolPathSyntax.normalizeMountPoint(path);
       acceptLoss = Objects.requireNonNullElse(acceptLoss, false);
       healthy = Objects.requireNonNullElse(healthy, false);
       if ((acceptLoss || healthy) && change != PoolWork.DiskAction.FAIL)

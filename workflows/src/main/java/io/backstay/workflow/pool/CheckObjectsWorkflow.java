@@ -2,7 +2,7 @@ package io.backstay.workflow.pool;
 
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
-import io.backstay.model.PoolNames;
+import io.backstay.model.PoolPathSyntax;
 import io.backstay.model.WorkResult;
 import io.backstay.workflow.core.RunInput;
 import io.temporal.workflow.WorkflowInterface;
@@ -21,7 +21,7 @@ public interface CheckObjectsWorkflow {
   record Input(String archive, String object, Boolean repair) implements RunInput<Result> {
     public Input {
       Names.requireValid("server", archive);
-      object = PoolNames.normalizeObject(object);
+      object = PoolPathSyntax.normalizeObject(object);
       repair = Objects.requireNonNullElse(repair, false);
     }
 

@@ -10,7 +10,7 @@ import io.backstay.workflow.core.PollTimer;
 import io.backstay.workflow.core.RunControlActivities;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.core.RunSteps;
-import io.backstay.workflow.recovery.OperatorActivities.RepairResult;
+import io.backstay.workflow.recovery.PrivilegedRepairActivities.RepairResult;
 import io.backstay.workflow.recovery.RecoverGroupWorkflow.Result;
 import io.temporal.activity.ActivityOptions;
 import io.temporal.api.enums.v1.TimeoutType;
@@ -71,7 +71,7 @@ final class GroupRecoverySteps {
     steps.progressLog().beginStep(description);
     var options =
         ActivityOptions.newBuilder()
-            .setTaskQueue(OperatorActivities.taskQueue(Workflow.getInfo().getWorkflowId()))
+            .setTaskQueue(PrivilegedRepairActivities.taskQueue(Workflow.getInfo().getWorkflowId()))
             .setScheduleToStartTimeout(OPERATOR_TIMEOUT)
             .setHeartbeatTimeout(OPERATOR_TIMEOUT)
             .setStartToCloseTimeout(Duration.ofDays(1))
@@ -81,7 +81,7 @@ final class GroupRecoverySteps {
     try {
       Optional<RepairResult> repairs =
           Optional.ofNullable(
-              Workflow.newActivityStub(OperatorActivities.class, options).repairServers());
+              Workflow.newActivityStub(PrivilegedRepairActivities.class, options).repairServers());
       repairs.ifPresent(done -> {
         done.commands().forEach(this::record);
         backgroundRuns.addAll(done.diskRuns());

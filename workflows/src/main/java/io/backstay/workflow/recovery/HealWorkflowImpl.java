@@ -13,7 +13,7 @@ public final class HealWorkflowImpl implements HealWorkflow {
   public Result run(Input input) {
     return operation.run(
         input,
-        RecoveryActivities.class,
+        RecoveryPlanActivities.class,
         planner -> planner.planHeal(input),
         plan -> new HealRequest(plan.from()),
         WorkResult.Healed.class,

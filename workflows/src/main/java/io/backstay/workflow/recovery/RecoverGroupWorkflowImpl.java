@@ -4,7 +4,7 @@ import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
 import io.backstay.workflow.core.RunSteps;
 import io.backstay.workflow.recovery.GroupRecoveryPlan.DiskRepair;
-import io.backstay.workflow.recovery.OperatorActivities.RepairResult;
+import io.backstay.workflow.recovery.PrivilegedRepairActivities.RepairResult;
 import io.backstay.workflow.recovery.RecoverGroupWorkflow.Result;
 import java.time.Duration;
 import java.util.HashSet;

@@ -19,7 +19,7 @@ import io.backstay.workflow.core.RunSteps;
  */
 public final class RecoverWorkflowImpl implements RecoverWorkflow {
   private final RunSteps steps = new RunSteps(OperationKind.RECOVER);
-  private final ApprovalState approval = new ApprovalState();
+  private final PendingApproval approval = new PendingApproval();
 
   @Override
   public Result run(Input input) {

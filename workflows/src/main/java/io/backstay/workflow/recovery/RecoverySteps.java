@@ -4,8 +4,8 @@ import io.backstay.activity.ApplicationFailures;
 import io.backstay.activity.PointActivities;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.VolumeKind;
+import io.backstay.workflow.core.AwaitPointSteps;
 import io.backstay.workflow.core.ChildRunner;
-import io.backstay.workflow.core.PointSteps;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.core.RunSteps;
 import io.backstay.workflow.restore.RestoreSourceWorkflow;
@@ -41,12 +41,13 @@ final class RecoverySteps {
   private static final Duration TRANSIT_MAX = Duration.ofSeconds(30);
 
   /** A completed step, with the kind of finding that it was meant to fix. */
-  private record Attempt(RecoveryAction action, RunInput<?> run, String finding, String server) {}
+  private record CompletedStep(
+      RecoveryAction action, RunInput<?> run, String finding, String server) {}
 
   private final RunSteps steps;
   private final RecoverWorkflow.Input input;
-  private final ApprovalState approval;
-  private final List<Attempt> attempts = new ArrayList<>();
+  private final PendingApproval approval;
+  private final List<CompletedStep> attempts = new ArrayList<>();
   private final List<String> completed = new ArrayList<>();
   private final Set<String> lost = new LinkedHashSet<>();
   private RecoveryPlan plan;
@@ -56,7 +57,7 @@ final class RecoverySteps {
   private Duration waited = Duration.ZERO;
   private Duration inTransit = Duration.ZERO;
 
-  RecoverySteps(RunSteps steps, RecoverWorkflow.Input input, ApprovalState approval) {
+  RecoverySteps(RunSteps steps, RecoverWorkflow.Input input, PendingApproval approval) {
     this.steps = steps;
     this.input = input;
     this.approval = approval;
@@ -65,7 +66,7 @@ final class RecoverySteps {
   void diagnose() {
     plan =
         steps.runPlanActivity(
-            RecoveryActivities.class, planner -> planner.planRecover(input, hasWaited()));
+            RecoveryPlanActivities.class, planner -> planner.planRecover(input, hasWaited()));
   }
 
   /** Changes are always in transit while clients write, so the wait for them is limited. */
@@ -87,14 +88,14 @@ final class RecoverySteps {
   /** Takes this step if the diagnosis calls for it, and then diagnoses the volume again. */
   void runIfNeeded(RecoveryAction action) {
     if (plan.action() != action) return;
-    var attempt = new Attempt(action, plan.run(), plan.cause().kind(), plan.server());
+    var completedStep = new CompletedStep(action, plan.run(), plan.cause().kind(), plan.server());
     boolean didNotHelp =
         plan.run() != null
             && !plan.needsApproval()
-            && Collections.frequency(attempts, attempt) >= action.attemptsMax();
+            && Collections.frequency(attempts, completedStep) >= action.attemptsMax();
     if (didNotHelp || attempts.size() == STEPS_MAX) throw unresolvedFailure();
     if (plan.needsApproval() ? runWithApproval() : runStep()) {
-      attempts.add(attempt);
+      attempts.add(completedStep);
       completed.add(plan.description());
       if (!plan.loses().isEmpty()) lost.add(plan.loses());
     }
@@ -162,7 +163,7 @@ final class RecoverySteps {
   private Duration awaitOtherPlan(Duration timeout) {
     steps.progressLog().beginStep(plan.description());
     return steps.callWithHeartbeats(
-        RecoveryActivities.class,
+        RecoveryPlanActivities.class,
         plan.description(),
         recovery -> recovery.awaitPlanChange(input, plan, timeout));
   }
@@ -234,7 +235,8 @@ final class RecoverySteps {
   RecoverWorkflow.Result verifyBackups() {
     if (completed.isEmpty()) return RecoverWorkflow.Result.of(plan, completed, List.of(), null);
     if (plan.record().kind() == VolumeKind.LOGGED)
-      new PointSteps(steps).snapshotAndAwaitRestorable(plan.record(), plan.provenBy(), "prove");
+      new AwaitPointSteps(steps)
+          .snapshotAndAwaitRestorable(plan.record(), plan.provenBy(), "prove");
     var comparison = new VerifySourceWorkflow.Input(input.volume(), null, null);
     var proof =
         ChildRunner.run(

@@ -67,7 +67,7 @@ public final class RepairDamageWorkflowImpl implements RepairDamageWorkflow {
     while (true) {
       damage =
           steps.callWithLongTimeout(
-              RecoveryActivities.class,
+              RecoveryPlanActivities.class,
               "examine the damage",
               recovery -> recovery.examineDamage(input));
       if (!damage.isDamaged() || !damage.isBusy()) return;

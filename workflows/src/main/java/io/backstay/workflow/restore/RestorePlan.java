@@ -34,7 +34,7 @@ public record RestorePlan(
     Optional<Work.RestoreReceiver> receiver,
     String path,
     long bytesPerSecondMax,
-    Optional<ChosenPoint.Gap> gap,
+    Optional<ChosenPoint.GapToRequestedTime> gap,
     Optional<RestoreArchiveChoice.NewerPoint> newer,
     Optional<String> unreachable)
     implements Plan.Persistent {

@@ -131,7 +131,7 @@ public interface RestoreWorkflow {
       @Nullable String sha256,
       Instant time,
       Double gapSeconds,
-      ChosenPoint.@Nullable GapEvidence gapEvidence,
+      ChosenPoint.@Nullable StillValidReason gapEvidence,
       String archive,
       RestoreArchiveChoice.@Nullable NewerPoint newer,
       @Nullable String unreachable) {
@@ -146,8 +146,8 @@ public interface RestoreWorkflow {
           done.seconds(),
           null,
           plan.pointTime(),
-          plan.gap().map(ChosenPoint.Gap::seconds).orElse(null),
-          plan.gap().map(ChosenPoint.Gap::evidence).orElse(null),
+          plan.gap().map(ChosenPoint.GapToRequestedTime::seconds).orElse(null),
+          plan.gap().map(ChosenPoint.GapToRequestedTime::evidence).orElse(null),
           plan.archive(),
           plan.newer().orElse(null),
           plan.unreachable().orElse(null));

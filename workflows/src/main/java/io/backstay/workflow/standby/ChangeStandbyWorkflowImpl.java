@@ -2,7 +2,7 @@ package io.backstay.workflow.standby;
 
 import io.backstay.model.OperationKind;
 import io.backstay.model.SignedContent;
-import io.backstay.model.Standby;
+import io.backstay.model.StandbyServer;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.workflow.core.RunSteps;
@@ -49,7 +49,7 @@ public final class ChangeStandbyWorkflowImpl implements ChangeStandbyWorkflow {
     }
     named = false;
     steps.sendVolumeRecord(plan.record().storage(), epoch, signed);
-    return Result.of(plan, plan.record().findStandby(plan.storage()).map(Standby::device));
+    return Result.of(plan, plan.record().findStandby(plan.storage()).map(StandbyServer::device));
   }
 
   private Result remove(Input input, long epoch) {

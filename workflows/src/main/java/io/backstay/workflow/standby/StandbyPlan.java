@@ -4,7 +4,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
-import io.backstay.model.Standby;
+import io.backstay.model.StandbyServer;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.WriteLogConfig;
 import io.backstay.platform.DeviceInfo;
@@ -73,7 +73,8 @@ public record StandbyPlan(
             plan.tailBytes(),
             plan.onFull(),
             plan.cutSeconds());
-    Standby next = new Standby(storage, device.info().path(), own, device.source(), false);
+    StandbyServer next =
+        new StandbyServer(storage, device.info().path(), own, device.source(), false);
     return new StandbyPlan(
         head,
         record.withStandbys(Stream.concat(record.standbys().stream(), Stream.of(next)).toList()),
@@ -121,7 +122,7 @@ public record StandbyPlan(
     if (!named && !existsAtStandby)
       throw errorFactory(record, storage, "that server is not a standby for the volume")
           .create("backstay volume show " + record.volume());
-    List<Standby> others =
+    List<StandbyServer> others =
         record.standbys().stream().filter(standby -> !standby.storage().equals(storage)).toList();
     return new StandbyPlan(
         head, named ? record.withStandbys(others) : record, storage, existsAtStandby, true);

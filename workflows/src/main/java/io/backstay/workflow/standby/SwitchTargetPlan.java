@@ -5,7 +5,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Role;
-import io.backstay.model.Standby;
+import io.backstay.model.StandbyServer;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.ArchiveSelector;
 import io.backstay.policy.Plan;
@@ -88,7 +88,7 @@ public record SwitchTargetPlan(
 
   private static VolumeRecord next(VolumeRecord record, String to, Step step) {
     if (step == Step.TAKE_OVER && !to.equals(record.storage())) return record.withTargetStorage(to);
-    List<Standby> standbys =
+    List<StandbyServer> standbys =
         record.standbys().stream()
             .map(standby ->
                 standby.withSuccessorFlag(

@@ -1,9 +1,9 @@
 package io.backstay.workflow.standby;
 
 import io.backstay.activity.ApplicationFailures;
-import io.backstay.activity.ComparisonActivities;
-import io.backstay.activity.ComparisonActivities.ComparisonResult;
-import io.backstay.activity.ComparisonActivities.StoragePair;
+import io.backstay.activity.StandbyComparisonActivities;
+import io.backstay.activity.StandbyComparisonActivities.ComparisonResult;
+import io.backstay.activity.StandbyComparisonActivities.StoragePair;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationKind;
 import io.backstay.model.SignedContent;
@@ -72,7 +72,7 @@ public final class SwitchTargetWorkflowImpl implements SwitchTargetWorkflow {
     steps.progressLog().beginStep(comparing);
     ComparisonResult found =
         steps.callWithHeartbeats(
-            ComparisonActivities.class, comparing, storages -> storages.compare(pair));
+            StandbyComparisonActivities.class, comparing, storages -> storages.compare(pair));
     steps.progressLog().recordCompleted(comparing);
     if (found.ranges() > 0)
       throw ApplicationFailures.of(

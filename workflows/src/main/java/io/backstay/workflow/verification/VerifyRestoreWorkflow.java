@@ -83,7 +83,7 @@ public interface VerifyRestoreWorkflow {
       double seconds,
       Instant time,
       Double gapSeconds,
-      ChosenPoint.@Nullable GapEvidence gapEvidence) {}
+      ChosenPoint.@Nullable StillValidReason gapEvidence) {}
 
   @WorkflowMethod(name = TYPE)
   Result run(Input input);

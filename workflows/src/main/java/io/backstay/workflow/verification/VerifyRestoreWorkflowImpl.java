@@ -30,7 +30,7 @@ public final class VerifyRestoreWorkflowImpl implements VerifyRestoreWorkflow {
                 done.bytesCompared(),
                 done.seconds(),
                 plan.pointTime(),
-                plan.gap().map(ChosenPoint.Gap::seconds).orElse(null),
-                plan.gap().map(ChosenPoint.Gap::evidence).orElse(null)));
+                plan.gap().map(ChosenPoint.GapToRequestedTime::seconds).orElse(null),
+                plan.gap().map(ChosenPoint.GapToRequestedTime::evidence).orElse(null)));
   }
 }

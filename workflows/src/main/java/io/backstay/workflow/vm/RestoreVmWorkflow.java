@@ -18,8 +18,8 @@ public interface RestoreVmWorkflow {
   String TYPE = "RestoreVm";
 
   /**
-   * @param grant see {@link GrantCodec}: a signed {@link io.backstay.model.VmReadPermission}. The
-   *     run also waits for an operator's approval of the request
+   * @param grant see {@link GrantCodec}: a signed {@link io.backstay.model.VmBackupReadPermission}.
+   *     The run also waits for an operator's approval of the request
    */
   record Input(VmRestoreRequest request, String grant) implements RunInput<Result> {
     public Input {
@@ -48,7 +48,7 @@ public interface RestoreVmWorkflow {
     @Override
     public String workflowId() {
       return "restore-vm/"
-          + request.volumePrefix()
+          + request.sourceVolumePrefix()
           + request.name().map(name -> "/" + request.storage() + "/" + name).orElse("");
     }
 
@@ -57,7 +57,7 @@ public interface RestoreVmWorkflow {
     public String summary() {
       return "restore of the VM %s %s on %s%s%s%s"
           .formatted(
-              request.volumePrefix(),
+              request.sourceVolumePrefix(),
               request.name().map("as %s"::formatted).orElse("in place"),
               request.storage(),
               request.devices().isEmpty()

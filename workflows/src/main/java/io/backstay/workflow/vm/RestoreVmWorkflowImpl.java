@@ -18,7 +18,7 @@ import io.backstay.workflow.core.RunStatus;
 import io.backstay.workflow.core.RunSteps;
 import io.backstay.workflow.volume.SetVolumePlan;
 import io.backstay.workflow.volume.SetVolumeWorkflow;
-import io.backstay.workflow.volume.VolumeSettings;
+import io.backstay.workflow.volume.VolumeLogSettings;
 import io.temporal.failure.ApplicationFailure;
 import io.temporal.workflow.Async;
 import io.temporal.workflow.Workflow;
@@ -54,7 +54,7 @@ public final class RestoreVmWorkflowImpl implements RestoreVmWorkflow {
   private final List<String> warnings = new ArrayList<>();
   private VmRestoreRequest request;
   private VmRestorePlan plan;
-  private VmSteps vmSteps;
+  private VmRestoreSteps vmSteps;
 
   @Override
   public Result run(Input input) {
@@ -64,9 +64,9 @@ public final class RestoreVmWorkflowImpl implements RestoreVmWorkflow {
         steps.withSingleUseGrant(() -> {
           plan =
               steps.runPlanActivity(
-                  VmPlanActivities.class,
+                  VmRestorePlanActivities.class,
                   planner -> planner.planVm(request.volume(), request.storage()));
-          vmSteps = new VmSteps(steps, plan);
+          vmSteps = new VmRestoreSteps(steps, plan);
           return vmSteps.withPreparedVm(request, input.grant(), this::restore);
         });
     steps.progressLog().finish();
@@ -157,16 +157,16 @@ public final class RestoreVmWorkflowImpl implements RestoreVmWorkflow {
 
   /** A failure is only a warning: the VM has been restored, and the next backup tries again. */
   private void move(VmRestorePreview preview, String target) {
-    String volume = VmVolumes.volumeName(request.volumePrefix(), target);
+    String volume = VmVolumes.volumeName(request.sourceVolumePrefix(), target);
     if (!plan.elsewhere().contains(volume)) return;
     SetVolumeWorkflow.Input input =
-        VmChangeInputs.move(volume, plan.host(), new VmDisk(preview.uuid(), target));
+        VmVolumeChangeRuns.move(volume, plan.host(), new VmDisk(preview.uuid(), target));
     for (int tries = 1; ; tries++)
       try {
         SetVolumeWorkflow.Result moved =
             ChildRunner.run(
                 steps.progressLog(), input.workflowId(), input, SetVolumeWorkflow.Result.class);
-        for (VolumeSettings.Change change : moved.changes())
+        for (VolumeLogSettings.Change change : moved.changes())
           if (change.setting().equals(SetVolumePlan.PRIMARY))
             warnings.add(
                 "%s is now the primary archive of %s, instead of %s"

@@ -26,7 +26,7 @@ public interface VmDrillWorkflow {
    * @param directory for the copy's temporary files; null for the default
    * @param timeout how long to wait for the guest, see {@link DurationParser}; null for 10 minutes,
    *     or for 1 minute if the VM has no agent
-   * @param grant see {@link GrantCodec}: a signed {@link io.backstay.model.VmReadPermission}
+   * @param grant see {@link GrantCodec}: a signed {@link io.backstay.model.VmBackupReadPermission}
    */
   record Input(String volume, String storage, String directory, String timeout, String grant)
       implements RunInput<Result> {

@@ -20,7 +20,8 @@ public final class VmDrillWorkflowImpl implements VmDrillWorkflow {
     steps.beginRun(input);
     VmRestorePlan plan =
         steps.runPlanActivity(
-            VmPlanActivities.class, planner -> planner.planVm(input.volume(), input.storage()));
+            VmRestorePlanActivities.class,
+            planner -> planner.planVm(input.volume(), input.storage()));
     VmRestoreRequest request =
         VmRestoreRequest.builder()
             .volume(input.volume())
@@ -29,17 +30,17 @@ public final class VmDrillWorkflowImpl implements VmDrillWorkflow {
             .directory(Optional.ofNullable(input.directory()))
             .timeout(Optional.ofNullable(input.timeout()).map(DurationParser::parse))
             .build();
-    VmSteps vm = new VmSteps(steps, plan);
+    VmRestoreSteps vm = new VmRestoreSteps(steps, plan);
     Result result =
         vm.withPreparedVm(
-            request, input.grant(), preview -> boot(vm, request.volumePrefix(), preview));
+            request, input.grant(), preview -> boot(vm, request.sourceVolumePrefix(), preview));
     steps.progressLog().finish();
     return result;
   }
 
-  private static Result boot(VmSteps vmSteps, String vm, VmRestorePreview preview) {
+  private static Result boot(VmRestoreSteps vmSteps, String vm, VmRestorePreview preview) {
     String host = vmSteps.plan().host();
-    VmInfo.RehearsalResult outcome =
+    VmInfo.BootRehearsalResult outcome =
         vmSteps
             .launch(preview.vm(), "waiting for the guest to boot on " + host, 0)
             .rehearsal()

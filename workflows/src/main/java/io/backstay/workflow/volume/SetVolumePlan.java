@@ -37,7 +37,7 @@ import java.util.stream.Collectors;
 public record SetVolumePlan(
     Head head,
     VolumeRecord record,
-    List<VolumeSettings.Change> changes,
+    List<VolumeLogSettings.Change> changes,
     boolean known,
     List<String> recipients,
     Boolean isNewThere)
@@ -89,7 +89,7 @@ public record SetVolumePlan(
       Head head,
       CatalogView view,
       VolumeRecord record,
-      VolumeSettings.Update update,
+      VolumeLogSettings.Update update,
       Optional<Reply.VolumeInfo> source)
       throws BackstayException {
     ArchiveSelector.requireLoggedVolume(record, "change the log settings of");
@@ -98,8 +98,8 @@ public record SetVolumePlan(
     if (source.isEmpty())
       throw Plan.incompleteVolumeAddError(
           record.storage(), "change the settings of " + record.volume());
-    VolumeSettings before = VolumeSettings.of(record);
-    VolumeSettings after = before.with(update);
+    VolumeLogSettings before = VolumeLogSettings.of(record);
+    VolumeLogSettings after = before.with(update);
     VolumeRecord next = after.equals(before) ? record : after.applyTo(record);
     return new SetVolumePlan(
         head,
@@ -167,12 +167,12 @@ public record SetVolumePlan(
             && found.source().equals(record.source());
     VolumeRecord next =
         same ? record : record.withSource(path, found.source()).withStorage(storage);
-    List<VolumeSettings.Change> changes = new ArrayList<>();
+    List<VolumeLogSettings.Change> changes = new ArrayList<>();
     if (!same)
-      changes.add(new VolumeSettings.Change("device", description(record), description(next)));
+      changes.add(new VolumeLogSettings.Change("device", description(record), description(next)));
     if (newPrimary.isPresent()) {
       next = next.withPrimary(newPrimary.get()).withVersion(record.version() + 1);
-      changes.add(new VolumeSettings.Change(PRIMARY, record.primary(), next.primary()));
+      changes.add(new VolumeLogSettings.Change(PRIMARY, record.primary(), next.primary()));
     }
     long version = next.version();
     Set<String> recipients = new TreeSet<>();

@@ -67,8 +67,8 @@ public interface SetVolumeWorkflow {
           .map(text -> text.strip().equalsIgnoreCase(NONE) ? 0L : RateParser.parse(text));
     }
 
-    public VolumeSettings.Update toUpdate() {
-      return new VolumeSettings.Update(
+    public VolumeLogSettings.Update toUpdate() {
+      return new VolumeLogSettings.Update(
           Optional.ofNullable(proxies),
           Optional.ofNullable(releaseOn),
           Optional.ofNullable(compression),
@@ -95,7 +95,7 @@ public interface SetVolumeWorkflow {
    * @param version version of the volume's new record
    * @param changes empty if nothing had to be changed
    */
-  record Result(String volume, long version, List<VolumeSettings.Change> changes) {}
+  record Result(String volume, long version, List<VolumeLogSettings.Change> changes) {}
 
   @WorkflowMethod(name = TYPE)
   Result run(Input input);

@@ -74,8 +74,8 @@ class SetVolumePlanTest {
   }
 
   private static SetVolumePlan by(VolumeRecord record, String... proxies) throws BackstayException {
-    VolumeSettings.Update update =
-        new VolumeSettings.Update(
+    VolumeLogSettings.Update update =
+        new VolumeLogSettings.Update(
             Optional.of(List.of(proxies)),
             Optional.empty(),
             Optional.empty(),
@@ -125,8 +125,8 @@ class SetVolumePlanTest {
 
   @Test
   void aVolumeThatItsStorageDoesNotKnowIsAddedFirst() {
-    VolumeSettings.Update nothing =
-        new VolumeSettings.Update(
+    VolumeLogSettings.Update nothing =
+        new VolumeLogSettings.Update(
             Optional.empty(),
             Optional.empty(),
             Optional.empty(),

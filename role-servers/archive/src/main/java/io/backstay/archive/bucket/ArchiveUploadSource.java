@@ -81,7 +81,7 @@ final class ArchiveUploadSource implements UploadSource {
           base.isPresent()
               ? Optional.of(archive.points().open(volume, base.get().gid()))
               : Optional.empty();
-      return new ImageComparisonSource(earlier, image, archive.context().bufferPool());
+      return new ImageChangeSource(earlier, image, archive.context().bufferPool());
     } catch (BackstayException | IOException | RuntimeException e) {
       image.close();
       throw e;

@@ -1,6 +1,6 @@
 package io.backstay.archive.bucket;
 
-import io.backstay.bucket.BucketKey;
+import io.backstay.bucket.BucketEncryptionKey;
 import io.backstay.bucket.EncryptedBucket;
 import io.backstay.bucket.ObjectLockPolicy;
 import io.backstay.bucket.ObjectStore;
@@ -45,12 +45,12 @@ final class AttachedBucket {
    *     reported
    * @param volumes see {@link BucketInfo#volumes}
    */
-  private record State(
+  private record SavedBucketStatus(
       String identity,
       Instant acknowledged,
-      Optional<BucketInfo.CheckResult> check,
+      Optional<BucketInfo.ContentCheckResult> check,
       Map<String, Instant> volumes,
-      BucketInfo.Usage usage) {}
+      BucketInfo.BillableUsage usage) {}
 
   /** The connection that belongs to one version of the settings. */
   private record StoreConnection(
@@ -62,7 +62,7 @@ final class AttachedBucket {
   private final MeteredObjectStore.UsageMeter meter;
   private final Map<String, SeriesMetadataStore> series = new ConcurrentHashMap<>();
   private final CloseableLock changeLock = new CloseableLock();
-  private volatile State state;
+  private volatile SavedBucketStatus state;
   private volatile StoreConnection connection;
   private volatile String medium;
   private volatile Optional<KitAndCatalogUploader> copies = Optional.empty();
@@ -73,12 +73,12 @@ final class AttachedBucket {
     this.files = files;
     this.group = group;
     this.env = env;
-    Optional<State> earlier = files.read(STATE_FILE, State.class);
-    this.meter = new MeteredObjectStore.UsageMeter(earlier.map(State::usage), env);
+    Optional<SavedBucketStatus> earlier = files.read(STATE_FILE, SavedBucketStatus.class);
+    this.meter = new MeteredObjectStore.UsageMeter(earlier.map(SavedBucketStatus::usage), env);
     this.connection = connection(settings);
     this.state =
         earlier.orElse(
-            new State(
+            new SavedBucketStatus(
                 connection.bucket.newId(),
                 Instant.EPOCH,
                 Optional.empty(),
@@ -95,7 +95,7 @@ final class AttachedBucket {
     EncryptedBucket bucket =
         new EncryptedBucket(
             new MeteredObjectStore(group.openObjectStore(settings), meter),
-            new BucketKey(settings.key()),
+            new BucketEncryptionKey(settings.key()),
             env);
     return new StoreConnection(settings, bucket, new PointIndex(bucket));
   }
@@ -167,7 +167,7 @@ final class AttachedBucket {
   }
 
   private SeriesName nameOf(VolumeRecord volume) {
-    BucketKey key = bucket().key();
+    BucketEncryptionKey key = bucket().key();
     String owner =
         "%s %s %s %d"
             .formatted(
@@ -246,7 +246,7 @@ final class AttachedBucket {
     }
   }
 
-  Optional<BucketInfo.CheckResult> lastCheck() {
+  Optional<BucketInfo.ContentCheckResult> lastCheck() {
     return state.check;
   }
 
@@ -258,28 +258,32 @@ final class AttachedBucket {
     return state.acknowledged;
   }
 
-  BucketInfo.Usage usage() {
+  BucketInfo.BillableUsage usage() {
     return meter.usage();
   }
 
   void acknowledgeHiddenObjects(Instant now) throws IOException {
-    updateState(old -> new State(old.identity, now, old.check, old.volumes, meter.usage()));
+    updateState(
+        old -> new SavedBucketStatus(old.identity, now, old.check, old.volumes, meter.usage()));
   }
 
-  void recordCheck(BucketInfo.CheckResult check, Map<String, Instant> volumes) throws IOException {
+  void recordCheck(BucketInfo.ContentCheckResult check, Map<String, Instant> volumes)
+      throws IOException {
     updateState(old ->
-        new State(old.identity, old.acknowledged, Optional.of(check), volumes, meter.usage()));
+        new SavedBucketStatus(
+            old.identity, old.acknowledged, Optional.of(check), volumes, meter.usage()));
   }
 
   /** A crash loses the count of the requests since the last call. */
   void saveUsage() throws IOException {
-    updateState(
-        old -> new State(old.identity, old.acknowledged, old.check, old.volumes, meter.usage()));
+    updateState(old ->
+        new SavedBucketStatus(
+            old.identity, old.acknowledged, old.check, old.volumes, meter.usage()));
   }
 
-  private void updateState(UnaryOperator<State> change) throws IOException {
+  private void updateState(UnaryOperator<SavedBucketStatus> change) throws IOException {
     try (var _ = changeLock.acquire()) {
-      State next = change.apply(state);
+      SavedBucketStatus next = change.apply(state);
       if (!next.equals(state)) files.write(STATE_FILE, next);
       state = next;
     }

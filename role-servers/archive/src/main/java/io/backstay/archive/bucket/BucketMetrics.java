@@ -76,7 +76,7 @@ public final class BucketMetrics {
                     ? 1
                     : 0));
     update(checked, all, bucket -> bucket.check().map(check -> check.time().getEpochSecond()));
-    update(stored, all, bucket -> bucket.check().map(BucketInfo.CheckResult::totalBytes));
+    update(stored, all, bucket -> bucket.check().map(BucketInfo.ContentCheckResult::totalBytes));
     update(requests, all, bucket -> Optional.of(bucket.usage().writes() + bucket.usage().reads()));
     update(downloaded, all, bucket -> Optional.of(bucket.usage().downloadedBytes()));
     updateCopies(newest, all, copy -> copy.newest().map(point -> point.time().getEpochSecond()));

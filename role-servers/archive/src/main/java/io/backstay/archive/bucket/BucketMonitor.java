@@ -178,7 +178,7 @@ final class BucketMonitor {
     }
     var rules = attached.bucket().objectStore().findHarmfulLifecycleRules();
     attached.recordCheck(
-        new BucketInfo.CheckResult(
+        new BucketInfo.ContentCheckResult(
             begun,
             totals.bytes,
             totals.groupBytes,
@@ -323,19 +323,19 @@ final class BucketMonitor {
           || object.name().startsWith(EncryptedBucket.PROBES)) groupBytes += object.bytes();
       String[] parts = object.name().split("/");
       if (parts.length > 3 && ownSeries.contains(parts[2])) seriesBytes += object.bytes();
-      if (entry.kind() == ObjectStore.Kind.COLD) cold++;
+      if (entry.kind() == ObjectStore.EntryKind.COLD) cold++;
       PointIndex.volumePseudonymOf(entry)
           .filter(volumes::contains)
           .ifPresent(volume ->
               uploaded.merge(volume, entry.received(), BinaryOperator.maxBy(Instant::compareTo)));
       Optional<ObjectStore.Entry> cover =
-          entry.kind() == ObjectStore.Kind.DELETE_MARKER
+          entry.kind() == ObjectStore.EntryKind.DELETE_MARKER
               ? Optional.of(entry)
               : previous.filter(newer -> overwrites(newer, entry));
       if (cover
           .filter(overwrite -> overwrite.received().isAfter(attached.acknowledged()))
           .isPresent()) hidden++;
-      if (entry.kind() != ObjectStore.Kind.DELETE_MARKER) previous = Optional.of(entry);
+      if (entry.kind() != ObjectStore.EntryKind.DELETE_MARKER) previous = Optional.of(entry);
     }
 
     private static boolean overwrites(ObjectStore.Entry newer, ObjectStore.Entry older) {

@@ -2,10 +2,10 @@ package io.backstay.archive.bucket;
 
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.RansomwareAlert;
+import io.backstay.bucket.BucketCapabilityProbe;
+import io.backstay.bucket.BucketEncryptionKey;
 import io.backstay.bucket.BucketException;
-import io.backstay.bucket.BucketKey;
-import io.backstay.bucket.BucketMarker;
-import io.backstay.bucket.BucketProbe;
+import io.backstay.bucket.BucketIdentityObject;
 import io.backstay.bucket.EncryptedBucket;
 import io.backstay.bucket.ObjectStore;
 import io.backstay.bucket.PieceBufferPool;
@@ -66,7 +66,7 @@ public final class BucketRegistry {
   private final ArchiveContext archive;
   private final ServerContext context;
   private final PieceBufferPool pieceBufferPool;
-  private final SlowCommandRunner slowCommands;
+  private final AsyncBucketCommandRunner slowCommands;
   private final CloseableLock changeLock = new CloseableLock();
   private final Map<String, BucketMonitor> byName = new ConcurrentSkipListMap<>();
   private volatile Optional<BucketCommand.ConfigureBuckets> configured = Optional.empty();
@@ -75,7 +75,7 @@ public final class BucketRegistry {
     this.archive = archive;
     this.context = archive.context();
     this.pieceBufferPool = new PieceBufferPool(context.devices()::allocateBuffer);
-    this.slowCommands = new SlowCommandRunner(context.env());
+    this.slowCommands = new AsyncBucketCommandRunner(context.env());
   }
 
   /** Loads the settings. An archive without buckets creates no files for them. */
@@ -134,12 +134,12 @@ public final class BucketRegistry {
   public Reply handle(BucketCommand command)
       throws BackstayException, IOException, InterruptedException {
     return switch (command) {
-      case BucketCommand.ProbeBucket(BucketSettings settings) ->
+      case BucketCommand.ProbeAndClaimBucket(BucketSettings settings) ->
           slowCommands.execute(command, settings.name(), () -> probe(settings));
-      case BucketCommand.FindBucketKeys identify ->
+      case BucketCommand.FindEncryptionKeyIds identify ->
           slowCommands.execute(command, identify.address().toString(), () -> identify(identify));
       case BucketCommand.ConfigureBuckets use -> applySettings(use);
-      case BucketCommand.CheckBucket check -> {
+      case BucketCommand.StartBucketContentCheck check -> {
         if (check.acknowledge())
           require(check.bucket()).acknowledgeHiddenObjects(context.env().now());
         monitorOf(check.bucket()).requestCheck();
@@ -147,16 +147,19 @@ public final class BucketRegistry {
       }
       case BucketCommand.ListBucketPoints(String bucket, Command.ListPoints list) ->
           slowCommands.execute(command, bucket, () -> list(require(bucket), list));
-      case BucketCommand.PlanBucketRetention(String bucket, Command.PlanRetention plan) ->
+      case BucketCommand.PreviewBucketRetention(String bucket, Command.PreviewRetention plan) ->
           plan(require(bucket), plan);
     };
   }
 
-  private Reply identify(BucketCommand.FindBucketKeys wanted) throws IOException {
+  private Reply identify(BucketCommand.FindEncryptionKeyIds wanted) throws IOException {
     try (ObjectStore store =
         ObjectStore.open(wanted.address(), wanted.credentials(), context.env())) {
-      return new Reply.BucketKeys(
-          BucketMarker.list(store).stream().map(BucketMarker::keyId).distinct().toList());
+      return new Reply.EncryptionKeyIds(
+          BucketIdentityObject.list(store).stream()
+              .map(BucketIdentityObject::keyId)
+              .distinct()
+              .toList());
     }
   }
 
@@ -169,7 +172,8 @@ public final class BucketRegistry {
                   "the bucket would be unreadable whenever Backstay is down, or has lost that volume")
               .next("choose a directory on another disk"));
     try (ObjectStore store = ObjectStore.open(address, settings.credentials(), context.env())) {
-      new BucketProbe(new EncryptedBucket(store, new BucketKey(settings.key()), context.env()))
+      new BucketCapabilityProbe(
+              new EncryptedBucket(store, new BucketEncryptionKey(settings.key()), context.env()))
           .probeAndWriteMarker(settings.lock());
     }
     return new Reply.Done();
@@ -206,7 +210,7 @@ public final class BucketRegistry {
         if (!known.attached().settings().equals(settings)) known.attached().applySettings(settings);
         continue;
       }
-      StateFileStore own = files().child(new BucketKey(settings.key()).id());
+      StateFileStore own = files().child(new BucketEncryptionKey(settings.key()).id());
       var monitor =
           new BucketMonitor(
               new AttachedBucket(own, settings, new LocalArchiveServices(), context.env()),
@@ -244,7 +248,7 @@ public final class BucketRegistry {
         Optional.of(all.size()));
   }
 
-  private Reply plan(AttachedBucket bucket, Command.PlanRetention plan)
+  private Reply plan(AttachedBucket bucket, Command.PreviewRetention plan)
       throws BackstayException, IOException, InterruptedException {
     Optional<SeriesMetadataStore> series = bucket.findSeries(volumeRecord(plan.volume()));
     if (series.isEmpty()) return new Reply.RemovalDecisionList(PointRemovalPreview.NONE);

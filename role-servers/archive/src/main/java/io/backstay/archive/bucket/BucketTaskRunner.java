@@ -1,6 +1,6 @@
 package io.backstay.archive.bucket;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.ingest.ImageIngestService;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.DamageAssessor;
@@ -30,7 +30,7 @@ import java.util.Optional;
  * The operations of an archive that use a bucket. A store that is down or throttles makes the
  * operation wait and retry. Every other failure of the store ends it with a refusal.
  */
-public final class BucketTaskRunner implements OperationTask<ArchiveVolume, BucketWork> {
+public final class BucketTaskRunner implements OperationTask<ArchiveVolumeMetadata, BucketWork> {
   private static final Duration LOCK_POLL_INTERVAL = Duration.ofMillis(200);
 
   private final ArchiveContext archive;
@@ -45,7 +45,8 @@ public final class BucketTaskRunner implements OperationTask<ArchiveVolume, Buck
   }
 
   @Override
-  public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, BucketWork work)
+  public ArchiveVolumeMetadata admit(
+      ArchiveVolumeMetadata before, Command.StartOperation start, BucketWork work)
       throws BackstayException, IOException {
     AttachedBucket bucket = buckets.require(work.bucket());
     switch (work) {
@@ -74,7 +75,7 @@ public final class BucketTaskRunner implements OperationTask<ArchiveVolume, Buck
   }
 
   @Override
-  public OperationHandler.Completion<ArchiveVolume> attempt(
+  public OperationHandler.Completion<ArchiveVolumeMetadata> attempt(
       RunningOperation operation, BucketWork work)
       throws BackstayException, IOException, InterruptedException {
     AttachedBucket bucket = buckets.require(work.bucket());

@@ -39,7 +39,7 @@ final class KitAndCatalogUploader {
   private record UploadedFile(
       ObjectRef object, String digest, String contentHash, Optional<Instant> lockedUntil) {}
 
-  private record State(Map<String, UploadedFile> byPrefix) {}
+  private record UploadedFiles(Map<String, UploadedFile> byPrefix) {}
 
   private final StateFileStore files;
   private final String writer;
@@ -52,7 +52,11 @@ final class KitAndCatalogUploader {
   KitAndCatalogUploader(StateFileStore files, String writer) throws IOException {
     this.files = files;
     this.writer = writer;
-    this.stored = files.read(stateFileName(), State.class).map(State::byPrefix).orElse(Map.of());
+    this.stored =
+        files
+            .read(stateFileName(), UploadedFiles.class)
+            .map(UploadedFiles::byPrefix)
+            .orElse(Map.of());
   }
 
   private String stateFileName() {
@@ -103,7 +107,7 @@ final class KitAndCatalogUploader {
   private void saveState(String kind, Optional<UploadedFile> next) throws IOException {
     Map<String, UploadedFile> all = new TreeMap<>(stored);
     all.compute(kind, (_, _) -> next.orElse(null));
-    if (!all.equals(stored)) files.write(stateFileName(), new State(all));
+    if (!all.equals(stored)) files.write(stateFileName(), new UploadedFiles(all));
     stored = all;
   }
 

@@ -34,8 +34,8 @@ final class ListedObjects {
         prefix,
         OBJECTS_MAX,
         entry -> {
-          if (entry.kind() == ObjectStore.Kind.DATA) readable.add(hash(entry.object()));
-          if (entry.kind() == ObjectStore.Kind.COLD) cold.add(hash(entry.object()));
+          if (entry.kind() == ObjectStore.EntryKind.DATA) readable.add(hash(entry.object()));
+          if (entry.kind() == ObjectStore.EntryKind.COLD) cold.add(hash(entry.object()));
         });
     return new ListedObjects(readable.build().sorted().toArray(), cold.build().sorted().toArray());
   }

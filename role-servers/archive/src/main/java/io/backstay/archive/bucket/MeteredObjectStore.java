@@ -21,22 +21,22 @@ final class MeteredObjectStore implements ObjectStore {
   /** The usage of the current month. Thread-safe. */
   static final class UsageMeter {
     private final Env env;
-    private BucketInfo.Usage usage;
+    private BucketInfo.BillableUsage usage;
 
-    UsageMeter(Optional<BucketInfo.Usage> earlier, Env env) {
+    UsageMeter(Optional<BucketInfo.BillableUsage> earlier, Env env) {
       this.env = env;
-      this.usage = earlier.orElse(new BucketInfo.Usage("", 0, 0, 0));
+      this.usage = earlier.orElse(new BucketInfo.BillableUsage("", 0, 0, 0));
     }
 
-    synchronized BucketInfo.Usage usage() {
+    synchronized BucketInfo.BillableUsage usage() {
       String month = YearMonth.from(env.now().atOffset(ZoneOffset.UTC)).toString();
-      return usage.month().equals(month) ? usage : new BucketInfo.Usage(month, 0, 0, 0);
+      return usage.month().equals(month) ? usage : new BucketInfo.BillableUsage(month, 0, 0, 0);
     }
 
     private synchronized void add(long writes, long reads, long bytes) {
-      BucketInfo.Usage now = usage();
+      BucketInfo.BillableUsage now = usage();
       usage =
-          new BucketInfo.Usage(
+          new BucketInfo.BillableUsage(
               now.month(),
               now.writes() + writes,
               now.reads() + reads,

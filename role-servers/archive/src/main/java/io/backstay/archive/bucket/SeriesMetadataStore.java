@@ -1,6 +1,6 @@
 package io.backstay.archive.bucket;
 
-import io.backstay.bucket.BucketMarker;
+import io.backstay.bucket.BucketIdentityObject;
 import io.backstay.bucket.ObjectRef;
 import io.backstay.bucket.SeriesName;
 import io.backstay.model.ErrorInfo;
@@ -23,8 +23,8 @@ import java.util.function.UnaryOperator;
 /**
  * The archive's durable notes about one {@link SeriesName series}: a file for its state, and one
  * for each {@link UploadRecord}. Only the state and a summary stay in memory. Disks that are
- * rotated share the state, but each {@link BucketMarker#medium medium} has its own uploads and
- * summary.
+ * rotated share the state, but each {@link BucketIdentityObject#medium medium} has its own uploads
+ * and summary.
  *
  * <p>An upload, a retention run and the daily check must not overlap, because each decides by what
  * the others change. They take turns through {@link #tryOpenWriter}.

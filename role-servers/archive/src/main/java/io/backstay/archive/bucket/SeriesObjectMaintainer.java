@@ -1,7 +1,7 @@
 package io.backstay.archive.bucket;
 
+import io.backstay.bucket.BucketCapabilityProbe;
 import io.backstay.bucket.BucketException;
-import io.backstay.bucket.BucketProbe;
 import io.backstay.bucket.EncryptedBucket;
 import io.backstay.bucket.ObjectLockPolicy;
 import io.backstay.bucket.ObjectRef;
@@ -117,7 +117,7 @@ final class SeriesObjectMaintainer {
         name.recordPrefix(),
         EncryptedBucket.RECORDS_MAX,
         entry -> {
-          if (entry.kind() == ObjectStore.Kind.DATA) records.add(entry.object());
+          if (entry.kind() == ObjectStore.EntryKind.DATA) records.add(entry.object());
         });
     ListedObjects pieces = ListedObjects.of(bucket.objectStore(), name.piecePrefix());
     bucket.requireSameMedium(writer.medium());
@@ -309,7 +309,7 @@ final class SeriesObjectMaintainer {
         || !bucket.deleteAll(name.piecePrefix(whole.id()))) {
       // Some objects can be locked for longer than the note says, for example after a crash.
       if (locks.expiryForNewLock().isEmpty() && whole.lockedUntil().isEmpty()
-          || !new BucketProbe(bucket).canDelete())
+          || !new BucketCapabilityProbe(bucket).canDelete())
         throw BucketException.deletionDenied(name.piecePrefix(whole.id()));
       return false;
     }

@@ -1,6 +1,6 @@
 package io.backstay.archive.bucket;
 
-import io.backstay.archive.images.PolicyHistory;
+import io.backstay.archive.images.RetentionPolicyHistory;
 import io.backstay.archive.retention.RetentionEvaluator;
 import io.backstay.model.Point;
 import io.backstay.model.PointBuilder;
@@ -42,7 +42,7 @@ final class SeriesRetention {
     this.best = uploads.bestPerPoint();
     this.chainInfos = uploads.chainInfos();
     keep(state.effectivePolicy(), reason -> reason);
-    for (PolicyHistory.ReplacedPolicy former : state.policies().policiesInGracePeriod(now))
+    for (RetentionPolicyHistory.ReplacedPolicy former : state.policies().policiesInGracePeriod(now))
       keep(former.policy(), _ -> List.of("the previous policy, until " + former.until()));
     this.retainedIds =
         uploads.withBases(

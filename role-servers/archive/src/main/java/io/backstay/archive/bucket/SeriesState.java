@@ -1,6 +1,6 @@
 package io.backstay.archive.bucket;
 
-import io.backstay.archive.images.PolicyHistory;
+import io.backstay.archive.images.RetentionPolicyHistory;
 import io.backstay.bucket.SeriesName;
 import io.backstay.model.RetentionPolicy;
 import java.time.Instant;
@@ -21,7 +21,7 @@ record SeriesState(
     long createdVersion,
     String history,
     Optional<RetentionPolicy> policy,
-    PolicyHistory policies,
+    RetentionPolicyHistory policies,
     Optional<Instant> uploaded,
     Optional<Instant> verified) {
   static SeriesState initial(SeriesName name, String volume, long createdVersion, String history) {
@@ -31,7 +31,7 @@ record SeriesState(
         createdVersion,
         history,
         Optional.empty(),
-        PolicyHistory.NONE,
+        RetentionPolicyHistory.NONE,
         Optional.empty(),
         Optional.empty());
   }

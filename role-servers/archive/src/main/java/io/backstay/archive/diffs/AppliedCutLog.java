@@ -50,13 +50,13 @@ final class AppliedCutLog {
   private static final int PART_BYTES = 2048 * ENTRY_BYTES;
 
   private final Directory directory;
-  private final ChainCache chainCache;
+  private final ChainReadCache chainCache;
   private final CloseableLock lock = new CloseableLock();
 
   /** The gid range of each part of the file, computed on first use. */
   private Optional<List<LongSummaryStatistics>> parts = Optional.empty();
 
-  AppliedCutLog(Directory directory, ChainCache chainCache) {
+  AppliedCutLog(Directory directory, ChainReadCache chainCache) {
     this.directory = directory;
     this.chainCache = chainCache;
   }
@@ -80,18 +80,18 @@ final class AppliedCutLog {
   }
 
   /** Compares an offered diff with the applied cuts. Empty if the diff is not known. */
-  Optional<DiffPresence> compare(DiffSidecar offered) throws IOException {
+  Optional<DiffOfferVerdict> compare(DiffSidecar offered) throws IOException {
     int session = offered.session().number();
     OptionalLong begin = markOf(session, offered.begin().gid());
     OptionalLong end = markOf(session, offered.endCut().gid());
     if (begin.isPresent() && !offered.begin().hasFingerprint(begin.getAsLong())
         || end.isPresent() && !offered.endCut().hasFingerprint(end.getAsLong()))
       return Optional.of(
-          new DiffPresence.Conflict(
+          new DiffOfferVerdict.Conflict(
               "gids %d to %d were already applied, but with different cuts"
                   .formatted(offered.begin().gid(), offered.endCut().gid())));
     return begin.isPresent() && end.isPresent()
-        ? Optional.of(new DiffPresence.AlreadyStored("it was applied"))
+        ? Optional.of(new DiffOfferVerdict.AlreadyStored("it was applied"))
         : Optional.empty();
   }
 
@@ -114,7 +114,7 @@ final class AppliedCutLog {
 
   private ByteBuffer part(int number) throws IOException {
     byte[] bytes =
-        chainCache.applied.get(new ChainCache.OwnedKey<>(this, number), () -> read(number));
+        chainCache.applied.get(new ChainReadCache.OwnedKey<>(this, number), () -> read(number));
     return ByteBuffer.wrap(bytes)
         .order(ByteOrder.LITTLE_ENDIAN)
         .limit(bytes.length - bytes.length % ENTRY_BYTES);

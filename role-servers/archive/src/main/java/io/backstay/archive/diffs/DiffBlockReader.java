@@ -1,6 +1,6 @@
 package io.backstay.archive.diffs;
 
-import io.backstay.archive.diffs.ChainCache.OwnedKey;
+import io.backstay.archive.diffs.ChainReadCache.OwnedKey;
 import io.backstay.diff.CorruptDiffException;
 import io.backstay.diff.DiffChecksums;
 import io.backstay.platform.BlockDevice;
@@ -28,8 +28,8 @@ import org.slf4j.LoggerFactory;
  * sidecar before it is used. Neighbouring records are in the same block, and recently read blocks
  * are cached, so a sequential read of the volume reads each wdiff once.
  *
- * <p>All readers share the memory ({@link ChainCache}). A sidecar is read when the first block of
- * its diff is needed. A limited number of wdiffs stay open; others are opened for each block.
+ * <p>All readers share the memory ({@link ChainReadCache}). A sidecar is read when the first block
+ * of its diff is needed. A limited number of wdiffs stay open; others are opened for each block.
  */
 final class DiffBlockReader implements Closeable {
   private static final Logger LOG = LoggerFactory.getLogger(DiffBlockReader.class);
@@ -37,7 +37,7 @@ final class DiffBlockReader implements Closeable {
 
   private final DiffStore.Pin pin;
   private final List<StoredDiff> chain;
-  private final ChainCache chainCache;
+  private final ChainReadCache chainCache;
 
   /** Whether the volume has been read sequentially. */
   private final AtomicBoolean sequential = new AtomicBoolean();
@@ -71,13 +71,13 @@ final class DiffBlockReader implements Closeable {
   /**
    * @param pin protects the chain until this object is closed
    */
-  DiffBlockReader(DiffStore.Pin pin, List<StoredDiff> chain, ChainCache chainCache) {
+  DiffBlockReader(DiffStore.Pin pin, List<StoredDiff> chain, ChainReadCache chainCache) {
     this.pin = pin;
     this.chain = chain;
     this.chainCache = chainCache;
   }
 
-  ChainCache chainCache() {
+  ChainReadCache chainCache() {
     return chainCache;
   }
 

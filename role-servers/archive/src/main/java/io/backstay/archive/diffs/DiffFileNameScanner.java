@@ -61,15 +61,15 @@ final class DiffFileNameScanner {
 
   /** Compares the file names in a directory with the stored segments. */
   static final class SegmentMatcher {
-    private final List<DiffSegment> segments = new ArrayList<>();
+    private final List<DiffListSegment> segments = new ArrayList<>();
     private final long[] sums;
 
     /**
      * @param candidates if several overlap, only the first is compared
      */
-    SegmentMatcher(List<DiffSegment> candidates) {
-      TreeMap<Long, DiffSegment> byBegin = new TreeMap<>();
-      for (DiffSegment segment : candidates) {
+    SegmentMatcher(List<DiffListSegment> candidates) {
+      TreeMap<Long, DiffListSegment> byBegin = new TreeMap<>();
+      for (DiffListSegment segment : candidates) {
         var before = byBegin.lowerEntry(segment.last().toGid());
         if (before == null || before.getValue().last().toGid() <= segment.first().fromGid())
           byBegin.put(segment.first().fromGid(), segment);
@@ -99,7 +99,7 @@ final class DiffFileNameScanner {
     }
 
     /** The segments whose diffs exactly match the file names found in their gid range. */
-    List<DiffSegment> matchingSegments() {
+    List<DiffListSegment> matchingSegments() {
       return IntStream.range(0, sums.length)
           .filter(i -> sums[i] == segments.get(i).summary().namesHash())
           .mapToObj(segments::get)

@@ -24,7 +24,7 @@ public final class DiffLayer implements Closeable {
   private final DiffStore.Pin pin;
   private final DiffBlockReader files;
   private final List<ExtentIndexStore.OpenIndex> parts;
-  private final PayloadStager staging;
+  private final PayloadReadAheadStager staging;
   private final PayloadReader payloads;
   private final boolean isLong;
 
@@ -33,9 +33,9 @@ public final class DiffLayer implements Closeable {
     this.pin = pin;
     this.files = files;
     this.parts = parts;
-    this.staging = new PayloadStager(files, this, pin);
+    this.staging = new PayloadReadAheadStager(files, this, pin);
     this.payloads = new PayloadReader(files, staging);
-    this.isLong = diffs >= PayloadStager.DIFFS_MIN;
+    this.isLong = diffs >= PayloadReadAheadStager.DIFFS_MIN;
   }
 
   /**
@@ -45,9 +45,9 @@ public final class DiffLayer implements Closeable {
    * @param chain oldest first
    * @throws DamagedDiffException if building an index finds damaged headers in a diff
    */
-  public static DiffLayer open(DiffStore.Pin pin, List<StoredDiff> chain, ChainCache chainCache)
+  public static DiffLayer open(DiffStore.Pin pin, List<StoredDiff> chain, ChainReadCache chainCache)
       throws IOException {
-    return open(pin, DiffList.of(chain), chainCache, ExtentIndexStore.Mode.STORED);
+    return open(pin, DiffList.of(chain), chainCache, ExtentIndexStore.IndexLifetime.STORED);
   }
 
   /**
@@ -55,15 +55,19 @@ public final class DiffLayer implements Closeable {
    * this if the caller will delete the diffs afterwards.
    */
   public static DiffLayer openWithoutStoredIndexes(
-      DiffStore.Pin pin, DiffList chain, ChainCache chainCache) throws IOException {
-    return open(pin, chain, chainCache, ExtentIndexStore.Mode.TEMPORARY);
+      DiffStore.Pin pin, DiffList chain, ChainReadCache chainCache) throws IOException {
+    return open(pin, chain, chainCache, ExtentIndexStore.IndexLifetime.TEMPORARY);
   }
 
   private static DiffLayer open(
-      DiffStore.Pin pin, DiffList chain, ChainCache chainCache, ExtentIndexStore.Mode mode)
+      DiffStore.Pin pin,
+      DiffList chain,
+      ChainReadCache chainCache,
+      ExtentIndexStore.IndexLifetime indexLifetime)
       throws IOException {
     try {
-      List<ExtentIndexStore.OpenIndex> parts = pin.indexes().openCovering(pin, chain, mode);
+      List<ExtentIndexStore.OpenIndex> parts =
+          pin.indexes().openCovering(pin, chain, indexLifetime);
       return new DiffLayer(pin, new DiffBlockReader(pin, chain, chainCache), parts, chain.size());
     } catch (IOException | RuntimeException e) {
       pin.close();

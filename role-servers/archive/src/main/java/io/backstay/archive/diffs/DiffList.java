@@ -16,7 +16,7 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
- * A list of diffs that may be too long for memory. The list consists of {@link DiffSpan spans},
+ * A list of diffs that may be too long for memory. The list consists of {@link DiffListSpan spans},
  * which read their diffs on demand. All methods work span by span. Iterating needs little memory,
  * but copying to another list loads every diff. Immutable.
  *
@@ -25,26 +25,26 @@ import java.util.stream.Stream;
 public final class DiffList extends AbstractList<StoredDiff> {
   public static final DiffList NONE = new DiffList(List.of());
 
-  private final List<DiffSpan> spans;
+  private final List<DiffListSpan> spans;
 
   /** The index of each span's first diff, followed by the total size. */
   private final int[] starts;
 
-  private DiffList(List<DiffSpan> spans) {
+  private DiffList(List<DiffListSpan> spans) {
     this.spans = List.copyOf(spans);
     this.starts = new int[spans.size() + 1];
     for (int i = 0; i < spans.size(); i++) starts[i + 1] = starts[i] + spans.get(i).size();
   }
 
-  public static DiffList ofSpans(List<DiffSpan> spans) {
-    List<DiffSpan> joined = new ArrayList<>();
-    for (DiffSpan span : spans) append(joined, span);
+  public static DiffList ofSpans(List<DiffListSpan> spans) {
+    List<DiffListSpan> joined = new ArrayList<>();
+    for (DiffListSpan span : spans) append(joined, span);
     return new DiffList(joined);
   }
 
-  private static void append(List<DiffSpan> spans, DiffSpan span) {
+  private static void append(List<DiffListSpan> spans, DiffListSpan span) {
     if (span.isEmpty()) return;
-    Optional<DiffSpan> both = spans.isEmpty() ? Optional.empty() : spans.getLast().join(span);
+    Optional<DiffListSpan> both = spans.isEmpty() ? Optional.empty() : spans.getLast().join(span);
     if (both.isPresent()) spans.removeLast();
     spans.add(both.orElse(span));
   }
@@ -52,18 +52,18 @@ public final class DiffList extends AbstractList<StoredDiff> {
   /** Returns the list itself if it is already a {@code DiffList}, otherwise a copy. */
   public static DiffList of(List<StoredDiff> diffs) {
     if (diffs instanceof DiffList same) return same;
-    if (diffs instanceof DiffSpan span) return ofSpans(List.of(span));
-    List<DiffSpan> spans = new ArrayList<>();
+    if (diffs instanceof DiffListSpan span) return ofSpans(List.of(span));
+    List<DiffListSpan> spans = new ArrayList<>();
     for (int from = 0, to = 1; to <= diffs.size(); to++) {
-      if (to < diffs.size() && DiffSegment.canShareSegment(diffs.get(to - 1), diffs.get(to)))
+      if (to < diffs.size() && DiffListSegment.canShareSegment(diffs.get(to - 1), diffs.get(to)))
         continue;
-      spans.add(DiffSegment.inMemory(diffs.subList(from, to)).asSpan());
+      spans.add(DiffListSegment.inMemory(diffs.subList(from, to)).asSpan());
       from = to;
     }
     return new DiffList(spans);
   }
 
-  public List<DiffSpan> spans() {
+  public List<DiffListSpan> spans() {
     return spans;
   }
 
@@ -83,7 +83,7 @@ public final class DiffList extends AbstractList<StoredDiff> {
   }
 
   /** The diff at this index and the rest of its span. */
-  public DiffSpan spanFromIndex(int index) {
+  public DiffListSpan spanFromIndex(int index) {
     int span = spanOf(Objects.checkIndex(index, size()));
     return spans.get(span).subList(index - starts[span], spans.get(span).size());
   }
@@ -91,7 +91,7 @@ public final class DiffList extends AbstractList<StoredDiff> {
   @Override
   public DiffList subList(int fromIndex, int toIndex) {
     Objects.checkFromToIndex(fromIndex, toIndex, size());
-    List<DiffSpan> part = new ArrayList<>();
+    List<DiffListSpan> part = new ArrayList<>();
     for (int i = spanOf(fromIndex); i < spans.size() && starts[i] < toIndex; i++) {
       int from = Math.max(fromIndex, starts[i]) - starts[i];
       part.add(spans.get(i).subList(from, Math.min(toIndex, starts[i + 1]) - starts[i]));
@@ -105,12 +105,12 @@ public final class DiffList extends AbstractList<StoredDiff> {
 
   /** Total size of the wdiffs. */
   public long bytes() {
-    return spans.stream().mapToLong(DiffSpan::bytes).sum();
+    return spans.stream().mapToLong(DiffListSpan::bytes).sum();
   }
 
   /** A hash of the contents of all diffs. The hash changes if any diff is replaced. */
   long fingerprint() {
-    return spans.stream().mapToLong(DiffSpan::fingerprint).sum();
+    return spans.stream().mapToLong(DiffListSpan::fingerprint).sum();
   }
 
   // ---- selecting
@@ -118,14 +118,14 @@ public final class DiffList extends AbstractList<StoredDiff> {
   /**
    * @param condition must test a property that all diffs of a span share, such as their session
    */
-  public DiffList filterSpans(Predicate<StoredDiff> condition) {
+  public DiffList filterSpansByFirstDiff(Predicate<StoredDiff> condition) {
     return new DiffList(spans.stream().filter(span -> condition.test(span.getFirst())).toList());
   }
 
-  /** Unlike {@link #filterSpans}, this tests each diff. */
+  /** Unlike {@link #filterSpansByFirstDiff}, this tests each diff. */
   public DiffList filter(Predicate<StoredDiff> condition) {
-    List<DiffSpan> found = new ArrayList<>();
-    for (DiffSpan span : spans) {
+    List<DiffListSpan> found = new ArrayList<>();
+    for (DiffListSpan span : spans) {
       int index = 0;
       for (StoredDiff storedDiff : span) {
         if (condition.test(storedDiff)) append(found, span.subList(index, index + 1));
@@ -137,7 +137,7 @@ public final class DiffList extends AbstractList<StoredDiff> {
 
   /** The diffs that come from hash backups. */
   public DiffList hashBackupDiffs() {
-    return filterSpans(storedDiff -> storedDiff.diff().compared());
+    return filterSpansByFirstDiff(storedDiff -> storedDiff.diff().compared());
   }
 
   /** The diffs whose {@link StoredDiff#toGid} is in {@code (afterGid, upToGid]}. */
@@ -165,13 +165,13 @@ public final class DiffList extends AbstractList<StoredDiff> {
     });
   }
 
-  private DiffList map(UnaryOperator<DiffSpan> part) {
+  private DiffList map(UnaryOperator<DiffListSpan> part) {
     return ofSpans(spans.stream().map(part).toList());
   }
 
   /** The last diff of each span. The result includes the newest diff, both by gid and by time. */
   public Stream<StoredDiff> lastOfEachSpan() {
-    return spans.stream().map(DiffSpan::getLast);
+    return spans.stream().map(DiffListSpan::getLast);
   }
 
   /** The next batch to process: all diffs up to the lowest gid at which a span ends. */
@@ -181,11 +181,11 @@ public final class DiffList extends AbstractList<StoredDiff> {
 
   /** The spans whose gid range overlaps that of another span. Usually there are none. */
   public DiffList overlappingSpans() {
-    List<DiffSpan> sorted = byBegin();
-    List<DiffSpan> found = new ArrayList<>();
+    List<DiffListSpan> sorted = byBegin();
+    List<DiffListSpan> found = new ArrayList<>();
     long reached = -1;
     for (int i = 0; i < sorted.size(); i++) {
-      DiffSpan span = sorted.get(i);
+      DiffListSpan span = sorted.get(i);
       long next = i + 1 < sorted.size() ? sorted.get(i + 1).getFirst().fromGid() : Long.MAX_VALUE;
       if (span.getFirst().fromGid() < reached || next < span.getLast().toGid()) found.add(span);
       reached = Math.max(reached, span.getLast().toGid());
@@ -193,7 +193,7 @@ public final class DiffList extends AbstractList<StoredDiff> {
     return new DiffList(found);
   }
 
-  private List<DiffSpan> byBegin() {
+  private List<DiffListSpan> byBegin() {
     return spans.stream()
         .sorted(Comparator.comparingLong(span -> span.getFirst().fromGid()))
         .toList();
@@ -201,7 +201,7 @@ public final class DiffList extends AbstractList<StoredDiff> {
 
   /** The diff that has the same files as this one, if any. Its mergeable flag may differ. */
   public Optional<StoredDiff> findWithSameFiles(StoredDiff storedDiff) {
-    for (DiffSpan span : spans) {
+    for (DiffListSpan span : spans) {
       Optional<StoredDiff> found = span.find(storedDiff);
       if (found.isPresent()) return found;
     }
@@ -215,15 +215,15 @@ public final class DiffList extends AbstractList<StoredDiff> {
    * only diffs that end at or before {@code upToGid}.
    */
   public DiffList longestChain(Snap base, long upToGid) {
-    Deque<DiffSpan> waiting = new ArrayDeque<>(endingBetween(base.begin(), upToGid).byBegin());
-    List<DiffSpan> begun = new ArrayList<>();
-    List<DiffSpan> chain = new ArrayList<>();
+    Deque<DiffListSpan> waiting = new ArrayDeque<>(endingBetween(base.begin(), upToGid).byBegin());
+    List<DiffListSpan> begun = new ArrayList<>();
+    List<DiffListSpan> chain = new ArrayList<>();
     for (Snap reached = base; ; reached = snapAfterApplying(reached, chain.getLast())) {
       Snap here = reached;
       while (!waiting.isEmpty() && waiting.peek().getFirst().fromGid() <= here.begin())
         begun.add(waiting.poll());
       begun.replaceAll(span -> stillUsable(span, here));
-      begun.removeIf(DiffSpan::isEmpty);
+      begun.removeIf(DiffListSpan::isEmpty);
       begun.sort(Comparator.comparing(span -> span.getFirst().diff(), DiffChain.FURTHEST_FIRST));
       int best = 0;
       while (best < begun.size() && begun.get(best).getFirst().fromGid() > here.begin()) best++;
@@ -232,18 +232,18 @@ public final class DiffList extends AbstractList<StoredDiff> {
       long rival = waiting.isEmpty() ? Long.MAX_VALUE : waiting.peek().getFirst().fromGid();
       for (int i = 0; i < begun.size(); i++)
         if (i != best) rival = Math.min(rival, begun.get(i).getFirst().fromGid());
-      DiffSpan next = begun.get(best);
+      DiffListSpan next = begun.get(best);
       append(chain, next.subList(0, Math.max(1, next.countEndingUpTo(rival))));
     }
   }
 
   /** Drops the diffs that cannot be applied to this state or any later one. */
-  private static DiffSpan stillUsable(DiffSpan span, Snap here) {
-    DiffSpan rest = span.subList(span.countEndingUpTo(here.begin()), span.size());
+  private static DiffListSpan stillUsable(DiffListSpan span, Snap here) {
+    DiffListSpan rest = span.subList(span.countEndingUpTo(here.begin()), span.size());
     boolean isMissed =
         !rest.isEmpty()
             && DiffChain.relationToSnap(here, rest.getFirst().diff())
-                != DiffChain.Relation.APPLICABLE
+                != DiffChain.Applicability.APPLICABLE
             && rest.getFirst().fromGid() <= here.begin();
     return isMissed ? rest.subList(1, rest.size()) : rest;
   }
@@ -251,12 +251,12 @@ public final class DiffList extends AbstractList<StoredDiff> {
   /** The state that results from applying this chain to {@code base}. */
   public Snap snapAfterApplying(Snap base) {
     Snap reached = base;
-    for (DiffSpan span : spans) reached = snapAfterApplying(reached, span);
+    for (DiffListSpan span : spans) reached = snapAfterApplying(reached, span);
     return reached;
   }
 
   /** The state that results from applying one span of a chain. */
-  public static Snap snapAfterApplying(Snap before, DiffSpan span) {
+  public static Snap snapAfterApplying(Snap before, DiffListSpan span) {
     Diff last = span.getLast().diff();
     long gid = last.to().begin();
     return last.isClean() ? new Snap(gid, Math.max(gid, before.end())) : last.to();

@@ -78,7 +78,7 @@ final class DiffPinTracker {
   }
 
   /** The spans whose segments must stay readable. */
-  Stream<DiffSpan> pinnedSpans() {
+  Stream<DiffListSpan> pinnedSpans() {
     return readers.stream().flatMap(reader -> reader.chain.spans().stream());
   }
 }

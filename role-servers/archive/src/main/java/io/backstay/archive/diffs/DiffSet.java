@@ -17,26 +17,26 @@ import java.util.stream.Collectors;
  * segment for each thousand diffs, plus one for each gap or branch.
  */
 final class DiffSet {
-  private static final Comparator<DiffSegment> ORDER =
+  private static final Comparator<DiffListSegment> ORDER =
       Comparator.comparing(
-          DiffSegment::first,
+          DiffListSegment::first,
           Comparator.comparingInt((StoredDiff storedDiff) -> storedDiff.session().number())
               .thenComparingLong(StoredDiff::fromGid)
               .thenComparingLong(StoredDiff::toGid));
 
-  private final Function<List<StoredDiff>, DiffSegment> store;
+  private final Function<List<StoredDiff>, DiffListSegment> store;
   private final AtomicLong version = new AtomicLong();
   private volatile DiffList all = DiffList.NONE;
 
   /**
    * @param store creates a segment from consecutive diffs
    */
-  DiffSet(Function<List<StoredDiff>, DiffSegment> store) {
+  DiffSet(Function<List<StoredDiff>, DiffListSegment> store) {
     this.store = store;
   }
 
   /** Initialises the set with the segments stored before the restart. */
-  void initialize(List<DiffSegment> segments) {
+  void initialize(List<DiffListSegment> segments) {
     publish(new ArrayList<>(segments));
   }
 
@@ -45,15 +45,15 @@ final class DiffSet {
     return all;
   }
 
-  List<DiffSegment> segments() {
+  List<DiffListSegment> segments() {
     return all.spans().stream()
-        .map(DiffSpan::segment)
+        .map(DiffListSpan::segment)
         .collect(Collectors.toCollection(ArrayList::new));
   }
 
-  private void publish(List<DiffSegment> segments) {
+  private void publish(List<DiffListSegment> segments) {
     segments.sort(ORDER);
-    all = DiffList.ofSpans(segments.stream().map(DiffSegment::asSpan).toList());
+    all = DiffList.ofSpans(segments.stream().map(DiffListSegment::asSpan).toList());
     version.incrementAndGet();
   }
 
@@ -63,7 +63,7 @@ final class DiffSet {
   }
 
   /** The span's diffs that are still in the set, under their current names. */
-  List<StoredDiff> currentDiffs(DiffSpan span) {
+  List<StoredDiff> currentDiffs(DiffListSpan span) {
     DiffList near = all.withinGidRange(span.getFirst().fromGid(), span.getLast().toGid());
     List<StoredDiff> found = new ArrayList<>();
     for (StoredDiff storedDiff : span) near.findWithSameFiles(storedDiff).ifPresent(found::add);
@@ -72,7 +72,7 @@ final class DiffSet {
 
   /** Whether the set contains all of these diffs, with the same content. */
   boolean containsAll(DiffList wanted) {
-    Set<DiffSegment> unchanged = Set.copyOf(segments());
+    Set<DiffListSegment> unchanged = Set.copyOf(segments());
     return wanted.spans().stream()
         .allMatch(span ->
             unchanged.contains(span.segment())
@@ -93,7 +93,7 @@ final class DiffSet {
   /** The diffs from one session's log that overlap or adjoin a gid range. */
   DiffList touching(int session, long fromGid, long toGid) {
     // Skip hash backups: their diffs do not record which cuts they contain.
-    return all.filterSpans(
+    return all.filterSpansByFirstDiff(
             storedDiff -> storedDiff.session().number() == session && !storedDiff.diff().compared())
         .touchingGidRange(fromGid, toGid);
   }
@@ -111,15 +111,15 @@ final class DiffSet {
    * @param removed at most a few thousand; diffs that are not in the set are ignored
    */
   void replace(List<StoredDiff> removed, List<StoredDiff> added) {
-    List<DiffSegment> segments = segments();
+    List<DiffListSegment> segments = segments();
     List<StoredDiff> loose = new ArrayList<>(added);
     Set<String> gone = removed.stream().map(StoredDiff::sidecarName).collect(Collectors.toSet());
     long from = removed.stream().mapToLong(StoredDiff::fromGid).min().orElse(0);
     long to = removed.stream().mapToLong(StoredDiff::toGid).max().orElse(0);
-    List<DiffSegment> touched =
-        all.withinGidRange(from, to).spans().stream().map(DiffSpan::segment).toList();
+    List<DiffListSegment> touched =
+        all.withinGidRange(from, to).spans().stream().map(DiffListSpan::segment).toList();
     segments.removeIf(segment -> {
-      DiffSpan whole = segment.asSpan();
+      DiffListSpan whole = segment.asSpan();
       if (!touched.contains(segment)
           || removed.stream().allMatch(storedDiff -> whole.find(storedDiff).isEmpty()))
         return false;
@@ -128,46 +128,52 @@ final class DiffSet {
       return true;
     });
     loose.sort(Comparator.comparingLong(StoredDiff::fromGid).thenComparingLong(StoredDiff::toGid));
-    for (List<StoredDiff> consecutive : DiffSegment.split(loose)) insert(segments, consecutive);
+    for (List<StoredDiff> consecutive : DiffListSegment.split(loose)) insert(segments, consecutive);
     publish(segments);
   }
 
   /** Removes a segment without reading it. */
-  void drop(DiffSegment segment) {
-    List<DiffSegment> segments = segments();
+  void drop(DiffListSegment segment) {
+    List<DiffListSegment> segments = segments();
     segments.remove(segment);
     publish(segments);
   }
 
-  private void insert(List<DiffSegment> segments, List<StoredDiff> consecutive) {
+  private void insert(List<DiffListSegment> segments, List<StoredDiff> consecutive) {
     List<StoredDiff> joined = new ArrayList<>(consecutive);
-    Optional<DiffSegment> after =
-        find(segments, segment -> DiffSegment.canShareSegment(joined.getLast(), segment.first()));
+    Optional<DiffListSegment> after =
+        find(
+            segments,
+            segment -> DiffListSegment.canShareSegment(joined.getLast(), segment.first()));
     after.flatMap(segment -> take(segments, segment, joined.size())).ifPresent(joined::addAll);
-    Optional<DiffSegment> before =
-        find(segments, segment -> DiffSegment.canShareSegment(segment.last(), joined.getFirst()));
+    Optional<DiffListSegment> before =
+        find(
+            segments,
+            segment -> DiffListSegment.canShareSegment(segment.last(), joined.getFirst()));
     while (before.isPresent()) {
       // Collect the newest diffs in memory, to avoid rewriting a file for each one.
-      boolean isEarly = after.isEmpty() && joined.size() < DiffSegment.STORED_DIFFS_MIN;
+      boolean isEarly = after.isEmpty() && joined.size() < DiffListSegment.STORED_DIFFS_MIN;
       if (isEarly && before.get().file().isPresent()) break;
       Optional<List<StoredDiff>> earlier = take(segments, before.get(), joined.size());
       if (earlier.isEmpty()) break;
       joined.addAll(0, earlier.get());
       before =
-          find(segments, segment -> DiffSegment.canShareSegment(segment.last(), joined.getFirst()));
+          find(
+              segments,
+              segment -> DiffListSegment.canShareSegment(segment.last(), joined.getFirst()));
     }
     segments.add(store.apply(joined));
   }
 
-  private static Optional<DiffSegment> find(
-      List<DiffSegment> segments, Predicate<DiffSegment> which) {
+  private static Optional<DiffListSegment> find(
+      List<DiffListSegment> segments, Predicate<DiffListSegment> which) {
     return segments.stream().filter(which).findFirst();
   }
 
   /** Removes a neighbour and returns its diffs, if they are readable and fit in one segment. */
   private static Optional<List<StoredDiff>> take(
-      List<DiffSegment> segments, DiffSegment segment, int others) {
-    if (segment.size() + others > DiffSegment.DIFFS_MAX || !segment.isReadable())
+      List<DiffListSegment> segments, DiffListSegment segment, int others) {
+    if (segment.size() + others > DiffListSegment.DIFFS_MAX || !segment.isReadable())
       return Optional.empty();
     List<StoredDiff> diffs = segment.diffs();
     segments.remove(segment);

@@ -37,7 +37,7 @@ final class DiffSetLoader {
   private final Directory directory;
   private final DiffSet diffs;
   private final UnreadableDiffTracker unreadable;
-  private final DiffMatcher matcher;
+  private final OfferedDiffClassifier matcher;
   private final List<StoredDiff> found = new ArrayList<>();
   private final Set<Long> draftSizes = new HashSet<>();
 
@@ -45,7 +45,10 @@ final class DiffSetLoader {
   private final List<String> orphans = new ArrayList<>();
 
   DiffSetLoader(
-      Directory directory, DiffSet diffs, UnreadableDiffTracker unreadable, DiffMatcher matcher) {
+      Directory directory,
+      DiffSet diffs,
+      UnreadableDiffTracker unreadable,
+      OfferedDiffClassifier matcher) {
     this.directory = directory;
     this.diffs = diffs;
     this.unreadable = unreadable;
@@ -53,7 +56,7 @@ final class DiffSetLoader {
   }
 
   /** Populates an empty set at startup, and deletes temporary files left by earlier processes. */
-  void loadAll(List<DiffSegment> stored) throws IOException {
+  void loadAll(List<DiffListSegment> stored) throws IOException {
     // An earlier process may have renamed files without an fsync. The names must be durable before
     // they are used.
     directory.sync();
@@ -71,7 +74,7 @@ final class DiffSetLoader {
       draftSizes.add(directory.sizeBytes(name));
       if (name.endsWith(TEMPORARY)) directory.delete(name);
     }
-    List<DiffSegment> matching = segmentMatcher.matchingSegments();
+    List<DiffListSegment> matching = segmentMatcher.matchingSegments();
     diffs.initialize(matching);
     DiffFileNameScanner.SegmentMatcher known = new DiffFileNameScanner.SegmentMatcher(matching);
     Predicate<DiffFileNameScanner.ParsedName> isNew = name -> !known.covers(name);
@@ -98,7 +101,7 @@ final class DiffSetLoader {
     for (DiffFileNameScanner.NameBatch nameBatch = first;
         ;
         nameBatch = list(nameBatch.next().get(), which)) {
-      if (nameBatch.size() > DiffSegment.DIFFS_MAX)
+      if (nameBatch.size() > DiffListSegment.DIFFS_MAX)
         LOG.info("{}: indexing {} files", directory.description(), nameBatch.size());
       nameBatch.forEach(this::read);
       nameBatch.clear();
@@ -131,7 +134,7 @@ final class DiffSetLoader {
       if (sidecar(name).filter(DiffSidecar::compared).isPresent()) orphans.add(name);
       else deleteOrphan(name);
     }
-    if (found.size() < DiffSegment.DIFFS_MAX) return;
+    if (found.size() < DiffListSegment.DIFFS_MAX) return;
     diffs.add(found);
     found.clear();
   }
@@ -161,7 +164,7 @@ final class DiffSetLoader {
   }
 
   /** Replaces an unreadable segment that cannot be rebuilt, keeping its surviving diffs. */
-  void reload(DiffSegment segment, Predicate<Diff> isPendingDelete) throws IOException {
+  void reload(DiffListSegment segment, Predicate<Diff> isPendingDelete) throws IOException {
     int session = segment.first().session().number();
     DiffFileNameScanner.NameBatch names =
         list(

@@ -35,9 +35,10 @@ import org.slf4j.LoggerFactory;
  * acknowledged. On deletion, the wdiff is removed first, then the sidecar. The directory listing is
  * therefore the only record needed.
  *
- * <p><b>Index.</b> The subdirectory {@code index} contains the list of diffs ({@link SegmentStore})
- * and merged tables of their extents ({@link ExtentIndexStore}), so that memory does not grow with
- * the history. This subdirectory is derived from the other files, and may be deleted at any time.
+ * <p><b>Index.</b> The subdirectory {@code index} contains the list of diffs ({@link
+ * DiffListSegmentStore}) and merged tables of their extents ({@link ExtentIndexStore}), so that
+ * memory does not grow with the history. This subdirectory is derived from the other files, and may
+ * be deleted at any time.
  *
  * <p><b>Readers</b> pin the diffs that they read. A diff that is replaced while pinned leaves the
  * set, but its files are deleted only when the last reader closes, or after a restart. Any thread
@@ -54,35 +55,35 @@ public final class DiffStore {
   private final Directory directory;
   private final UnreadableDiffTracker unreadable;
   private final AppliedCutLog applied;
-  private final SegmentStore segments;
+  private final DiffListSegmentStore segments;
   private final ExtentIndexStore indexes;
   private final DiffSet diffs;
 
-  private final PendingDiffTracker diffTracker;
+  private final FailedDiffRenameTracker diffTracker;
   private final AtomicLong drafts = new AtomicLong();
   private final AtomicLong removalCount = new AtomicLong();
   private final CloseableLock changeLock = new CloseableLock();
   private final CloseableLock pinLock = new CloseableLock();
   private final DiffPinTracker pins = new DiffPinTracker();
-  private final DiffMatcher matcher;
+  private final OfferedDiffClassifier matcher;
 
-  private DiffStore(Directory directory, Optional<Directory> cache, ChainCache memory)
+  private DiffStore(Directory directory, Optional<Directory> cache, ChainReadCache memory)
       throws IOException {
     Directory index = LazyDirectory.of(cache.orElse(directory), INDEX);
     Directory scratch = cache.isPresent() ? index : directory;
     this.directory = directory;
     this.unreadable = new UnreadableDiffTracker(directory);
     this.applied = new AppliedCutLog(directory, memory);
-    this.segments = new SegmentStore(directory, index, memory);
+    this.segments = new DiffListSegmentStore(directory, index, memory);
     this.indexes = new ExtentIndexStore(index, scratch, this::temporaryName, memory);
     this.diffs = new DiffSet(segments::create);
-    this.matcher = new DiffMatcher(directory, diffs, applied, memory, this::isIntact);
-    this.diffTracker = new PendingDiffTracker(directory);
+    this.matcher = new OfferedDiffClassifier(directory, diffs, applied, memory, this::isIntact);
+    this.diffTracker = new FailedDiffRenameTracker(directory);
   }
 
   /** Opens a store that has its index next to the diffs, and does not share its memory. */
   public static DiffStore open(Directory volume) throws IOException {
-    return open(volume, Optional.empty(), new ChainCache());
+    return open(volume, Optional.empty(), new ChainReadCache());
   }
 
   /**
@@ -91,7 +92,7 @@ public final class DiffStore {
    *
    * @param cache where to keep the index; empty to keep it next to the diffs
    */
-  public static DiffStore open(Directory volume, Optional<Directory> cache, ChainCache memory)
+  public static DiffStore open(Directory volume, Optional<Directory> cache, ChainReadCache memory)
       throws IOException {
     Directory directory = LazyDirectory.of(volume, DIRECTORY);
     volume.sync();
@@ -127,12 +128,12 @@ public final class DiffStore {
 
   /** Deletes leftover diffs that a completed merge has already replaced. */
   private void removeMergedParts() throws IOException {
-    for (DiffSpan span : diffs.all().overlappingSpans().spans())
+    for (DiffListSpan span : diffs.all().overlappingSpans().spans())
       for (StoredDiff merged : span) {
         if (merged.cuts() < 2) continue;
         DiffList within = diffs.all().withinGidRange(merged.fromGid(), merged.toGid());
         if (within.size() < 2 || !isIntact(merged)) continue;
-        for (DiffSpan candidates : within.spans()) {
+        for (DiffListSpan candidates : within.spans()) {
           List<StoredDiff> parts = new ArrayList<>();
           for (StoredDiff part : candidates) if (matcher.replaces(merged, part)) parts.add(part);
           remove(DiffList.of(parts), merged.toString());
@@ -150,7 +151,7 @@ public final class DiffStore {
   /** The diffs of one log session, sorted by gids. */
   public DiffList diffsOfSession(LogSession session) {
     return all()
-        .filterSpans(stored ->
+        .filterSpansByFirstDiff(stored ->
             stored.session().number() == session.number()
                 && stored.session().uuid().equals(session.uuid()));
   }
@@ -161,7 +162,7 @@ public final class DiffStore {
   }
 
   /** Stored diffs that are temporarily or permanently unusable. */
-  public List<ExcludedDiff> excludedDiffs() {
+  public List<UnreadableDiff> excludedDiffs() {
     return unreadable.all();
   }
 
@@ -185,15 +186,15 @@ public final class DiffStore {
    * the directory without blocking changes.
    */
   public void excludeMissing() throws IOException {
-    List<DiffSegment> listed = diffs.segments();
+    List<DiffListSegment> listed = diffs.segments();
     DiffFileNameScanner.SegmentMatcher segmentMatcher =
         new DiffFileNameScanner.SegmentMatcher(listed);
     directory.scan(name -> {
       DiffFileNameScanner.ParsedName.parse(name).ifPresent(segmentMatcher::add);
     });
-    Set<DiffSegment> matching = Set.copyOf(segmentMatcher.matchingSegments());
+    Set<DiffListSegment> matching = Set.copyOf(segmentMatcher.matchingSegments());
     listed.removeIf(segment -> matching.contains(segment) && !segment.hasLoadFailed());
-    for (DiffSegment segment : listed)
+    for (DiffListSegment segment : listed)
       try (var _ = changeLock.acquire()) {
         if (!isReadable(segment)) continue;
         List<StoredDiff> missing = new ArrayList<>();
@@ -206,7 +207,7 @@ public final class DiffStore {
   }
 
   /** A segment that cannot be read is replaced with its surviving diffs. */
-  private boolean isReadable(DiffSegment segment) throws IOException {
+  private boolean isReadable(DiffListSegment segment) throws IOException {
     if (segment.isReadable()) return true;
     try (var _ = changeLock.acquire();
         var _ = pinLock.acquire()) {
@@ -216,7 +217,7 @@ public final class DiffStore {
   }
 
   /** Checks the listed diffs against their sidecars and wdiff sizes, and corrects the list. */
-  public void reconcileWithFiles(DiffSpan span) throws IOException {
+  public void reconcileWithFiles(DiffListSpan span) throws IOException {
     if (isReadable(span.segment())) for (StoredDiff stored : span) isIntact(stored);
   }
 
@@ -264,8 +265,8 @@ public final class DiffStore {
   // ---- the index
 
   /** Whether the history is long or large enough to have an index. */
-  public boolean isLargeEnoughToIndex() {
-    return all().size() >= DiffSegment.STORED_DIFFS_MIN || indexes.needsIndex(all());
+  public boolean historyNeedsIndex() {
+    return all().size() >= DiffListSegment.STORED_DIFFS_MIN || indexes.needsIndex(all());
   }
 
   /** Whether a cache file fits. Unlike {@link Directory#requireSpace}, this deletes nothing. */
@@ -336,7 +337,7 @@ public final class DiffStore {
   }
 
   /** Recognises diffs and cuts that are already stored. */
-  public DiffMatcher matcher() {
+  public OfferedDiffClassifier matcher() {
     return matcher;
   }
 
@@ -381,7 +382,7 @@ public final class DiffStore {
       Optional<StoredDiff> known = diffs.find(stored);
       if (known.isPresent()
           && matcher.compare(known.get(), sidecar).orElse(null)
-              instanceof DiffPresence.AlreadyStored) return known.get();
+              instanceof DiffOfferVerdict.AlreadyStored) return known.get();
       requireFree(stored);
       directory.writeAtomically(sidecar.fileName(), sidecar.encodeFile());
       draft.rename(stored.diff().fileName());
@@ -424,7 +425,7 @@ public final class DiffStore {
 
   /** Allows the states at these gids to be merged away, even if they are marked as kept. */
   public void allowMerging(LongPredicate gids) throws IOException {
-    for (DiffSpan span : all().spans())
+    for (DiffListSpan span : all().spans())
       try (var _ = changeLock.acquire()) {
         rename(
             diffs.currentDiffs(span).stream()
@@ -487,7 +488,9 @@ public final class DiffStore {
   public int deleteUpTo(long gid, String successor) throws IOException {
     try (var _ = changeLock.acquire()) {
       DiffList gone =
-          all().endingBetween(-1, gid).filterSpans(stored -> stored.diff().to().end() <= gid);
+          all()
+              .endingBetween(-1, gid)
+              .filterSpansByFirstDiff(stored -> stored.diff().to().end() <= gid);
       applied.record(gone);
       remove(gone, successor);
       unreadable.untrackUpTo(gid);
@@ -537,7 +540,7 @@ public final class DiffStore {
         gone.getFirst().fromGid(),
         gone.getLast().toGid(),
         successor);
-    for (DiffSpan span : gone.spans()) {
+    for (DiffListSpan span : gone.spans()) {
       List<StoredDiff> now = diffs.currentDiffs(span);
       List<StoredDiff> unread;
       try (var _ = pinLock.acquire()) {
@@ -613,7 +616,7 @@ public final class DiffStore {
       try (var _ = pinLock.acquire()) {
         unread = pins.release(reader);
       }
-      for (DiffSpan span : unread.spans()) delete(span, Pin::nameVariants);
+      for (DiffListSpan span : unread.spans()) delete(span, Pin::nameVariants);
     }
   }
 

@@ -1,6 +1,6 @@
 package io.backstay.archive.diffs;
 
-import io.backstay.archive.diffs.ChainCache.OwnedKey;
+import io.backstay.archive.diffs.ChainReadCache.OwnedKey;
 import io.backstay.platform.AppendFile;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.Directory;
@@ -32,7 +32,7 @@ import java.util.zip.CRC32C;
  * </pre>
  *
  * <p>The start addresses of up to {@link #FENCES_MAX} pages are kept in memory, and recently read
- * pages are cached ({@link ChainCache}). Thread-safe.
+ * pages are cached ({@link ChainReadCache}). Thread-safe.
  */
 final class ExtentIndex implements Closeable {
   static final int PAGE_BYTES = 16384;
@@ -42,7 +42,7 @@ final class ExtentIndex implements Closeable {
 
   private final BlockDevice device;
   private final long fingerprint;
-  private final ChainCache chainCache;
+  private final ChainReadCache chainCache;
 
   /** Number of pages, not counting an empty last page. */
   private final int pages;
@@ -59,7 +59,7 @@ final class ExtentIndex implements Closeable {
     }
   }
 
-  private ExtentIndex(BlockDevice device, long fingerprint, ChainCache chainCache)
+  private ExtentIndex(BlockDevice device, long fingerprint, ChainReadCache chainCache)
       throws UnreadableException {
     this.device = device;
     this.fingerprint = fingerprint;
@@ -72,7 +72,8 @@ final class ExtentIndex implements Closeable {
     this.fences = new AtomicLongArray(Math.ceilDiv(pages, pagesInFence));
   }
 
-  static ExtentIndex open(Directory directory, String name, long fingerprint, ChainCache chainCache)
+  static ExtentIndex open(
+      Directory directory, String name, long fingerprint, ChainReadCache chainCache)
       throws IOException {
     BlockDevice device = directory.openDevice(name);
     try {

@@ -57,7 +57,7 @@ final class ExtentIndexStore {
   private final Directory directory;
   private final Directory scratch;
   private final UnaryOperator<String> temporaryName;
-  private final ChainCache chainCache;
+  private final ChainReadCache chainCache;
 
   /**
    * @param scratch directory for temporary indexes; leftovers are deleted after a restart
@@ -67,14 +67,14 @@ final class ExtentIndexStore {
       Directory directory,
       Directory scratch,
       UnaryOperator<String> temporaryName,
-      ChainCache chainCache) {
+      ChainReadCache chainCache) {
     this.directory = directory;
     this.scratch = scratch;
     this.temporaryName = temporaryName;
     this.chainCache = chainCache;
   }
 
-  enum Mode {
+  enum IndexLifetime {
     STORED,
     /** Built from the diffs themselves, for a single reader. */
     TEMPORARY
@@ -118,7 +118,8 @@ final class ExtentIndexStore {
   // ---- reading
 
   /** Opens indexes that cover a chain, oldest first. */
-  List<OpenIndex> openCovering(DiffStore.Pin pin, DiffList chain, Mode mode) throws IOException {
+  List<OpenIndex> openCovering(DiffStore.Pin pin, DiffList chain, IndexLifetime indexLifetime)
+      throws IOException {
     List<OpenIndex> parts = new ArrayList<>();
     try {
       int begin = 0;
@@ -126,16 +127,16 @@ final class ExtentIndexStore {
       for (DiffList group : groups(chain)) {
         boolean isIndexed = isIndexed(group);
         if (end > begin && (isIndexed || end - begin >= SCAN_BATCH)) {
-          parts.add(new OpenIndex(pin, chain.subList(begin, end), begin, Mode.TEMPORARY));
+          parts.add(new OpenIndex(pin, chain.subList(begin, end), begin, IndexLifetime.TEMPORARY));
           begin = end;
         }
         end += group.size();
         if (!isIndexed) continue;
-        parts.add(new OpenIndex(pin, group, begin, mode));
+        parts.add(new OpenIndex(pin, group, begin, indexLifetime));
         begin = end;
       }
       if (end > begin)
-        parts.add(new OpenIndex(pin, chain.subList(begin, end), begin, Mode.TEMPORARY));
+        parts.add(new OpenIndex(pin, chain.subList(begin, end), begin, IndexLifetime.TEMPORARY));
       return parts;
     } catch (IOException | RuntimeException e) {
       DiffBlockReader.closeAll(parts);
@@ -148,7 +149,7 @@ final class ExtentIndexStore {
     private final DiffStore.Pin pin;
     private final DiffList diffs;
     private final int firstRank;
-    private final Mode mode;
+    private final IndexLifetime indexLifetime;
     private final CloseableLock rebuildLock = new CloseableLock();
 
     /** Resources to close later. Includes damaged indexes, which other threads may be reading. */
@@ -156,13 +157,14 @@ final class ExtentIndexStore {
 
     private volatile ExtentIndex index;
 
-    private OpenIndex(DiffStore.Pin pin, DiffList diffs, int firstRank, Mode mode)
+    private OpenIndex(DiffStore.Pin pin, DiffList diffs, int firstRank, IndexLifetime indexLifetime)
         throws IOException {
       this.pin = pin;
       this.diffs = diffs;
       this.firstRank = firstRank;
-      this.mode = mode;
-      Optional<ExtentIndex> stored = mode == Mode.STORED ? stored() : Optional.empty();
+      this.indexLifetime = indexLifetime;
+      Optional<ExtentIndex> stored =
+          indexLifetime == IndexLifetime.STORED ? stored() : Optional.empty();
       this.index = stored.isPresent() ? stored.get() : build();
     }
 
@@ -183,7 +185,7 @@ final class ExtentIndexStore {
     }
 
     private ExtentIndex build() throws IOException {
-      boolean stays = mode == Mode.STORED && hasSpace();
+      boolean stays = indexLifetime == IndexLifetime.STORED && hasSpace();
       Directory in = stays ? directory : scratch;
       String draft = temporaryName.apply("extents");
       write(in, draft);
@@ -203,7 +205,7 @@ final class ExtentIndexStore {
         int rank = 0;
         for (DiffList group : diffs.size() == 1 ? List.of(diffs) : subgroups(diffs)) {
           if (diffs.size() > 1 && isIndexed(group)) {
-            subparts.add(new OpenIndex(pin, group, rank, mode));
+            subparts.add(new OpenIndex(pin, group, rank, indexLifetime));
             oldestFirst.add(subparts.getLast().stream());
           } else {
             for (int i = 0; i < group.size(); i++)
@@ -307,7 +309,7 @@ final class ExtentIndexStore {
   /** Returns false if there is no space for the index. */
   boolean build(DiffStore.Pin pin, DiffList group) throws IOException {
     if (!hasSpace()) return false;
-    new OpenIndex(pin, group, 0, Mode.STORED).close();
+    new OpenIndex(pin, group, 0, IndexLifetime.STORED).close();
     return true;
   }
 

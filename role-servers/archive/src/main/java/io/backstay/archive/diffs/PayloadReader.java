@@ -18,7 +18,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
  */
 final class PayloadReader implements AutoCloseable {
   private final DiffBlockReader files;
-  private final PayloadStager staging;
+  private final PayloadReadAheadStager staging;
 
   /** Idle instances; at most one per concurrent reader. */
   private final ConcurrentLinkedQueue<DecompressionBuffers> idle = new ConcurrentLinkedQueue<>();
@@ -45,7 +45,7 @@ final class PayloadReader implements AutoCloseable {
     }
   }
 
-  PayloadReader(DiffBlockReader files, PayloadStager staging) {
+  PayloadReader(DiffBlockReader files, PayloadReadAheadStager staging) {
     this.files = files;
     this.staging = staging;
   }
@@ -63,7 +63,9 @@ final class PayloadReader implements AutoCloseable {
         files
             .chainCache()
             .payloads
-            .get(new ChainCache.OwnedKey<>(files, cacheKey), () -> unpackedWhole(extent, payload));
+            .get(
+                new ChainReadCache.OwnedKey<>(files, cacheKey),
+                () -> unpackedWhole(extent, payload));
     into.put(whole, payloadSlice.skipSectors() * LogLayout.SECTOR_BYTES, into.remaining());
   }
 

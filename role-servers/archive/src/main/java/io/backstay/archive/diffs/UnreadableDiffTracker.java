@@ -36,10 +36,10 @@ final class UnreadableDiffTracker {
   private final Directory directory;
 
   /** Keyed by the name of the wdiff, or of its sidecar if the wdiff is missing. */
-  private final Map<String, ExcludedDiff> damage = new LinkedHashMap<>();
+  private final Map<String, UnreadableDiff> damage = new LinkedHashMap<>();
 
   private final List<RetryEntry> unread = new ArrayList<>();
-  private volatile List<ExcludedDiff> all = List.of();
+  private volatile List<UnreadableDiff> all = List.of();
   private volatile boolean hasRetryable;
   private boolean hasUntracked;
 
@@ -119,7 +119,7 @@ final class UnreadableDiffTracker {
 
   void recordDamaged(String name, Diff diff, String reason) {
     if (isFull()) return;
-    damage.put(name, new ExcludedDiff(diff, reason));
+    damage.put(name, new UnreadableDiff(diff, reason));
     LOG.error("{}: skipping {}, which is unusable: {}", directory.description(), name, reason);
     publish();
   }
@@ -158,7 +158,7 @@ final class UnreadableDiffTracker {
 
   /** Stops tracking diffs that are no longer needed. Damaged wdiffs stay on disk. */
   void untrackUpTo(long gid) throws IOException {
-    for (Map.Entry<String, ExcludedDiff> entry : damage.entrySet())
+    for (Map.Entry<String, UnreadableDiff> entry : damage.entrySet())
       if (entry.getValue().diff().to().end() <= gid
           && DiffSidecar.parseGidsFromFileName(entry.getKey()).isPresent())
         directory.delete(entry.getKey());
@@ -172,9 +172,9 @@ final class UnreadableDiffTracker {
   }
 
   private void publish() {
-    List<ExcludedDiff> now = new ArrayList<>(damage.values());
+    List<UnreadableDiff> now = new ArrayList<>(damage.values());
     for (RetryEntry retry : unread)
-      now.add(new ExcludedDiff(retry.diff(), "it cannot be read yet: " + retry.reason()));
+      now.add(new UnreadableDiff(retry.diff(), "it cannot be read yet: " + retry.reason()));
     all = List.copyOf(now);
     hasRetryable = !unread.isEmpty();
   }
@@ -184,7 +184,7 @@ final class UnreadableDiffTracker {
     return hasRetryable;
   }
 
-  List<ExcludedDiff> all() {
+  List<UnreadableDiff> all() {
     return all;
   }
 }

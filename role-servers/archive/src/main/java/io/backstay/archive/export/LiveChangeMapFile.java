@@ -35,12 +35,12 @@ final class LiveChangeMapFile implements Closeable {
   private static final ByteBuffer NOTHING = ByteBuffer.allocate(PAGE_BYTES).asReadOnlyBuffer();
 
   /** Whether the data in the file system can be trusted. */
-  private enum State {
+  private enum FlushHealth {
     GOOD,
     FLUSH_FAILED
   }
 
-  private record Header(State state, String bootId) {}
+  private record Header(FlushHealth state, String bootId) {}
 
   private final BlockDevice file;
   private final String bootId;
@@ -63,7 +63,7 @@ final class LiveChangeMapFile implements Closeable {
    */
   static LiveChangeMapFile create(BlockDevice file, String bootId) throws IOException {
     LiveChangeMapFile begun = new LiveChangeMapFile(file, bootId);
-    begun.writeHeader(State.GOOD);
+    begun.writeHeader(FlushHealth.GOOD);
     return begun;
   }
 
@@ -77,7 +77,7 @@ final class LiveChangeMapFile implements Closeable {
     LiveChangeMapFile found = new LiveChangeMapFile(file, bootId);
     Optional<Header> head = found.readHeader();
     if (head.isEmpty() || !head.get().bootId().equals(bootId)) return Optional.empty();
-    if (head.get().state() == State.FLUSH_FAILED)
+    if (head.get().state() == FlushHealth.FLUSH_FAILED)
       throw new IOException(
           "a flush of %s failed, so written data may be lost: close the export and open it again"
               .formatted(file));
@@ -119,13 +119,13 @@ final class LiveChangeMapFile implements Closeable {
 
   /** Records a failed flush, so that this data is not served after a restart. */
   void recordFailedFlush() throws IOException {
-    writeHeader(State.FLUSH_FAILED);
+    writeHeader(FlushHealth.FLUSH_FAILED);
   }
 
-  private void writeHeader(State state) throws IOException {
+  private void writeHeader(FlushHealth flushHealth) throws IOException {
     byte[] boot = bootId.getBytes(StandardCharsets.UTF_8);
     ByteBuffer head = ByteBuffer.allocateDirect(PAGE_BYTES).order(ByteOrder.LITTLE_ENDIAN);
-    head.putLong(MAGIC).putInt(VERSION).putInt(0).putInt(state.ordinal());
+    head.putLong(MAGIC).putInt(VERSION).putInt(0).putInt(flushHealth.ordinal());
     head.putInt(boot.length).put(boot);
     file.write(0, head.putInt(CHECKSUM_OFFSET, checksum(head)).position(0));
   }
@@ -141,7 +141,8 @@ final class LiveChangeMapFile implements Closeable {
     byte[] boot = new byte[Math.clamp(head.getInt(20), 0, BOOT_BYTES_MAX)];
     head.get(24, boot);
     return Optional.of(
-        new Header(State.values()[head.getInt(16)], new String(boot, StandardCharsets.UTF_8)));
+        new Header(
+            FlushHealth.values()[head.getInt(16)], new String(boot, StandardCharsets.UTF_8)));
   }
 
   private static int checksum(ByteBuffer head) {

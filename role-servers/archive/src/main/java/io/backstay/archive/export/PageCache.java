@@ -91,7 +91,7 @@ final class PageCache {
 
   /** See {@link Export#read}. */
   int read(CachedPointReader point, long offset, ByteBuffer into, ReplyCallback callback) {
-    SplitRequest gather = new SplitRequest(callback);
+    SplitRequestCollector gather = new SplitRequestCollector(callback);
     long end = offset + into.remaining();
     try (var _ = lock.acquire()) {
       for (long at = offset; at < end; ) {
@@ -105,7 +105,7 @@ final class PageCache {
     return gather.result();
   }
 
-  private void request(Key key, int from, ByteBuffer into, SplitRequest gather) {
+  private void request(Key key, int from, ByteBuffer into, SplitRequestCollector gather) {
     Page page = pages.get(key);
     if (page != null) {
       into.put(0, page.bytes, from, into.remaining());

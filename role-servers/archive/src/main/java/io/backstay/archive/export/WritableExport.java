@@ -159,7 +159,7 @@ final class WritableExport implements Export {
   }
 
   private int read(long offset, ByteBuffer into, ChangedBlocks blocks, ReplyCallback callback) {
-    SplitRequest gather = new SplitRequest(callback);
+    SplitRequestCollector gather = new SplitRequestCollector(callback);
     forEachPiece(
         offset,
         into.remaining(),

@@ -38,7 +38,7 @@ final class DownloadSession implements FileSink {
   /** One token cannot take all readers, open points or images, and so keep an operator out. */
   private static final int PER_TOKEN_MAX = PointMountCache.POINTS_MAX - 2;
 
-  private static final int IMAGES_PER_TOKEN_MAX = FileService.IMAGES_MAX - 1;
+  private static final int IMAGES_PER_TOKEN_MAX = FileDownloadService.IMAGES_MAX - 1;
 
   interface AccessCheck {
     void authorise(Message.OpenFiles open)
@@ -102,9 +102,9 @@ final class DownloadSession implements FileSink {
   void requireQuota(Collection<DownloadSession> others) throws BackstayException {
     List<DownloadSession> same = others.stream().filter(this::hasSameToken).toList();
     if (same.size() >= PER_TOKEN_MAX)
-      throw FileService.busyError("requests with this token", PER_TOKEN_MAX);
+      throw FileDownloadService.busyError("requests with this token", PER_TOKEN_MAX);
     if (isImage() && same.stream().filter(DownloadSession::isImage).count() >= IMAGES_PER_TOKEN_MAX)
-      throw FileService.busyError(
+      throw FileDownloadService.busyError(
           "downloads of whole points with this token", IMAGES_PER_TOKEN_MAX);
   }
 

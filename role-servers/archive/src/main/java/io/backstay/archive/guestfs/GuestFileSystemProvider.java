@@ -51,20 +51,20 @@ public final class GuestFileSystemProvider implements FileSystemProvider {
         .missingPrograms(PROGRAMS)
         .map(missing ->
             "archives on this host cannot restore single files without %s; on Debian and Ubuntu: apt install %s"
-                .formatted(missing, MountedExport.PACKAGES));
+                .formatted(missing, NbdFuseMount.PACKAGES));
   }
 
   @Override
   public GuestDisk openGuestDisk(String nbdUri)
       throws BackstayException, IOException, InterruptedException {
-    programRunner.requireInstalled(MountedExport.PACKAGES, PROGRAMS.toArray(String[]::new));
+    programRunner.requireInstalled(NbdFuseMount.PACKAGES, PROGRAMS.toArray(String[]::new));
     Path directory = Files.createTempDirectory(prefix);
     ProcessSandbox user = ProcessSandbox.of(programRunner, directory, opened.incrementAndGet());
     return PointFileBrowser.of(
         programRunner,
         user,
         appliances,
-        new MountedExport(programRunner, env, user, nbdUri, directory));
+        new NbdFuseMount(programRunner, env, user, nbdUri, directory));
   }
 
   /** Never fails, because single files are less important than the archive's start. */
@@ -78,7 +78,7 @@ public final class GuestFileSystemProvider implements FileSystemProvider {
             && Files.getOwner(directory, LinkOption.NOFOLLOW_LINKS)
                 .getName()
                 .equals(System.getProperty("user.name")))
-          MountedExport.unmountAndDelete(programRunner, directory);
+          NbdFuseMount.unmountAndDelete(programRunner, directory);
     } catch (IOException e) {
       LOG.warn("could not remove {}/{}*: {}", temporary, prefix, e.toString());
     } catch (InterruptedException e) {

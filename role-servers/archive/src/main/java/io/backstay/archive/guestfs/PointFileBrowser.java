@@ -36,7 +36,7 @@ final class PointFileBrowser implements FileSystemProvider.GuestDisk {
 
   private final ProgramRunner programRunner;
   private final ProcessSandbox sandbox;
-  private final MountedExport export;
+  private final NbdFuseMount export;
   private final Path disk;
   private final AppliancePool.Slot appliance;
   private final List<Partition> partitions;
@@ -59,7 +59,7 @@ final class PointFileBrowser implements FileSystemProvider.GuestDisk {
       ProgramRunner programRunner,
       ProcessSandbox sandbox,
       AppliancePool appliances,
-      MountedExport export)
+      NbdFuseMount export)
       throws IOException, InterruptedException, BackstayException {
     this.programRunner = programRunner;
     this.sandbox = sandbox;
@@ -76,7 +76,7 @@ final class PointFileBrowser implements FileSystemProvider.GuestDisk {
       ProgramRunner programRunner,
       ProcessSandbox sandbox,
       AppliancePool appliances,
-      MountedExport export)
+      NbdFuseMount export)
       throws IOException, InterruptedException, BackstayException {
     try {
       return new PointFileBrowser(programRunner, sandbox, appliances, export);

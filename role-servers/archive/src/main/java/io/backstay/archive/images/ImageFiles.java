@@ -225,7 +225,7 @@ public record ImageFiles(BlockDevice image, ImageSidecar sidecar, long sizeBytes
    * started after the metadata was read, because a backup creates its files before recording them
    * in the metadata.
    */
-  public static List<String> deleteOrphans(Directory directory, ArchiveVolume volume)
+  public static List<String> deleteOrphans(Directory directory, ArchiveVolumeMetadata volume)
       throws IOException {
     Set<Long> named = new HashSet<>();
     volume.images().forEach(image -> named.add(image.serial()));

@@ -19,7 +19,7 @@ public final class LostImageTracker {
 
   private static final Logger LOG = LoggerFactory.getLogger(LostImageTracker.class);
 
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final Env env;
   private final Map<String, LastCheck> lastChecks = new ConcurrentHashMap<>();
 
@@ -28,7 +28,7 @@ public final class LostImageTracker {
    */
   private record LastCheck(Map<Long, String> lost, long nanos) {}
 
-  public LostImageTracker(VolumeMetadataStore<ArchiveVolume> store, Env env) {
+  public LostImageTracker(VolumeMetadataStore<ArchiveVolumeMetadata> store, Env env) {
     this.store = store;
     this.env = env;
   }

@@ -1,6 +1,6 @@
 package io.backstay.archive.ingest;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.points.DiffIngestStore;
 import io.backstay.archive.points.StaleVolumeDetector;
 import io.backstay.diff.DiffChecksums;
@@ -15,7 +15,7 @@ import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.BufferPool;
 import io.backstay.platform.NoSpaceException;
 import io.backstay.pool.NoRedundancyException;
-import io.backstay.server.RoleCheck;
+import io.backstay.server.PeerRoleAuthoriser;
 import io.backstay.server.ServerContext;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Channel;
@@ -43,13 +43,13 @@ public final class DiffIngest {
   private static final int PENDING_MAX = 100;
 
   private final ServerContext context;
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffIngestStore diffs;
   private final StaleVolumeDetector staleVolumes;
 
   public DiffIngest(
       ServerContext context,
-      VolumeMetadataStore<ArchiveVolume> store,
+      VolumeMetadataStore<ArchiveVolumeMetadata> store,
       DiffIngestStore diffs,
       StaleVolumeDetector staleVolumes) {
     this.staleVolumes = staleVolumes;
@@ -96,7 +96,7 @@ public final class DiffIngest {
    * this archive.
    */
   private void authorise(Peer peer, VolumeRecord record) throws BackstayException {
-    RoleCheck.require(peer, "send diffs of " + record.volume(), Role.PROXY, Role.ARCHIVE);
+    PeerRoleAuthoriser.require(peer, "send diffs of " + record.volume(), Role.PROXY, Role.ARCHIVE);
     if (store.get(record.volume()).record().isEmpty())
       throw ErrorCode.UNKNOWN_VOLUME.exception(
           "volume %s is not stored on this archive".formatted(record.volume()));
@@ -122,12 +122,12 @@ public final class DiffIngest {
   /** Exchanges records; both sides keep the newer one. */
   private Optional<SignedContent> exchangeRecords(VolumeRecord theirs, SignedContent signed)
       throws IOException {
-    ArchiveVolume after =
+    ArchiveVolumeMetadata after =
         store.update(theirs.volume(), before -> before.withNewerRecord(signed, theirs));
     return recordVersion(after) > theirs.version() ? after.signed() : Optional.empty();
   }
 
-  private static long recordVersion(ArchiveVolume volume) {
+  private static long recordVersion(ArchiveVolumeMetadata volume) {
     return volume.record().map(VolumeRecord::version).orElse(0L);
   }
 
@@ -151,7 +151,7 @@ public final class DiffIngest {
   }
 
   /** Rejects implausible diffs, because one bad diff could block all later ones. */
-  private static void requirePlausible(ArchiveVolume known, DiffSidecar sidecar)
+  private static void requirePlausible(ArchiveVolumeMetadata known, DiffSidecar sidecar)
       throws IOException {
     int session = sidecar.session().number();
     long gid = Math.max(sidecar.endCut().gid(), sidecar.session().firstGid().orElse(0L));
@@ -178,7 +178,7 @@ public final class DiffIngest {
 
   private OfferResponse evaluateOffer(String volume, long knownVersion, DiffSidecar sidecar)
       throws IOException {
-    ArchiveVolume known = store.get(volume);
+    ArchiveVolumeMetadata known = store.get(volume);
     if (known.record().isEmpty())
       return new OfferResponse(Verdict.UNKNOWN_VOLUME, "it was deleted");
     if (recordVersion(known) > knownVersion)
@@ -218,7 +218,8 @@ public final class DiffIngest {
             .filter(logSession -> logSession.uuid().equals(session.uuid()))
             .isPresent();
     if (isExpected) return;
-    ArchiveVolume after = store.update(volume, before -> before.withPendingSession(session));
+    ArchiveVolumeMetadata after =
+        store.update(volume, before -> before.withPendingSession(session));
     if (after.sessions().find(session.number()).isPresent())
       LOG.info("volume {}: accepting diffs of {}", volume, session);
   }

@@ -3,9 +3,9 @@ package io.backstay.archive.ingest;
 import io.backstay.archive.diffs.DiffList;
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.diffs.StoredDiff;
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
+import io.backstay.archive.images.PlainVolumeCutFactory;
 import io.backstay.archive.images.PointImage;
-import io.backstay.archive.images.SyntheticLogOrigin;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.DamageAssessor;
 import io.backstay.archive.points.DiffStoreRegistry;
@@ -60,7 +60,7 @@ final class HashBackupIngest {
   private static final int RECENT_MAX = 64;
 
   private final ServerContext context;
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffStoreRegistry diffStores;
   private final PointResolver points;
 
@@ -140,7 +140,7 @@ final class HashBackupIngest {
   /** Holds the newest point, or the point that an interrupted attempt used. Returns its recipe. */
   private PointRecipe hold(Message.OpenImage open, Optional<PartialHashBackup> resumable)
       throws BackstayException, IOException {
-    ArchiveVolume after =
+    ArchiveVolumeMetadata after =
         store.updateOrRefuse(
             open.volume(),
             before -> {
@@ -163,7 +163,10 @@ final class HashBackupIngest {
                       new Hold(
                           open.operation(),
                           gid,
-                          context.holdClock().now().plus(ArchiveVolume.HOLD_AFTER_PARKING)));
+                          context
+                              .holdClock()
+                              .now()
+                              .plus(ArchiveVolumeMetadata.HOLD_AFTER_PARKING)));
             });
     long gid =
         after.holds().stream()
@@ -241,7 +244,7 @@ final class HashBackupIngest {
         store
             .get(open.volume())
             .nextGidForPlainVolume(open.epoch(), diffStores.nextGid(open.volume()));
-    return SyntheticLogOrigin.forPlainVolumePoint(
+    return PlainVolumeCutFactory.forPlainVolumePoint(
         gid, open.frozenAt().orElse(context.env().now()), open.sizeBytes());
   }
 

@@ -1,6 +1,6 @@
 package io.backstay.archive.ingest;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.CorruptImageException;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageRecord;
@@ -54,10 +54,10 @@ abstract class ImageIngest {
   abstract boolean isStillValid(PartialImage old) throws IOException;
 
   /** Turns the partial image into a complete one. */
-  abstract Function<ArchiveVolume, ImageRecord> complete(
+  abstract Function<ArchiveVolumeMetadata, ImageRecord> complete(
       PartialImage partial, long storedBytes, Message.ImageEnd end) throws IOException;
 
-  Point receive(Channel channel, ArchiveVolume volume)
+  Point receive(Channel channel, ArchiveVolumeMetadata volume)
       throws BackstayException, IOException, InterruptedException {
     PartialImage partial = continueOrBegin(volume);
     try (ImageFiles files = ImageFiles.open(directory, partial.serial(), partial.sizeBytes())) {
@@ -90,7 +90,7 @@ abstract class ImageIngest {
 
   // ---- the partial image
 
-  private PartialImage continueOrBegin(ArchiveVolume volume) throws IOException {
+  private PartialImage continueOrBegin(ArchiveVolumeMetadata volume) throws IOException {
     Optional<PartialImage> old =
         volume.partial().filter(image -> image.sizeBytes() == open.sizeBytes() && canResume(image));
     if (old.isEmpty() || !hasFiles(old.get())) return begin(volume);
@@ -107,7 +107,7 @@ abstract class ImageIngest {
    * Creates the files before recording them in the metadata, so a crash can leave unreferenced
    * files but never a reference to missing files.
    */
-  private PartialImage begin(ArchiveVolume volume) throws IOException {
+  private PartialImage begin(ArchiveVolumeMetadata volume) throws IOException {
     long serial = volume.nextSerial();
     ImageFiles.create(directory, serial, open.sizeBytes()).close();
     PartialImage begun = PartialImage.initial(serial, open, archive.context().env().now());
@@ -135,7 +135,7 @@ abstract class ImageIngest {
     return next;
   }
 
-  private ArchiveVolume store(PartialImage partial) throws IOException {
+  private ArchiveVolumeMetadata store(PartialImage partial) throws IOException {
     return archive
         .store()
         .update(
@@ -210,8 +210,8 @@ abstract class ImageIngest {
         compareBelow);
   }
 
-  private Point commit(Function<ArchiveVolume, ImageRecord> complete) throws IOException {
-    ArchiveVolume after =
+  private Point commit(Function<ArchiveVolumeMetadata, ImageRecord> complete) throws IOException {
+    ArchiveVolumeMetadata after =
         archive
             .store()
             .update(open.volume(), before -> before.withCommittedImage(complete.apply(before)));

@@ -1,6 +1,6 @@
 package io.backstay.archive.ingest;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.DiffStoreRegistry;
@@ -17,7 +17,7 @@ import io.backstay.operation.RunningOperation;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.NoSpaceException;
 import io.backstay.server.EpochValidator;
-import io.backstay.server.RoleCheck;
+import io.backstay.server.PeerRoleAuthoriser;
 import io.backstay.server.ServerContext;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Frame;
@@ -35,14 +35,14 @@ import java.util.Optional;
  */
 public final class ImageIngestService {
   private final ServerContext context;
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final ArchiveContext archive;
   private final HashBackupIngest hashBackups;
   private final IngestTracker active = new IngestTracker();
 
   public ImageIngestService(
       ServerContext context,
-      VolumeMetadataStore<ArchiveVolume> store,
+      VolumeMetadataStore<ArchiveVolumeMetadata> store,
       DiffStoreRegistry diffStores,
       PointResolver points) {
     this.context = context;
@@ -120,8 +120,9 @@ public final class ImageIngestService {
   }
 
   private void authorise(Peer peer, Message.OpenImage open) throws BackstayException {
-    RoleCheck.require(peer, "send an image of " + open.volume(), Role.STORAGE, Role.ARCHIVE);
-    ArchiveVolume volume = store.get(open.volume());
+    PeerRoleAuthoriser.require(
+        peer, "send an image of " + open.volume(), Role.STORAGE, Role.ARCHIVE);
+    ArchiveVolumeMetadata volume = store.get(open.volume());
     VolumeRecord record =
         volume
             .record()
@@ -183,7 +184,7 @@ public final class ImageIngestService {
   /** Returns the final message for the caller to send. */
   private Message receive(Channel channel, Message.OpenImage open)
       throws BackstayException, IOException, InterruptedException {
-    ArchiveVolume volume = store.get(open.volume());
+    ArchiveVolumeMetadata volume = store.get(open.volume());
     Optional<ImageRecord> known = volume.findImageByOperation(open.operation());
     if (known.isPresent()) {
       return new Message.ImageResume(open.sizeBytes(), Optional.of(committed(known.get().point())));
@@ -197,7 +198,7 @@ public final class ImageIngestService {
     store.updateOrRefuse(
         open.volume(),
         now -> {
-          ArchiveVolume.TABLE.requireAllowedTransition(
+          ArchiveVolumeMetadata.TABLE.requireAllowedTransition(
               open.volume(), now.state(), kind, now.ledger().runningKinds());
           return now;
         });
@@ -208,7 +209,7 @@ public final class ImageIngestService {
   }
 
   /** Rejects data from a session that has ended. */
-  private void requireOpen(ArchiveVolume volume, Message.OpenImage open)
+  private void requireOpen(ArchiveVolumeMetadata volume, Message.OpenImage open)
       throws BackstayException, IOException {
     Message.LogOrigin origin = open.logOrigin().orElseThrow();
     if (!volume.isPlausibleSessionAndGid(origin.session().number(), origin.begin().gid()))
@@ -239,7 +240,8 @@ public final class ImageIngestService {
    * new data. If so, the sender must start a new session, because the point with the highest gid
    * must always be the newest state.
    */
-  private boolean isOvertaken(ArchiveVolume volume, Message.LogOrigin origin) throws IOException {
+  private boolean isOvertaken(ArchiveVolumeMetadata volume, Message.LogOrigin origin)
+      throws IOException {
     RestorablePoints there = archive.points().restorablePoints(volume);
     return there
         .newest()

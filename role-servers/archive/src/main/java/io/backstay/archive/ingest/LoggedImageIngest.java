@@ -1,7 +1,7 @@
 package io.backstay.archive.ingest;
 
-import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.images.CutRange;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
+import io.backstay.archive.images.ImageReadInterval;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.PartialImage;
 import io.backstay.archive.points.ArchiveContext;
@@ -41,9 +41,9 @@ class LoggedImageIngest extends ImageIngest {
   }
 
   @Override
-  final Function<ArchiveVolume, ImageRecord> complete(
+  final Function<ArchiveVolumeMetadata, ImageRecord> complete(
       PartialImage partial, long storedBytes, Message.ImageEnd end) throws IOException {
-    CutRange base = cutRange(partial.origin().orElseThrow(), end);
+    ImageReadInterval base = cutRange(partial.origin().orElseThrow(), end);
     ImageRecord image =
         new ImageRecord(
             partial.serial(),
@@ -53,7 +53,8 @@ class LoggedImageIngest extends ImageIngest {
     return _ -> image;
   }
 
-  Point point(CutRange base, long sizeBytes, long storedBytes, Point.ConsistencyProof proof) {
+  Point point(
+      ImageReadInterval base, long sizeBytes, long storedBytes, Point.ConsistencyProof proof) {
     return new Point(
         base.end().gid(),
         base.end().time(),
@@ -64,13 +65,13 @@ class LoggedImageIngest extends ImageIngest {
         proof);
   }
 
-  private static CutRange cutRange(Message.LogOrigin origin, Message.ImageEnd end)
+  private static ImageReadInterval cutRange(Message.LogOrigin origin, Message.ImageEnd end)
       throws IOException {
     Cut last =
         end.end().orElseThrow(() -> new IOException("the image of a logged volume has no end cut"));
     if (last.session() != origin.session().number() || last.gid() < origin.begin().gid())
       throw new IOException(
           "an image that begins at %s cannot end at %s".formatted(origin.begin(), last));
-    return new CutRange(origin.session(), origin.begin(), last);
+    return new ImageReadInterval(origin.session(), origin.begin(), last);
   }
 }

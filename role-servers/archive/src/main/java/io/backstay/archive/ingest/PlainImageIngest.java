@@ -1,13 +1,13 @@
 package io.backstay.archive.ingest;
 
-import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.images.CutRange;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageFiles;
+import io.backstay.archive.images.ImageReadInterval;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.PartialImage;
+import io.backstay.archive.images.PlainVolumeCutFactory;
 import io.backstay.archive.images.PointImage;
 import io.backstay.archive.images.StoredImageReader;
-import io.backstay.archive.images.SyntheticLogOrigin;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.RansomwareAlert;
 import io.backstay.model.BackstayException;
@@ -45,7 +45,7 @@ final class PlainImageIngest extends ImageIngest {
   }
 
   @Override
-  Function<ArchiveVolume, ImageRecord> complete(
+  Function<ArchiveVolumeMetadata, ImageRecord> complete(
       PartialImage partial, long storedBytes, Message.ImageEnd end) throws IOException {
     long behindDiffs = archive.diffStores().nextGid(open.volume());
     Optional<Instant> rewrittenSince = rewrittenSince(partial);
@@ -63,7 +63,7 @@ final class PlainImageIngest extends ImageIngest {
           partial.serial(),
           open.operation(),
           point,
-          CutRange.of(SyntheticLogOrigin.forPlainVolumePoint(point)),
+          ImageReadInterval.of(PlainVolumeCutFactory.forPlainVolumePoint(point)),
           Optional.empty(),
           rewrittenSince,
           Optional.empty());

@@ -46,7 +46,8 @@ final class SeedFile implements PointImage {
    */
   static SeedFile open(ServerContext context, String volume, String path, long sizeBytes)
       throws BackstayException, IOException, InterruptedException {
-    new PathAuthoriser(context).requirePermitted(new PathClaim(PathClaim.Kind.SEED, volume, path));
+    new PathAuthoriser(context)
+        .requirePermitted(new PathClaim(PathClaim.PathUsage.SEED, volume, path));
     try {
       return new SeedFile(path, context.devices().openReadOnly(path), sizeBytes);
     } catch (IOException e) {

@@ -1,6 +1,6 @@
 package io.backstay.archive.ingest;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.points.DiffIngestStore;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
@@ -9,7 +9,7 @@ import io.backstay.model.Role;
 import io.backstay.model.VolumeRecord;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.server.EpochValidator;
-import io.backstay.server.RoleCheck;
+import io.backstay.server.PeerRoleAuthoriser;
 import io.backstay.wire.Command;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
@@ -30,27 +30,29 @@ public final class SessionNegotiator {
    */
   private static final long FORGOTTEN_GIDS = 1L << 32;
 
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffIngestStore diffs;
   private final EpochValidator epochs;
 
   public SessionNegotiator(
-      VolumeMetadataStore<ArchiveVolume> store, DiffIngestStore diffs, EpochValidator epochs) {
+      VolumeMetadataStore<ArchiveVolumeMetadata> store,
+      DiffIngestStore diffs,
+      EpochValidator epochs) {
     this.store = store;
     this.diffs = diffs;
     this.epochs = epochs;
   }
 
-  public Reply negotiate(Peer peer, Command.NegotiateSession wanted)
+  public Reply negotiate(Peer peer, Command.NegotiateLogSession wanted)
       throws BackstayException, IOException, InterruptedException {
-    RoleCheck.require(peer, "start a log session for " + wanted.volume(), Role.STORAGE);
+    PeerRoleAuthoriser.require(peer, "start a log session for " + wanted.volume(), Role.STORAGE);
     epochs.requireIssued(
         wanted.volume(),
         wanted.operation(),
         wanted.epoch(),
         store.get(wanted.volume()).ledger().epoch());
     long newGid = diffs.nextGid(wanted.volume());
-    ArchiveVolume after =
+    ArchiveVolumeMetadata after =
         store.updateOrRefuse(
             wanted.volume(),
             before -> {
@@ -61,15 +63,16 @@ public final class SessionNegotiator {
                   !isTarget || wanted.firstGidMin() < known && !before.images().isEmpty();
               LogSession agreed =
                   agreed(wanted, before, isForgotten ? known + FORGOTTEN_GIDS : known);
-              ArchiveVolume fenced =
+              ArchiveVolumeMetadata fenced =
                   before.withLedger(before.ledger().withEpochAtLeast(wanted.epoch()));
               return fenced.withPendingSession(agreed);
             });
     LogSession agreed = find(wanted, after).orElseThrow();
-    return new Reply.SessionNegotiated(agreed.number(), agreed.firstGid().orElseThrow());
+    return new Reply.LogSessionNegotiated(agreed.number(), agreed.firstGid().orElseThrow());
   }
 
-  private static void require(Peer peer, Command.NegotiateSession wanted, ArchiveVolume volume)
+  private static void require(
+      Peer peer, Command.NegotiateLogSession wanted, ArchiveVolumeMetadata volume)
       throws BackstayException {
     VolumeRecord record =
         volume
@@ -96,7 +99,7 @@ public final class SessionNegotiator {
 
   /** Reuses the session agreed earlier, unless the storage server needs a higher number or gid. */
   private static LogSession agreed(
-      Command.NegotiateSession wanted, ArchiveVolume volume, long newGid) {
+      Command.NegotiateLogSession wanted, ArchiveVolumeMetadata volume, long newGid) {
     Optional<LogSession> known =
         find(wanted, volume)
             .filter(session -> session.number() >= wanted.numberMin())
@@ -111,7 +114,8 @@ public final class SessionNegotiator {
     return new LogSession(number, wanted.uuid(), Optional.of(gid), 0);
   }
 
-  private static Optional<LogSession> find(Command.NegotiateSession wanted, ArchiveVolume volume) {
+  private static Optional<LogSession> find(
+      Command.NegotiateLogSession wanted, ArchiveVolumeMetadata volume) {
     return volume.sessions().pending().stream()
         .filter(session -> session.uuid().equals(wanted.uuid()))
         .findFirst();

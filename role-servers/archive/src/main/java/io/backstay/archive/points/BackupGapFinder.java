@@ -1,7 +1,7 @@
 package io.backstay.archive.points;
 
 import io.backstay.archive.diffs.StoredDiff;
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.model.Cut;
 import io.backstay.model.Point;
 import io.backstay.model.Timeline.Gap;
@@ -22,7 +22,7 @@ import java.util.stream.Collectors;
  * archive does not learn why a session ended, so the texts do not say.
  */
 final class BackupGapFinder {
-  private final ArchiveVolume volume;
+  private final ArchiveVolumeMetadata volume;
   private final RestorablePoints restorables;
   private final List<Point> points;
   private final TimeSteps span;
@@ -30,7 +30,8 @@ final class BackupGapFinder {
   /** The gids that hash backups lead to. */
   private final NavigableSet<Long> hashBackups;
 
-  private BackupGapFinder(ArchiveVolume volume, RestorablePoints restorables, TimeSteps span) {
+  private BackupGapFinder(
+      ArchiveVolumeMetadata volume, RestorablePoints restorables, TimeSteps span) {
     this.volume = volume;
     this.restorables = restorables;
     this.points = restorables.pointsIncludingDeleted();
@@ -44,7 +45,7 @@ final class BackupGapFinder {
 
   /** The gaps that overlap the span, oldest first. */
   static List<Gap> find(
-      ArchiveVolume volume,
+      ArchiveVolumeMetadata volume,
       RestorablePoints restorables,
       PointResolver images,
       TimeSteps span,

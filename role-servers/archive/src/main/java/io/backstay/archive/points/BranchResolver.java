@@ -1,10 +1,10 @@
 package io.backstay.archive.points;
 
 import io.backstay.archive.diffs.DiffList;
-import io.backstay.archive.diffs.DiffSpan;
+import io.backstay.archive.diffs.DiffListSpan;
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.diffs.StoredDiff;
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.chain.Snap;
 import io.backstay.model.Cut;
@@ -45,7 +45,8 @@ public final class BranchResolver {
   }
 
   /** The diffs of each branch, oldest first. */
-  public static List<DiffList> ofLogged(ArchiveVolume volume, ImageRecord image, DiffList all) {
+  public static List<DiffList> ofLogged(
+      ArchiveVolumeMetadata volume, ImageRecord image, DiffList all) {
     return volume.isLogged() ? ofLogged(image, all) : ofPlain(image, all);
   }
 
@@ -55,24 +56,24 @@ public final class BranchResolver {
    * continued from the same point.
    */
   static List<DiffList> ofPlain(ImageRecord image, DiffList all) {
-    Map<Snap, List<DiffSpan>> next =
+    Map<Snap, List<DiffListSpan>> next =
         betweenJunctions(image, all).stream()
             .sorted(Comparator.comparingLong(span -> span.getFirst().toGid()))
             .collect(Collectors.groupingBy(span -> span.getFirst().diff().from()));
     // Several diffs may lead to the same point; add that point only once.
     Set<Snap> reached = new HashSet<>();
     List<DiffList> branches = new ArrayList<>();
-    Deque<List<DiffSpan>> unfinished = new ArrayDeque<>(List.of(List.of()));
+    Deque<List<DiffListSpan>> unfinished = new ArrayDeque<>(List.of(List.of()));
     while (!unfinished.isEmpty()) {
-      List<DiffSpan> branch = new ArrayList<>(unfinished.pop());
+      List<DiffListSpan> branch = new ArrayList<>(unfinished.pop());
       while (true) {
         Snap end = branch.isEmpty() ? image.base().snap() : branch.getLast().getLast().diff().to();
-        List<DiffSpan> following =
+        List<DiffListSpan> following =
             next.getOrDefault(end, List.of()).stream()
                 .filter(span -> reached.add(span.getLast().diff().to()))
                 .toList();
         if (following.isEmpty()) break;
-        for (DiffSpan other : following.subList(0, following.size() - 1))
+        for (DiffListSpan other : following.subList(0, following.size() - 1))
           unfinished.push(Stream.concat(branch.stream(), Stream.of(other)).toList());
         branch.add(following.getLast());
       }
@@ -82,13 +83,14 @@ public final class BranchResolver {
   }
 
   /** The diffs after an image, split into spans at each join or fork. */
-  private static List<DiffSpan> betweenJunctions(ImageRecord image, DiffList all) {
+  private static List<DiffListSpan> betweenJunctions(ImageRecord image, DiffList all) {
     NavigableSet<Long> junctions = new TreeSet<>(forks(all));
-    for (DiffSpan span : all.overlappingSpans().spans()) {
+    for (DiffListSpan span : all.overlappingSpans().spans()) {
       junctions.addAll(List.of(span.getFirst().fromGid(), span.getLast().toGid()));
     }
-    List<DiffSpan> parts = new ArrayList<>();
-    for (DiffSpan span : all.endingBetween(image.base().snap().begin(), Long.MAX_VALUE).spans()) {
+    List<DiffListSpan> parts = new ArrayList<>();
+    for (DiffListSpan span :
+        all.endingBetween(image.base().snap().begin(), Long.MAX_VALUE).spans()) {
       int from = 0;
       for (long gid :
           junctions.subSet(span.getFirst().fromGid(), false, span.getLast().toGid(), false)) {
@@ -121,7 +123,7 @@ public final class BranchResolver {
    * states, because more of the earlier log may arrive. For a plain volume: the points from which
    * several branches continue.
    */
-  public static Set<Long> branchBoundaryGids(ArchiveVolume volume, DiffStore diffs) {
+  public static Set<Long> branchBoundaryGids(ArchiveVolumeMetadata volume, DiffStore diffs) {
     if (!volume.isLogged()) return forks(diffs.all());
     return diffs.all().hashBackupDiffs().stream()
         .map(StoredDiff::diff)
@@ -137,8 +139,8 @@ public final class BranchResolver {
    *
    * @throws IOException if no branch leads there
    */
-  public static DiffList pendingApplyDiffs(ArchiveVolume volume, ImageRecord image, DiffStore diffs)
-      throws IOException {
+  public static DiffList pendingApplyDiffs(
+      ArchiveVolumeMetadata volume, ImageRecord image, DiffStore diffs) throws IOException {
     Cut to = image.applying().orElseThrow().to();
     for (DiffList branch : ofLogged(volume, image, diffs.all())) {
       DiffList chain = ImageChain.pendingApplyDiffs(image, branch);
@@ -149,7 +151,7 @@ public final class BranchResolver {
 
   private void follow(LogSession session, long fromGid, DiffList before) {
     DiffList own =
-        all.filterSpans(storedDiff ->
+        all.filterSpansByFirstDiff(storedDiff ->
                 storedDiff.session().uuid().equals(session.uuid()) && !storedDiff.diff().compared())
             .endingBetween(fromGid, Long.MAX_VALUE);
     found.add(before.concat(own));

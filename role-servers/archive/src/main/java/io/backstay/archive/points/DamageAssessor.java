@@ -1,9 +1,9 @@
 package io.backstay.archive.points;
 
-import io.backstay.archive.diffs.ExcludedDiff;
 import io.backstay.archive.diffs.StoredDiff;
-import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.images.CheckResults;
+import io.backstay.archive.diffs.UnreadableDiff;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
+import io.backstay.archive.images.VerificationResults;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.HealRequest;
@@ -33,7 +33,7 @@ public final class DamageAssessor {
   }
 
   /** Time of the newest point proven to match the source; empty if damage was found later. */
-  public static Optional<Instant> newestVerifiedPointTime(ArchiveVolume volume) {
+  public static Optional<Instant> newestVerifiedPointTime(ArchiveVolumeMetadata volume) {
     return volume.checks().proven();
   }
 
@@ -42,22 +42,22 @@ public final class DamageAssessor {
    * Replication avoids old points as long as the ledger still lists the operation that found the
    * damage. After that, replication may hit the damage and report it as new.
    */
-  public static boolean hasKnownDamage(ArchiveVolume volume) {
+  public static boolean hasKnownDamage(ArchiveVolumeMetadata volume) {
     return isUnhealable(volume)
         || newest(volume).filter(volume.ledger().entries()::contains).isPresent();
   }
 
   /** Whether damage remained after the last heal, because no archive has the correct data. */
-  private static boolean isUnhealable(ArchiveVolume volume) {
+  private static boolean isUnhealable(ArchiveVolumeMetadata volume) {
     return entriesSinceDeletion(volume).stream()
         .filter(entry -> entry.work() instanceof HealRequest)
         .findFirst()
-        .filter(CheckResults::isDamageReport)
+        .filter(VerificationResults::isDamageReport)
         .isPresent();
   }
 
   /** Whether the newest point has known damage. */
-  public boolean isNewestDamaged(ArchiveVolume volume) throws IOException {
+  public boolean isNewestDamaged(ArchiveVolumeMetadata volume) throws IOException {
     Optional<LedgerEntry> report = newest(volume);
     return report.isPresent() && !isRepaired(volume, report.get());
   }
@@ -66,7 +66,7 @@ public final class DamageAssessor {
    * Describes any known damage in data that new points depend on. A backup that relies on such data
    * does not count as successful.
    */
-  public Optional<String> damageAffectingNewPoints(ArchiveVolume volume) {
+  public Optional<String> damageAffectingNewPoints(ArchiveVolumeMetadata volume) {
     if (volume.images().isEmpty()) return Optional.empty();
     String lost =
         points
@@ -81,16 +81,17 @@ public final class DamageAssessor {
   }
 
   /** The known, unrepaired damage in the stored data. */
-  public List<ReportedProblem> problems(ArchiveVolume volume) {
+  public List<ReportedProblem> problems(ArchiveVolumeMetadata volume) {
     try {
       List<ReportedProblem> problems = new ArrayList<>();
       damageProblem(volume).or(() -> lostImages(volume)).ifPresent(problems::add);
-      List<ExcludedDiff> missing = points.unrecoveredExcludedDiffs(volume.volume());
+      List<UnreadableDiff> missing = points.unrecoveredExcludedDiffs(volume.volume());
       if (!missing.isEmpty())
         problems.add(
             new ReportedProblem(
                 ReportedProblem.Kind.DIFFS_MISSING,
-                ExcludedDiff.summarizeList(missing, diff -> "%s at %s".formatted(diff, archive))));
+                UnreadableDiff.summarizeList(
+                    missing, diff -> "%s at %s".formatted(diff, archive))));
       points
           .findRansomwareAlert(volume)
           .map(ransomwareAlert ->
@@ -110,7 +111,7 @@ public final class DamageAssessor {
     }
   }
 
-  private Optional<ReportedProblem> damageProblem(ArchiveVolume volume) {
+  private Optional<ReportedProblem> damageProblem(ArchiveVolumeMetadata volume) {
     Optional<LedgerEntry> report = newest(volume);
     if (report.isEmpty()) return Optional.empty();
     ErrorInfo reason = report.get().error().orElseThrow();
@@ -129,7 +130,7 @@ public final class DamageAssessor {
   }
 
   /** Another archive may have the data. If a heal has already failed, only a new image helps. */
-  private Optional<ReportedProblem> lostImages(ArchiveVolume volume) {
+  private Optional<ReportedProblem> lostImages(ArchiveVolumeMetadata volume) {
     Map<Long, String> lost = points.lostImageTracker().lostImages(volume.volume());
     if (lost.isEmpty()) return Optional.empty();
     boolean isTried = !hasCopies(volume) || isUnhealable(volume);
@@ -141,12 +142,12 @@ public final class DamageAssessor {
             "%s has lost an image: %s".formatted(archive, String.join("; ", lost.values()))));
   }
 
-  private static boolean hasCopies(ArchiveVolume volume) {
+  private static boolean hasCopies(ArchiveVolumeMetadata volume) {
     return volume.record().filter(record -> record.allArchives().size() > 1).isPresent();
   }
 
   /** Whether a later image or a comparison with the source has corrected the newest points. */
-  private boolean isRepaired(ArchiveVolume volume, LedgerEntry report) {
+  private boolean isRepaired(ArchiveVolumeMetadata volume, LedgerEntry report) {
     try {
       boolean hasNewImage =
           volume.images().stream()
@@ -166,8 +167,9 @@ public final class DamageAssessor {
   }
 
   /** Whether the damaged point uses an older image than the newest point does. */
-  private boolean isOfAnOlderImage(ArchiveVolume volume, LedgerEntry report) throws IOException {
-    OptionalLong gid = CheckResults.gidFullyReadBy(report.work());
+  private boolean isOfAnOlderImage(ArchiveVolumeMetadata volume, LedgerEntry report)
+      throws IOException {
+    OptionalLong gid = VerificationResults.gidFullyReadBy(report.work());
     if (gid.isEmpty()) return false;
     RestorablePoints all = points.restorablePoints(volume);
     Optional<Long> image = all.imageSerialOfPoint(gid.getAsLong());
@@ -176,7 +178,7 @@ public final class DamageAssessor {
   }
 
   /** The last operation that found damage, unless a later one found the same data intact. */
-  private static Optional<LedgerEntry> newest(ArchiveVolume volume) {
+  private static Optional<LedgerEntry> newest(ArchiveVolumeMetadata volume) {
     return volume.checks().foundDamage().stream().findFirst();
   }
 
@@ -189,7 +191,7 @@ public final class DamageAssessor {
   /**
    * Entries since the last deletion, newest first. Earlier entries belong to a different volume.
    */
-  static List<LedgerEntry> entriesSinceDeletion(ArchiveVolume volume) {
+  static List<LedgerEntry> entriesSinceDeletion(ArchiveVolumeMetadata volume) {
     return volume.ledger().entries().stream()
         .takeWhile(entry -> !(entry.work() instanceof Work.DeleteVolume))
         .toList();

@@ -1,7 +1,7 @@
 package io.backstay.archive.points;
 
 import io.backstay.archive.diffs.DiffList;
-import io.backstay.archive.diffs.DiffSpan;
+import io.backstay.archive.diffs.DiffListSpan;
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.diffs.StoredDiff;
 import io.backstay.platform.Env;
@@ -69,7 +69,7 @@ final class DiffIndexMaintainer {
 
   /** Starts the background thread once a history is long enough to need it. */
   void startIfNeeded(DiffStore diffs) {
-    if (!started.get() && diffs.isLargeEnoughToIndex() && started.compareAndSet(false, true))
+    if (!started.get() && diffs.historyNeedsIndex() && started.compareAndSet(false, true))
       task.startNow();
   }
 
@@ -95,7 +95,7 @@ final class DiffIndexMaintainer {
     Duration pause = IDLE;
     for (Map.Entry<String, DiffStore> entry : open.entrySet()) {
       DiffStore diffs = entry.getValue();
-      if (stopped || !diffs.isLargeEnoughToIndex() && !volumes.containsKey(diffs)) continue;
+      if (stopped || !diffs.historyNeedsIndex() && !volumes.containsKey(diffs)) continue;
       Duration duration =
           volumes.computeIfAbsent(diffs, _ -> new VolumeTask(entry.getKey(), diffs)).runSlice();
       if (duration.compareTo(pause) < 0) pause = duration;
@@ -189,7 +189,7 @@ final class DiffIndexMaintainer {
       if (next.isEmpty()) return IDLE;
       long began = env.nanoTime();
       auditedGid = next.lastOfEachSpan().mapToLong(StoredDiff::toGid).max().orElseThrow();
-      for (DiffSpan span : next.spans()) diffs.reconcileWithFiles(span);
+      for (DiffListSpan span : next.spans()) diffs.reconcileWithFiles(span);
       diffStores.scheduleRetry(name, diffs);
       return Duration.ofNanos(env.nanoTime() - began).multipliedBy(AUDIT_PAUSE_FACTOR);
     }

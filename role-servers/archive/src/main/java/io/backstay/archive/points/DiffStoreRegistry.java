@@ -1,11 +1,11 @@
 package io.backstay.archive.points;
 
-import io.backstay.archive.diffs.ChainCache;
+import io.backstay.archive.diffs.ChainReadCache;
 import io.backstay.archive.diffs.DiffList;
-import io.backstay.archive.diffs.DiffPresence;
+import io.backstay.archive.diffs.DiffOfferVerdict;
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.diffs.StoredDiff;
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageNoteFile;
 import io.backstay.archive.images.ImageRecord;
@@ -59,14 +59,14 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   /** How long startup or a request waits for a long history to open. */
   private static final Duration OPENING_TIMEOUT = Duration.ofSeconds(3);
 
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final Env env;
   private final WakeSignal ended;
   private final CloseableLock openLock = new CloseableLock();
   private final ReentrantLock cleanUpLock = new ReentrantLock();
   private final Map<String, DiffStore> stores = new ConcurrentHashMap<>();
   private final QuietTimeTracker quietTimes;
-  private final ChainCache chainCache = new ChainCache();
+  private final ChainReadCache chainCache = new ChainReadCache();
   private final Map<String, PendingOpen> openings = new ConcurrentHashMap<>();
   private final Set<DiffStore> rereading = ConcurrentHashMap.newKeySet();
 
@@ -91,7 +91,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   private record PendingOpen(
       WakeSignal done, long deadlineNanos, AtomicReference<IOException> failure) {}
 
-  public DiffStoreRegistry(VolumeMetadataStore<ArchiveVolume> store, Env env) {
+  public DiffStoreRegistry(VolumeMetadataStore<ArchiveVolumeMetadata> store, Env env) {
     this.store = store;
     this.env = env;
     this.ended = env.newSignal();
@@ -104,7 +104,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
    * this method returns within a few seconds.
    */
   public void openAllAtStartup() {
-    for (ArchiveVolume volume : store.all()) {
+    for (ArchiveVolumeMetadata volume : store.all()) {
       try {
         quietTimes.load(volume.volume());
         if (beginOpening(volume.volume()).isEmpty()) writeNotesAndPruneFiles(volume.volume());
@@ -125,7 +125,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   }
 
   /** The memory shared by all chain readers. */
-  public ChainCache chainCache() {
+  public ChainReadCache chainCache() {
     return chainCache;
   }
 
@@ -283,22 +283,22 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   @Override
   public Verdict evaluateOffer(String volume, DiffSidecar offered) throws IOException {
     return switch (match(volume, offered)) {
-      case DiffPresence.Wanted _ -> Verdict.ACCEPT;
-      case DiffPresence.AlreadyStored _ -> Verdict.HAVE_IT;
-      case DiffPresence.Conflict _ -> Verdict.GID_CONFLICT;
+      case DiffOfferVerdict.Wanted _ -> Verdict.ACCEPT;
+      case DiffOfferVerdict.AlreadyStored _ -> Verdict.HAVE_IT;
+      case DiffOfferVerdict.Conflict _ -> Verdict.GID_CONFLICT;
     };
   }
 
   @Override
   public String describeVerdict(String volume, DiffSidecar offered) throws IOException {
     return switch (match(volume, offered)) {
-      case DiffPresence.Wanted _ -> "";
-      case DiffPresence.AlreadyStored(String detail) -> detail;
-      case DiffPresence.Conflict(String detail) -> detail;
+      case DiffOfferVerdict.Wanted _ -> "";
+      case DiffOfferVerdict.AlreadyStored(String detail) -> detail;
+      case DiffOfferVerdict.Conflict(String detail) -> detail;
     };
   }
 
-  private DiffPresence match(String volume, DiffSidecar offered) throws IOException {
+  private DiffOfferVerdict match(String volume, DiffSidecar offered) throws IOException {
     return diffStore(volume).matcher().checkPresence(offered, images(volume));
   }
 
@@ -314,7 +314,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
 
   @Override
   public boolean hasConflictingSession(String volume, LogSession session) throws IOException {
-    ArchiveVolume known = store.get(volume);
+    ArchiveVolumeMetadata known = store.get(volume);
     Optional<LogSession> mine =
         known
             .sessions()
@@ -397,14 +397,14 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   public void writeNotesAndPruneFiles(String volume) {
     cleanUpLock.lock();
     try {
-      ArchiveVolume now = store.get(volume);
+      ArchiveVolumeMetadata now = store.get(volume);
       if (now.hasNeverStoredData()) return;
       for (String deleted : ImageFiles.deleteOrphans(store.ensureVolumeDirectory(volume), now))
         LOG.info("{}: deleted {}, which no point uses", volume, deleted);
       // A diff may be deleted only after the note records that the image contains it.
       for (ImageRecord image : now.images())
         ImageNoteFile.write(store.ensureVolumeDirectory(volume), image);
-      if (now.state() == ArchiveVolume.State.CLEAR) {
+      if (now.state() == ArchiveVolumeMetadata.State.CLEAR) {
         forget(volume);
         return;
       }
@@ -462,7 +462,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
    * The gid up to which no image, complete or partial, needs diffs. Empty if there is no complete
    * image.
    */
-  private static OptionalLong neededFrom(ArchiveVolume volume) {
+  private static OptionalLong neededFrom(ArchiveVolumeMetadata volume) {
     if (volume.images().isEmpty()) return OptionalLong.empty();
     LongStream complete = volume.images().stream().mapToLong(image -> image.base().begin().gid());
     LongStream coming =

@@ -3,7 +3,7 @@ package io.backstay.archive.points;
 import io.backstay.archive.diffs.DiffList;
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.diffs.StoredDiff;
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.diff.DiffDraft;
 import io.backstay.diff.SortedDiffWriter;
 import io.backstay.metadata.MetadataFile;
@@ -110,11 +110,11 @@ public final class HashBackupDraft implements Closeable {
    * @param metadata must be fetched after the files are read, because a backup takes its hold
    *     before creating the files
    */
-  static void cleanUp(Directory volume, Supplier<ArchiveVolume> metadata, DiffList diffs)
+  static void cleanUp(Directory volume, Supplier<ArchiveVolumeMetadata> metadata, DiffList diffs)
       throws IOException {
     Optional<PartialHashBackup> left = readSavedProgress(volume);
     if (left.isEmpty()) return;
-    ArchiveVolume now = metadata.get();
+    ArchiveVolumeMetadata now = metadata.get();
     if (now.isHeldBy(left.get().operation())) return;
     long point = left.get().point().gid();
     long begin = left.get().origin().begin().gid();

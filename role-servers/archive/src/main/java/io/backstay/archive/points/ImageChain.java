@@ -2,7 +2,7 @@ package io.backstay.archive.points;
 
 import io.backstay.archive.diffs.BinarySearch;
 import io.backstay.archive.diffs.DiffList;
-import io.backstay.archive.diffs.DiffSpan;
+import io.backstay.archive.diffs.DiffListSpan;
 import io.backstay.archive.diffs.StoredDiff;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.points.QuietTimeTracker.QuietReport;
@@ -65,7 +65,7 @@ public record ImageChain(ImageRecord image, DiffList branch, DiffList diffs) {
     Snap reached = image.base().snap();
     if (reached.isClean() && image.applying().isEmpty()) ranges.add(new PointRange(this, 0, 1));
     int position = 1;
-    for (DiffSpan span : diffs.spans()) {
+    for (DiffListSpan span : diffs.spans()) {
       Diff first = span.getFirst().diff();
       long firstGid = Math.max(usableFrom(), first.isClean() ? reached.end() : first.to().end());
       int skipped = span.countEndingUpTo(firstGid - 1);
@@ -152,7 +152,7 @@ public record ImageChain(ImageRecord image, DiffList branch, DiffList diffs) {
   private Optional<Instant> quietAfter(int position, Optional<QuietReport> quiet) {
     Optional<Instant> until = Optional.empty();
     for (int at = position; at < diffs.size(); ) {
-      DiffSpan rest = diffs.spanFromIndex(at);
+      DiffListSpan rest = diffs.spanFromIndex(at);
       // If the next diff starts before this cut, it does not record the first write after the cut.
       if (rest.getFirst().begin().gid() != cut(at).gid()) return until;
       long lsid = rest.getFirst().begin().lsid();

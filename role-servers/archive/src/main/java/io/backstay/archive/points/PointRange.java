@@ -8,7 +8,7 @@ import java.util.List;
 
 /**
  * Consecutive points of a chain, at positions {@code [from, to)}. A range is either the image
- * alone, or the end states of some diffs in one {@link io.backstay.archive.diffs.DiffSpan}.
+ * alone, or the end states of some diffs in one {@link io.backstay.archive.diffs.DiffListSpan}.
  */
 record PointRange(ImageChain chain, int from, int to) {
   int size() {

@@ -4,9 +4,9 @@ import io.backstay.archive.diffs.DamagedDiffException;
 import io.backstay.archive.diffs.DiffLayer;
 import io.backstay.archive.diffs.DiffList;
 import io.backstay.archive.diffs.DiffStore;
-import io.backstay.archive.diffs.ExcludedDiff;
+import io.backstay.archive.diffs.UnreadableDiff;
 import io.backstay.archive.images.ApplyProgress;
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.CorruptImageException;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageReadTracker;
@@ -36,12 +36,12 @@ public final class PointResolver {
   /** Maximum number of attempts if the chain changes while it is being opened. */
   private static final int ATTEMPTS_MAX = 20;
 
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffStoreRegistry diffStores;
   private final LostImageTracker lostImageTracker;
   private final ImageReadTracker open = new ImageReadTracker();
   private final Map<String, CachedPoints> pointCache = new ConcurrentHashMap<>();
-  private final Map<String, CachedAlert> alertCache = new ConcurrentHashMap<>();
+  private final Map<String, CachedRansomwareAlert> alertCache = new ConcurrentHashMap<>();
 
   private record CachedPoints(
       List<ImageRecord> images,
@@ -53,7 +53,8 @@ public final class PointResolver {
       DiffStore diffs,
       RestorablePoints restorables) {}
 
-  public PointResolver(VolumeMetadataStore<ArchiveVolume> store, DiffStoreRegistry diffStores) {
+  public PointResolver(
+      VolumeMetadataStore<ArchiveVolumeMetadata> store, DiffStoreRegistry diffStores) {
     this.store = store;
     this.diffStores = diffStores;
     this.lostImageTracker = new LostImageTracker(store, diffStores.env());
@@ -83,7 +84,7 @@ public final class PointResolver {
    * The unusable diffs whose changes no point contains. Older unusable diffs are ignored if a later
    * point can be restored without them.
    */
-  public List<ExcludedDiff> unrecoveredExcludedDiffs(String volume) throws IOException {
+  public List<UnreadableDiff> unrecoveredExcludedDiffs(String volume) throws IOException {
     long latest = restorablePoints(volume).highestGidIncludingDirty().orElse(-1);
     return diffStores.diffStore(volume).excludedDiffs().stream()
         .filter(diff -> diff.diff().to().begin() > latest)
@@ -95,7 +96,7 @@ public final class PointResolver {
   }
 
   /** The restorable points of a volume with this metadata. */
-  public RestorablePoints restorablePoints(ArchiveVolume volume) throws IOException {
+  public RestorablePoints restorablePoints(ArchiveVolumeMetadata volume) throws IOException {
     DiffStore diffs = diffStores.diffStore(volume.volume());
     long version = diffs.modificationCount();
     Optional<QuietTimeTracker.QuietReport> quiet = diffStores.quietReport(volume.volume());
@@ -134,17 +135,18 @@ public final class PointResolver {
   }
 
   /** Caches the result of {@link #findRansomwareAlert}, which many requests need. */
-  private record CachedAlert(
+  private record CachedRansomwareAlert(
       List<ImageRecord> images,
       long version,
       Instant acknowledged,
       Optional<RansomwareAlert> found) {}
 
   /** Any sudden rewrite of most of the volume that an operator has not yet acknowledged. */
-  public Optional<RansomwareAlert> findRansomwareAlert(ArchiveVolume volume) throws IOException {
+  public Optional<RansomwareAlert> findRansomwareAlert(ArchiveVolumeMetadata volume)
+      throws IOException {
     DiffStore diffs = diffStores.diffStore(volume.volume());
     long version = diffs.modificationCount();
-    CachedAlert last = alertCache.get(volume.volume());
+    CachedRansomwareAlert last = alertCache.get(volume.volume());
     Instant seen = RansomwareAlert.acknowledgedAt(volume);
     boolean isSame =
         last != null
@@ -158,7 +160,8 @@ public final class PointResolver {
     } catch (UncheckedIOException e) {
       throw e.getCause();
     }
-    alertCache.put(volume.volume(), new CachedAlert(volume.images(), version, seen, found));
+    alertCache.put(
+        volume.volume(), new CachedRansomwareAlert(volume.images(), version, seen, found));
     return found;
   }
 
@@ -210,7 +213,8 @@ public final class PointResolver {
   }
 
   /** The image's current state; empty if the recipe no longer yields its point. */
-  private static Optional<ImageRecord> findUnchanged(PointRecipe recipe, ArchiveVolume now) {
+  private static Optional<ImageRecord> findUnchanged(
+      PointRecipe recipe, ArchiveVolumeMetadata now) {
     return now.images().stream()
         .filter(image -> image.serial() == recipe.image().serial())
         .filter(image -> image.base().equals(recipe.image().base()))

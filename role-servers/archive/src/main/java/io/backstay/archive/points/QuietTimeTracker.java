@@ -1,6 +1,6 @@
 package io.backstay.archive.points;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.metadata.MetadataFile;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.CloseableLock;
@@ -37,7 +37,7 @@ final class QuietTimeTracker {
           .thenComparingLong(QuietReport::gid)
           .thenComparing(QuietReport::at);
 
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final Env env;
   private final Map<String, QuietReport> newest = new ConcurrentHashMap<>();
 
@@ -51,7 +51,7 @@ final class QuietTimeTracker {
 
   private record SavedReport(QuietReport quiet, long nanos) {}
 
-  QuietTimeTracker(VolumeMetadataStore<ArchiveVolume> store, Env env) {
+  QuietTimeTracker(VolumeMetadataStore<ArchiveVolumeMetadata> store, Env env) {
     this.store = store;
     this.env = env;
   }
@@ -75,7 +75,7 @@ final class QuietTimeTracker {
 
   /** Records a report, unless it is an outdated one that arrived late through another proxy. */
   void record(String volume, QuietReport quiet) {
-    if (store.get(volume).state() == ArchiveVolume.State.CLEAR) return;
+    if (store.get(volume).state() == ArchiveVolumeMetadata.State.CLEAR) return;
     newest.merge(
         volume, quiet, (report, other) -> ORDER.compare(report, other) < 0 ? other : report);
     // If another volume's report is being saved, skip this one: the next report will arrive soon.

@@ -4,9 +4,9 @@ import static io.backstay.wire.Message.ImageChunk.RANGE_BYTES;
 
 import io.backstay.archive.diffs.BinarySearch;
 import io.backstay.archive.diffs.DiffList;
-import io.backstay.archive.diffs.DiffSpan;
+import io.backstay.archive.diffs.DiffListSpan;
 import io.backstay.archive.diffs.StoredDiff;
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.PointImage;
 import io.backstay.model.Point;
@@ -64,8 +64,8 @@ public record RansomwareAlert(Instant since, Instant until, long bytes) {
   }
 
   private static DiffList diffsAfter(Instant acknowledged, DiffList diffs) {
-    List<DiffSpan> later = new ArrayList<>();
-    for (DiffSpan span : diffs.spans()) {
+    List<DiffListSpan> later = new ArrayList<>();
+    for (DiffListSpan span : diffs.spans()) {
       if (!span.getLast().end().time().isAfter(acknowledged)) continue;
       int first =
           span.getFirst().end().time().isAfter(acknowledged)
@@ -78,7 +78,7 @@ public record RansomwareAlert(Instant since, Instant until, long bytes) {
   }
 
   /** When an operator last acknowledged rewrites by setting the volume's policy. */
-  static Instant acknowledgedAt(ArchiveVolume volume) {
+  static Instant acknowledgedAt(ArchiveVolumeMetadata volume) {
     return volume.policies().lastSet().orElse(Instant.EPOCH);
   }
 
@@ -90,7 +90,7 @@ public record RansomwareAlert(Instant since, Instant until, long bytes) {
     Optional<RansomwareAlert> compared =
         diffs.hashBackupDiffs().spans().stream()
             .filter(span -> span.incompressibleBytes() > usedBytes / 2)
-            .flatMap(DiffSpan::stream)
+            .flatMap(DiffListSpan::stream)
             .filter(diff -> diff.cuts() == 1)
             .filter(diff -> isWithin(BETWEEN_BACKUPS, diff) && diff.isIncompressible())
             .filter(diff -> diff.fileBytes() > usedBytes / 2)
@@ -102,11 +102,11 @@ public record RansomwareAlert(Instant since, Instant until, long bytes) {
 
   /** The log spans that contain a suspicious amount of incompressible data within one day. */
   private static DiffList suspicious(long usedBytes, DiffList diffs) {
-    List<DiffSpan> spans =
-        diffs.filterSpans(diff -> !diff.diff().compared()).spans().stream()
+    List<DiffListSpan> spans =
+        diffs.filterSpansByFirstDiff(diff -> !diff.diff().compared()).spans().stream()
             .sorted(Comparator.comparing(span -> span.getFirst().end().toSteadyTime()))
             .toList();
-    List<DiffSpan> found = new ArrayList<>();
+    List<DiffListSpan> found = new ArrayList<>();
     int first = 0;
     int taken = 0;
     long bytes = 0;

@@ -1,6 +1,6 @@
 package io.backstay.archive.points;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Names;
@@ -33,14 +33,14 @@ public final class StaleVolumeDetector {
   private static final Duration RETRY_MAX = Duration.ofMinutes(5);
 
   private final ServerContext context;
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffStoreRegistry diffStores;
   private final PointResolver points;
   private final WakeSignal ended;
 
   public StaleVolumeDetector(
       ServerContext context,
-      VolumeMetadataStore<ArchiveVolume> store,
+      VolumeMetadataStore<ArchiveVolumeMetadata> store,
       DiffStoreRegistry diffStores,
       PointResolver points) {
     this.context = context;
@@ -86,7 +86,7 @@ public final class StaleVolumeDetector {
 
   /** Quarantines all volumes that do not match the catalog's records. */
   public void quarantine(CatalogView view) throws BackstayException, IOException {
-    for (ArchiveVolume volume : store.all()) {
+    for (ArchiveVolumeMetadata volume : store.all()) {
       String name = volume.volume();
       if (Names.isQuarantined(name)) continue;
       Optional<VolumeRecord> record = Optional.ofNullable(view.volumes().get(name));
@@ -99,8 +99,9 @@ public final class StaleVolumeDetector {
                 .filter(
                     volumeRecord -> volumeRecord.allArchives().contains(context.config().name()))
                 .map(volumeRecord ->
-                    ArchiveVolume.empty(name).asSyncReady(view.signed().get(name), volumeRecord))
-                .orElseGet(() -> ArchiveVolume.empty(name)));
+                    ArchiveVolumeMetadata.empty(name)
+                        .asSyncReady(view.signed().get(name), volumeRecord))
+                .orElseGet(() -> ArchiveVolumeMetadata.empty(name)));
       else if (record.isPresent()) quarantine(view.signed().get(name), record.get());
     }
   }
@@ -123,17 +124,17 @@ public final class StaleVolumeDetector {
    */
   public void quarantine(SignedContent signed, VolumeRecord record)
       throws BackstayException, IOException {
-    ArchiveVolume before = store.get(record.volume());
+    ArchiveVolumeMetadata before = store.get(record.volume());
     boolean isEarlier = before.record().filter(volume -> volume.isNameReusedBy(record)).isPresent();
     if (!isEarlier || !record.allArchives().contains(context.config().name())) return;
-    ArchiveVolume next =
-        ArchiveVolume.empty(record.volume())
+    ArchiveVolumeMetadata next =
+        ArchiveVolumeMetadata.empty(record.volume())
             .asSyncReady(signed, record)
             .withLedger(before.ledger().withEpochAtLeast(record.version()));
     quarantine(before, "%d".formatted(before.record().get().createdVersion().orElse(0L)), next);
   }
 
-  private void quarantine(ArchiveVolume before, String label, ArchiveVolume next)
+  private void quarantine(ArchiveVolumeMetadata before, String label, ArchiveVolumeMetadata next)
       throws BackstayException, IOException {
     String volume = before.volume();
     boolean isUsed =

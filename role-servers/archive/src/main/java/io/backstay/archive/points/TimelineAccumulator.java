@@ -2,7 +2,7 @@ package io.backstay.archive.points;
 
 import io.backstay.model.Point;
 import io.backstay.model.Timeline;
-import io.backstay.model.Timeline.Marker;
+import io.backstay.model.Timeline.NotablePoint;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -28,7 +28,8 @@ final class TimelineAccumulator {
   private final BitSet covered = new BitSet();
   private final BitSet uncovered = new BitSet();
   private final BitSet locked = new BitSet();
-  private final Map<Marker.Kind, Deque<Marker>> marks = new EnumMap<>(Marker.Kind.class);
+  private final Map<NotablePoint.Kind, Deque<NotablePoint>> marks =
+      new EnumMap<>(NotablePoint.Kind.class);
   private boolean hasOmittedMarkers;
 
   /**
@@ -52,17 +53,18 @@ final class TimelineAccumulator {
     else if (time.isAfter(lasts[step])) lasts[step] = time;
     else if (time.isBefore(firsts[step])) firsts[step] = time;
 
-    if (point.label().isPresent()) mark(Marker.Kind.LABEL, point, point.label().get());
-    if (proofs.containsKey(point.gid())) mark(Marker.Kind.PROOF, point, proofs.get(point.gid()));
+    if (point.label().isPresent()) mark(NotablePoint.Kind.LABEL, point, point.label().get());
+    if (proofs.containsKey(point.gid()))
+      mark(NotablePoint.Kind.PROOF, point, proofs.get(point.gid()));
     Instant lockEnd = locks.get(point.gid());
     if (lockEnd == null) return;
     locked.set(step);
-    mark(Marker.Kind.LOCK, point, "locked until " + lockEnd.truncatedTo(ChronoUnit.SECONDS));
+    mark(NotablePoint.Kind.LOCK, point, "locked until " + lockEnd.truncatedTo(ChronoUnit.SECONDS));
   }
 
-  private void mark(Marker.Kind kind, Point point, String text) {
-    Deque<Marker> ofKind = marks.computeIfAbsent(kind, _ -> new ArrayDeque<>());
-    ofKind.add(new Marker(kind, point.gid(), point.time(), text));
+  private void mark(NotablePoint.Kind kind, Point point, String text) {
+    Deque<NotablePoint> ofKind = marks.computeIfAbsent(kind, _ -> new ArrayDeque<>());
+    ofKind.add(new NotablePoint(kind, point.gid(), point.time(), text));
     if (ofKind.size() <= Timeline.LISTED_MAX) return;
     ofKind.removeFirst();
     hasOmittedMarkers = true;
@@ -105,10 +107,10 @@ final class TimelineAccumulator {
     return steps;
   }
 
-  List<Marker> marks() {
+  List<NotablePoint> marks() {
     return marks.values().stream()
         .flatMap(Deque::stream)
-        .sorted(Comparator.comparingLong(Marker::gid))
+        .sorted(Comparator.comparingLong(NotablePoint::gid))
         .toList();
   }
 

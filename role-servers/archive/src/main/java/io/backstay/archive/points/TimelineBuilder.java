@@ -1,7 +1,7 @@
 package io.backstay.archive.points;
 
-import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.images.CheckResults;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
+import io.backstay.archive.images.VerificationResults;
 import io.backstay.model.BucketWork;
 import io.backstay.model.Cut;
 import io.backstay.model.Hold;
@@ -41,7 +41,8 @@ public final class TimelineBuilder {
    *
    * @param volume its holds must include all current locks
    */
-  public Timeline build(ArchiveVolume volume, Command.SummarizePoints request) throws IOException {
+  public Timeline build(ArchiveVolumeMetadata volume, Command.SummarizePoints request)
+      throws IOException {
     RestorablePoints restorables = images.restorablePoints(volume);
     Optional<Instant> oldest = restorables.points().stream().findFirst().map(Point::time);
     Optional<Point> newest = restorables.newest();
@@ -91,17 +92,17 @@ public final class TimelineBuilder {
     return TimeSteps.of(from, to, request.steps());
   }
 
-  private static Map<Long, Instant> locks(ArchiveVolume volume) {
+  private static Map<Long, Instant> locks(ArchiveVolumeMetadata volume) {
     return volume.holds().stream()
         .filter(Hold::isRetentionLock)
         .collect(Collectors.toMap(Hold::gid, Hold::expiry, (first, _) -> first));
   }
 
   /** The newest successful check of each point, as far back as the last discovery of damage. */
-  private static Map<Long, String> proofs(ArchiveVolume volume) {
+  private static Map<Long, String> proofs(ArchiveVolumeMetadata volume) {
     Map<Long, String> proofs = new HashMap<>();
     for (LedgerEntry entry : DamageAssessor.entriesSinceDeletion(volume)) {
-      if (CheckResults.isDamageReport(entry)) break;
+      if (VerificationResults.isDamageReport(entry)) break;
       if (entry.work() instanceof BucketWork) continue;
       Instant at = entry.changed().truncatedTo(ChronoUnit.SECONDS);
       switch (entry.result().orElse(null)) {
@@ -117,13 +118,13 @@ public final class TimelineBuilder {
   }
 
   /**
-   * A rough timeline with one character for each step; see {@link Command.OutlinePoints}. It is
-   * cheap enough to compute for all volumes, because a range without missing cuts is not read.
+   * A rough timeline with one character for each step; see {@link Command.OutlinePointCoverage}. It
+   * is cheap enough to compute for all volumes, because a range without missing cuts is not read.
    */
-  public String buildCoarseTimeline(ArchiveVolume volume, Command.OutlinePoints request)
-      throws IOException {
+  public String buildCoarseTimeline(
+      ArchiveVolumeMetadata volume, Command.OutlinePointCoverage request) throws IOException {
     RestorablePoints restorables = images.restorablePoints(volume);
-    TimeSteps span = TimeSteps.of(request.from(), request.to(), Command.OutlinePoints.STEPS);
+    TimeSteps span = TimeSteps.of(request.from(), request.to(), Command.OutlinePointCoverage.STEPS);
     BitSet points = new BitSet();
     BitSet continuous = new BitSet();
     Cut previous = null;
@@ -153,7 +154,7 @@ public final class TimelineBuilder {
       span.mark(gaps, gap.from(), gap.to());
 
     StringBuilder outline = new StringBuilder();
-    for (int i = 0; i < Command.OutlinePoints.STEPS; i++)
+    for (int i = 0; i < Command.OutlinePointCoverage.STEPS; i++)
       outline.append(gaps.get(i) ? 'x' : continuous.get(i) ? '=' : points.get(i) ? '|' : '.');
     return outline.toString();
   }

@@ -1,6 +1,6 @@
 package io.backstay.archive.repair;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.points.DiffStoreRegistry;
@@ -21,16 +21,16 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /** Replaces damaged data with data from another archive. */
-public final class HealWork implements OperationTask<ArchiveVolume, HealRequest> {
+public final class HealWork implements OperationTask<ArchiveVolumeMetadata, HealRequest> {
   private final ServerContext context;
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffStoreRegistry diffStores;
   private final PointResolver points;
   private final Scrubber scrubber;
 
   public HealWork(
       ServerContext context,
-      VolumeMetadataStore<ArchiveVolume> store,
+      VolumeMetadataStore<ArchiveVolumeMetadata> store,
       DiffStoreRegistry diffStores,
       PointResolver points,
       Scrubber scrubber) {
@@ -45,7 +45,7 @@ public final class HealWork implements OperationTask<ArchiveVolume, HealRequest>
     return context;
   }
 
-  VolumeMetadataStore<ArchiveVolume> store() {
+  VolumeMetadataStore<ArchiveVolumeMetadata> store() {
     return store;
   }
 
@@ -63,7 +63,8 @@ public final class HealWork implements OperationTask<ArchiveVolume, HealRequest>
 
   /** Refuses during an unfinished apply, because new data may not have its checksums yet. */
   @Override
-  public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, HealRequest work)
+  public ArchiveVolumeMetadata admit(
+      ArchiveVolumeMetadata before, Command.StartOperation start, HealRequest work)
       throws BackstayException {
     if (before.images().stream().allMatch(image -> image.applying().isEmpty())) return before;
     throw ErrorCode.WRONG_STATE
@@ -73,7 +74,7 @@ public final class HealWork implements OperationTask<ArchiveVolume, HealRequest>
   }
 
   @Override
-  public Completion<ArchiveVolume> attempt(RunningOperation operation, HealRequest work)
+  public Completion<ArchiveVolumeMetadata> attempt(RunningOperation operation, HealRequest work)
       throws BackstayException, IOException, InterruptedException {
     VolumeHealer run = new VolumeHealer(this, operation, work);
     WorkResult.Healed healed = run.heal();

@@ -1,15 +1,15 @@
 package io.backstay.archive.repair;
 
-import io.backstay.archive.diffs.ChainCache;
+import io.backstay.archive.diffs.ChainReadCache;
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.images.AcceptedSessions;
-import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.images.ArchiveVolume.State;
-import io.backstay.archive.images.CheckResults;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
+import io.backstay.archive.images.ArchiveVolumeMetadata.State;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageNoteFile;
 import io.backstay.archive.images.ImageRecord;
-import io.backstay.archive.images.PolicyHistory;
+import io.backstay.archive.images.RetentionPolicyHistory;
+import io.backstay.archive.images.VerificationResults;
 import io.backstay.model.LogSession;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
@@ -39,7 +39,7 @@ public final class MetadataRebuilder {
    * @param metadata the rebuilt metadata; nothing is changed on disk
    * @param skipped files that could not be used, each with the reason
    */
-  public record Result(ArchiveVolume metadata, List<String> skipped) {
+  public record Result(ArchiveVolumeMetadata metadata, List<String> skipped) {
     public Result {
       skipped = List.copyOf(skipped);
     }
@@ -55,7 +55,7 @@ public final class MetadataRebuilder {
       throws IOException {
     List<String> skipped = new ArrayList<>();
     List<ImageRecord> images = images(directory, skipped);
-    DiffStore diffs = DiffStore.open(directory, cache, new ChainCache());
+    DiffStore diffs = DiffStore.open(directory, cache, new ChainReadCache());
     diffs.excludedDiffs().forEach(diff -> skipped.add(diff.toString()));
     TreeMap<Integer, LogSession> sessions = new TreeMap<>();
     diffs
@@ -68,8 +68,8 @@ public final class MetadataRebuilder {
     for (ImageRecord image : images) gid = Math.max(gid, image.point().gid() + 1);
     for (LogSession session : sessions.values())
       gid = Math.max(gid, session.firstGid().orElse(-1L) + 1);
-    ArchiveVolume metadata =
-        new ArchiveVolume(
+    ArchiveVolumeMetadata metadata =
+        new ArchiveVolumeMetadata(
             record.volume(),
             images.isEmpty() ? State.SYNC_READY : State.ARCHIVED,
             Optional.of(signed),
@@ -84,8 +84,8 @@ public final class MetadataRebuilder {
                 : AcceptedSessions.NONE,
             OperationLedger.EMPTY,
             Optional.empty(),
-            PolicyHistory.NONE,
-            CheckResults.NONE,
+            RetentionPolicyHistory.NONE,
+            VerificationResults.NONE,
             Optional.empty(),
             Map.of());
     return new Result(metadata, skipped);

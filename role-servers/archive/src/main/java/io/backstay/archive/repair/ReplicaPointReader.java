@@ -6,11 +6,11 @@ import io.backstay.model.Bytes;
 import io.backstay.model.Cut;
 import io.backstay.model.Point;
 import io.backstay.server.ServerContext;
+import io.backstay.wire.BlocksForHeal;
 import io.backstay.wire.Command;
 import io.backstay.wire.Payload;
-import io.backstay.wire.ReadBlocks;
+import io.backstay.wire.ReadBlocksForHeal;
 import io.backstay.wire.Reply;
-import io.backstay.wire.StoredBlocks;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -92,11 +92,11 @@ final class ReplicaPointReader implements AutoCloseable {
   boolean read(long offset, ByteBuffer into) throws IOException, InterruptedException {
     List<Long> offsets = new ArrayList<>();
     for (int at = 0; at < into.remaining(); at += Payload.CHECKSUM_BLOCK) offsets.add(offset + at);
-    for (int from = 0; from < offsets.size(); from += ReadBlocks.BLOCKS_MAX) {
+    for (int from = 0; from < offsets.size(); from += ReadBlocksForHeal.BLOCKS_MAX) {
       List<Long> some =
-          offsets.subList(from, Math.min(offsets.size(), from + ReadBlocks.BLOCKS_MAX));
-      ReadBlocks wanted = new ReadBlocks(volume, gid, Optional.empty(), some);
-      if (!(context.servers().call(archive, wanted) instanceof StoredBlocks found)) return false;
+          offsets.subList(from, Math.min(offsets.size(), from + ReadBlocksForHeal.BLOCKS_MAX));
+      ReadBlocksForHeal wanted = new ReadBlocksForHeal(volume, gid, Optional.empty(), some);
+      if (!(context.servers().call(archive, wanted) instanceof BlocksForHeal found)) return false;
       endOfZeroes = found.zeroesUpTo();
       for (Bytes block : found.blocks()) {
         if (block.size() != Math.min(Payload.CHECKSUM_BLOCK, into.remaining())) return false;

@@ -1,6 +1,6 @@
 package io.backstay.archive.repair;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.points.DiffStoreRegistry;
 import io.backstay.archive.points.PointResolver;
 import io.backstay.model.BackstayException;
@@ -17,15 +17,16 @@ import io.backstay.wire.Command;
 import java.io.IOException;
 
 /** Proves that the source has the same data as a point. The ledger keeps the result. */
-public final class VerifySourceWork implements OperationTask<ArchiveVolume, VerifySourceRequest> {
+public final class VerifySourceWork
+    implements OperationTask<ArchiveVolumeMetadata, VerifySourceRequest> {
   private final ServerContext context;
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffStoreRegistry diffStores;
   private final PointResolver points;
 
   public VerifySourceWork(
       ServerContext context,
-      VolumeMetadataStore<ArchiveVolume> store,
+      VolumeMetadataStore<ArchiveVolumeMetadata> store,
       DiffStoreRegistry diffStores,
       PointResolver points) {
     this.context = context;
@@ -38,7 +39,7 @@ public final class VerifySourceWork implements OperationTask<ArchiveVolume, Veri
     return context;
   }
 
-  VolumeMetadataStore<ArchiveVolume> store() {
+  VolumeMetadataStore<ArchiveVolumeMetadata> store() {
     return store;
   }
 
@@ -51,8 +52,8 @@ public final class VerifySourceWork implements OperationTask<ArchiveVolume, Veri
   }
 
   @Override
-  public ArchiveVolume admit(
-      ArchiveVolume before, Command.StartOperation start, VerifySourceRequest work)
+  public ArchiveVolumeMetadata admit(
+      ArchiveVolumeMetadata before, Command.StartOperation start, VerifySourceRequest work)
       throws BackstayException {
     if (before.record().isPresent()) before.record().get().requireNotRetired();
     boolean isFed = !before.isLogged() || !isReplica(before);
@@ -68,20 +69,21 @@ public final class VerifySourceWork implements OperationTask<ArchiveVolume, Veri
                 .formatted(start.volume(), start.volume(), context.config().name()));
   }
 
-  private boolean isReplica(ArchiveVolume volume) {
+  private boolean isReplica(ArchiveVolumeMetadata volume) {
     return volume.record().orElseThrow().replicas().contains(context.config().name());
   }
 
   @Override
-  public Completion<ArchiveVolume> attempt(RunningOperation operation, VerifySourceRequest work)
+  public Completion<ArchiveVolumeMetadata> attempt(
+      RunningOperation operation, VerifySourceRequest work)
       throws BackstayException, IOException, InterruptedException {
-    WorkResult.SourceVerified proof = new SourceComparer(this, operation, work).verify();
+    WorkResult.SourceVerified proof = new PointToSourceComparer(this, operation, work).verify();
     return new Completion<>(proof, before -> before.withoutHold(operation.operationId()));
   }
 
   @Override
-  public ArchiveVolume onAborted(
-      ArchiveVolume before, LedgerEntry entry, VerifySourceRequest work) {
+  public ArchiveVolumeMetadata onAborted(
+      ArchiveVolumeMetadata before, LedgerEntry entry, VerifySourceRequest work) {
     return before.withoutHold(entry.operation());
   }
 }

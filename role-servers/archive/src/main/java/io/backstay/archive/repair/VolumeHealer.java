@@ -3,8 +3,8 @@ package io.backstay.archive.repair;
 import io.backstay.archive.diffs.DamagedDiffException;
 import io.backstay.archive.diffs.DiffList;
 import io.backstay.archive.diffs.DiffStore;
-import io.backstay.archive.diffs.ExcludedDiff;
 import io.backstay.archive.diffs.StoredDiff;
+import io.backstay.archive.diffs.UnreadableDiff;
 import io.backstay.archive.images.CorruptImageException;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageRecord;
@@ -25,11 +25,11 @@ import io.backstay.platform.BufferPool;
 import io.backstay.transfer.DeviceSink;
 import io.backstay.transfer.ImageRange;
 import io.backstay.wdiff.DiffSidecar;
+import io.backstay.wire.BlocksForHeal;
 import io.backstay.wire.Message.ImageChunk;
 import io.backstay.wire.Payload;
-import io.backstay.wire.ReadBlocks;
+import io.backstay.wire.ReadBlocksForHeal;
 import io.backstay.wire.Reply;
-import io.backstay.wire.StoredBlocks;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -100,7 +100,7 @@ final class VolumeHealer {
     }
     for (ImageRecord image : images) heal(image);
     if (!unhealedPlaces.isEmpty()) throw stillDamagedError();
-    List<ExcludedDiff> missing = owner.points().unrecoveredExcludedDiffs(volume);
+    List<UnreadableDiff> missing = owner.points().unrecoveredExcludedDiffs(volume);
     if (!missing.isEmpty()) throw incompleteError(missing);
     return new WorkResult.Healed(work.from(), healed, received, operation.elapsedSeconds());
   }
@@ -133,13 +133,13 @@ final class VolumeHealer {
   }
 
   /** Healing cannot repair a diff that has lost its checksums or all its data. */
-  private BackstayException incompleteError(List<ExcludedDiff> missing) {
+  private BackstayException incompleteError(List<UnreadableDiff> missing) {
     return ErrorCode.PARTIAL_FAILURE
         .exception("some diffs are missing or completely unreadable")
         .attempted("heal %s using data from %s".formatted(volume, work.from()))
         .found(
             "healed: %d blocks of 64 KiB; %s"
-                .formatted(healed, ExcludedDiff.summarizeList(missing, Diff::toString)))
+                .formatted(healed, UnreadableDiff.summarizeList(missing, Diff::toString)))
         .next(
             "run 'backstay replicate %s --to %s --archive %s', then retry this command"
                 .formatted(volume, self(), work.from()));
@@ -151,10 +151,10 @@ final class VolumeHealer {
       throws BackstayException, IOException, InterruptedException {
     TreeMap<Long, ByteBuffer> right = new TreeMap<>();
     List<Long> offsets = List.copyOf(checksums.keySet());
-    for (int from = 0; from < offsets.size(); from += ReadBlocks.BLOCKS_MAX) {
+    for (int from = 0; from < offsets.size(); from += ReadBlocksForHeal.BLOCKS_MAX) {
       List<Long> some =
-          offsets.subList(from, Math.min(offsets.size(), from + ReadBlocks.BLOCKS_MAX));
-      List<Bytes> blocks = fetchBlocks(new ReadBlocks(volume, gid, diff, some)).blocks();
+          offsets.subList(from, Math.min(offsets.size(), from + ReadBlocksForHeal.BLOCKS_MAX));
+      List<Bytes> blocks = fetchBlocks(new ReadBlocksForHeal(volume, gid, diff, some)).blocks();
       for (int i = 0; i < some.size(); i++) {
         ByteBuffer block = ByteBuffer.wrap(blocks.get(i).toArray());
         received += block.remaining();
@@ -166,10 +166,10 @@ final class VolumeHealer {
     return right;
   }
 
-  private StoredBlocks fetchBlocks(ReadBlocks wanted)
+  private BlocksForHeal fetchBlocks(ReadBlocksForHeal wanted)
       throws BackstayException, IOException, InterruptedException {
     return switch (owner.context().servers().call(work.from(), wanted)) {
-      case StoredBlocks blocks -> blocks;
+      case BlocksForHeal blocks -> blocks;
       case Reply.Refused refused -> throw new BackstayException(refused.error());
       case Reply other ->
           throw new IOException("%s answered with %s".formatted(work.from(), other.description()));
@@ -236,8 +236,10 @@ final class VolumeHealer {
     DiffRepair repair = new DiffRepair(device, sidecar);
     try (BufferPool.Lease lease = owner.context().bufferPool().acquire();
         DiffDraft draft = diffs.createDraft(lease.buffer())) {
-      for (int block = 0; offset(block) < sidecar.fileBytes(); block += ReadBlocks.BLOCKS_MAX) {
-        List<ByteBuffer> blocks = repair.readBlocks(block, ReadBlocks.BLOCKS_MAX);
+      for (int block = 0;
+          offset(block) < sidecar.fileBytes();
+          block += ReadBlocksForHeal.BLOCKS_MAX) {
+        List<ByteBuffer> blocks = repair.readBlocks(block, ReadBlocksForHeal.BLOCKS_MAX);
         if (repair.lost == 0) for (ByteBuffer buffer : blocks) draft.write(buffer);
       }
       if (repair.lost > 0) {

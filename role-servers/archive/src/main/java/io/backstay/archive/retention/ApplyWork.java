@@ -6,11 +6,11 @@ import io.backstay.archive.diffs.DiffList;
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.diffs.StoredDiff;
 import io.backstay.archive.images.ApplyProgress;
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.CorruptImageException;
-import io.backstay.archive.images.CutRange;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageNoteFile;
+import io.backstay.archive.images.ImageReadInterval;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.BranchResolver;
@@ -38,7 +38,7 @@ import java.util.Optional;
  * Earlier points are lost as soon as the work begins, because the image is changed in place. If an
  * apply is interrupted, the next apply resumes it.
  */
-public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply> {
+public final class ApplyWork implements OperationTask<ArchiveVolumeMetadata, Work.Apply> {
   private final ArchiveContext archive;
   private final RemovalValidator validator;
 
@@ -52,13 +52,14 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
    * the earlier points and the ledger entry.
    */
   @Override
-  public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, Work.Apply apply)
+  public ArchiveVolumeMetadata admit(
+      ArchiveVolumeMetadata before, Command.StartOperation start, Work.Apply apply)
       throws BackstayException, IOException {
     RestorablePoints restorables = archive.points().restorablePoints(before);
     Point target = allowedTarget(before, restorables, start, apply);
     PointRecipe recipe = restorables.recipe(target.gid()).orElseThrow();
     int destroyed = restorables.countBefore(target.gid());
-    ArchiveVolume allowed =
+    ArchiveVolumeMetadata allowed =
         destroyed == 0
             ? before
             : validator.consumeGrant(before, start, "apply", Long.toString(apply.gid()));
@@ -67,7 +68,7 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
 
   /** The point that will become the oldest. Refuses if an older point is still needed. */
   private Point allowedTarget(
-      ArchiveVolume before,
+      ArchiveVolumeMetadata before,
       RestorablePoints restorables,
       Command.StartOperation start,
       Work.Apply apply)
@@ -80,7 +81,7 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
 
   /** The points that {@link #admit} would destroy, and the new oldest point. */
   public Iterable<PointRemovalDecision> previewPointRemovals(
-      ArchiveVolume volume, Command.StartOperation start, Work.Apply apply)
+      ArchiveVolumeMetadata volume, Command.StartOperation start, Work.Apply apply)
       throws BackstayException, IOException {
     RestorablePoints restorables = archive.points().restorablePoints(volume);
     long oldest = allowedTarget(volume, restorables, start, apply).gid();
@@ -95,7 +96,8 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
    * Like {@link #admit}, but for a caller that already has permission to destroy the points before
    * {@code gid}. Fails if any of them is being read.
    */
-  ArchiveVolume begin(ArchiveVolume before, long gid) throws BackstayException, IOException {
+  ArchiveVolumeMetadata begin(ArchiveVolumeMetadata before, long gid)
+      throws BackstayException, IOException {
     RestorablePoints restorables = archive.points().restorablePoints(before);
     Point target = target(before, restorables, new Work.Apply(gid, Optional.empty()));
     PointRecipe recipe = restorables.recipe(target.gid()).orElseThrow();
@@ -115,7 +117,8 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
   }
 
   /** The newest point up to the requested gid, but no older than an unfinished apply's target. */
-  private static Point target(ArchiveVolume before, RestorablePoints restorables, Work.Apply apply)
+  private static Point target(
+      ArchiveVolumeMetadata before, RestorablePoints restorables, Work.Apply apply)
       throws BackstayException {
     long least =
         before.images().stream()
@@ -129,8 +132,8 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
     return target.orElseThrow();
   }
 
-  private static ArchiveVolume withApplyStarted(
-      ArchiveVolume before, PointRecipe recipe, int destroyed) {
+  private static ArchiveVolumeMetadata withApplyStarted(
+      ArchiveVolumeMetadata before, PointRecipe recipe, int destroyed) {
     StoredDiff last = recipe.diffs().getLast();
     // An unfinished apply may have changed any data up to the position it recorded.
     Optional<ApplyProgress> begun = recipe.image().applying();
@@ -153,10 +156,10 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
   }
 
   @Override
-  public Completion<ArchiveVolume> attempt(RunningOperation operation, Work.Apply apply)
+  public Completion<ArchiveVolumeMetadata> attempt(RunningOperation operation, Work.Apply apply)
       throws BackstayException, IOException, InterruptedException {
     String volume = operation.volume();
-    ArchiveVolume now = archive.store().get(volume);
+    ArchiveVolumeMetadata now = archive.store().get(volume);
     Optional<ImageRecord> begun =
         now.images().stream().filter(image -> image.applying().isPresent()).findFirst();
     if (begun.isEmpty()) return nothingToApply(operation, apply);
@@ -226,8 +229,8 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
     }
   }
 
-  private static ArchiveVolume withProgress(
-      ArchiveVolume before, ImageRecord image, long done, long begun) {
+  private static ArchiveVolumeMetadata withProgress(
+      ArchiveVolumeMetadata before, ImageRecord image, long done, long begun) {
     return before.withLedger(
         before.images().stream()
             .map(record ->
@@ -255,14 +258,15 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
             applying.sizeBytes(),
             storedBytes,
             last.proof()),
-        new CutRange(last.session(), applying.to(), applying.to()),
+        new ImageReadInterval(last.session(), applying.to(), applying.to()),
         Optional.empty(),
         Optional.empty(),
         Optional.of(lastBackup));
   }
 
   /** The remaining images: the changed one and all later ones. */
-  private static List<ImageRecord> remainingImages(ArchiveVolume before, ImageRecord applied) {
+  private static List<ImageRecord> remainingImages(
+      ArchiveVolumeMetadata before, ImageRecord applied) {
     List<ImageRecord> left = new ArrayList<>();
     for (ImageRecord image : before.images()) {
       if (image.serial() == applied.serial()) left.add(applied);
@@ -271,7 +275,7 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
     return left;
   }
 
-  private static long droppedBytes(ArchiveVolume now, ImageRecord applied) {
+  private static long droppedBytes(ArchiveVolumeMetadata now, ImageRecord applied) {
     List<ImageRecord> left = remainingImages(now, applied);
     return now.images().stream()
         .filter(image -> left.stream().noneMatch(record -> record.serial() == image.serial()))
@@ -280,10 +284,10 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
   }
 
   /** The image already represents the target point, so only older images are deleted. */
-  private Completion<ArchiveVolume> nothingToApply(RunningOperation operation, Work.Apply apply)
-      throws IOException {
+  private Completion<ArchiveVolumeMetadata> nothingToApply(
+      RunningOperation operation, Work.Apply apply) throws IOException {
     String volume = operation.volume();
-    ArchiveVolume now = archive.store().get(volume);
+    ArchiveVolumeMetadata now = archive.store().get(volume);
     RestorablePoints restorables = archive.points().restorablePoints(now);
     Point target = restorables.newestAncestorUpTo(apply.gid()).orElseThrow();
     ImageRecord image = restorables.recipe(target.gid()).orElseThrow().image();
@@ -305,7 +309,8 @@ public final class ApplyWork implements OperationTask<ArchiveVolume, Work.Apply>
 
   /** If the apply has not written any data yet, no point is lost. */
   @Override
-  public ArchiveVolume onAborted(ArchiveVolume before, LedgerEntry entry, Work.Apply apply) {
+  public ArchiveVolumeMetadata onAborted(
+      ArchiveVolumeMetadata before, LedgerEntry entry, Work.Apply apply) {
     return before.withLedger(
         before.images().stream()
             .map(image ->

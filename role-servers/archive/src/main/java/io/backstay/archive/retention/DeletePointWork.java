@@ -1,6 +1,6 @@
 package io.backstay.archive.retention;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.points.BranchResolver;
 import io.backstay.archive.points.DiffStoreRegistry;
@@ -11,10 +11,10 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.Point;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.operation.DeletionMarker;
 import io.backstay.operation.OperationHandler.Completion;
 import io.backstay.operation.OperationTask;
 import io.backstay.operation.RunningOperation;
+import io.backstay.operation.SoftDeleteMarker;
 import io.backstay.server.ServerContext;
 import io.backstay.wire.Command;
 import java.io.IOException;
@@ -26,7 +26,8 @@ import java.util.TreeMap;
  * Deletes one point of a volume and keeps all others. The point is hidden, but its data is kept for
  * a few days so that it can be undeleted. {@link RetainWork} then removes the data.
  */
-public final class DeletePointWork implements OperationTask<ArchiveVolume, Work.DeletePoint> {
+public final class DeletePointWork
+    implements OperationTask<ArchiveVolumeMetadata, Work.DeletePoint> {
   private final ServerContext context;
   private final DiffStoreRegistry diffStores;
   private final PointResolver points;
@@ -44,8 +45,8 @@ public final class DeletePointWork implements OperationTask<ArchiveVolume, Work.
   }
 
   @Override
-  public ArchiveVolume admit(
-      ArchiveVolume before, Command.StartOperation start, Work.DeletePoint delete)
+  public ArchiveVolumeMetadata admit(
+      ArchiveVolumeMetadata before, Command.StartOperation start, Work.DeletePoint delete)
       throws BackstayException, IOException {
     RestorablePoints restorables = points.restorablePoints(before);
     restorables.require(delete.gid(), start.work().kind().externalName());
@@ -64,7 +65,10 @@ public final class DeletePointWork implements OperationTask<ArchiveVolume, Work.
 
   /** Refuses if later points still depend on this point's image. */
   private static void requireUnneeded(
-      ArchiveVolume before, RestorablePoints restorables, Command.StartOperation start, long gid)
+      ArchiveVolumeMetadata before,
+      RestorablePoints restorables,
+      Command.StartOperation start,
+      long gid)
       throws BackstayException {
     Optional<ImageRecord> image = imageAt(before, gid);
     if (image.isEmpty()) return;
@@ -83,7 +87,7 @@ public final class DeletePointWork implements OperationTask<ArchiveVolume, Work.
                 .formatted(start.volume(), by.gid()));
   }
 
-  private static Optional<ImageRecord> imageAt(ArchiveVolume volume, long gid) {
+  private static Optional<ImageRecord> imageAt(ArchiveVolumeMetadata volume, long gid) {
     return volume.images().stream()
         .filter(image -> image.point().gid() == gid)
         .filter(image -> image.base().snap().isClean())
@@ -91,10 +95,11 @@ public final class DeletePointWork implements OperationTask<ArchiveVolume, Work.
   }
 
   @Override
-  public Completion<ArchiveVolume> attempt(RunningOperation operation, Work.DeletePoint delete)
-      throws IOException {
+  public Completion<ArchiveVolumeMetadata> attempt(
+      RunningOperation operation, Work.DeletePoint delete) throws IOException {
     long gid = delete.gid();
-    DeletionMarker deletion = DeletionMarker.of(operation.operationId(), context.holdClock().now());
+    SoftDeleteMarker deletion =
+        SoftDeleteMarker.of(operation.operationId(), context.holdClock().now());
     long bytes =
         points
             .restorablePoints(operation.volume())
@@ -106,7 +111,7 @@ public final class DeletePointWork implements OperationTask<ArchiveVolume, Work.
         before -> {
           // A hold may have been taken since the operation was admitted.
           validator.requireStillNotHeld(before, held -> held == gid);
-          Map<Long, DeletionMarker> deleted = new TreeMap<>(before.deletedPoints());
+          Map<Long, SoftDeleteMarker> deleted = new TreeMap<>(before.deletedPoints());
           deleted.put(gid, deletion);
           return before.withDeletedPoints(deleted);
         });
@@ -117,8 +122,9 @@ public final class DeletePointWork implements OperationTask<ArchiveVolume, Work.
    *
    * @throws BackstayException {@code not-found} if there is no such deleted point
    */
-  public static ArchiveVolume undelete(ArchiveVolume before, long gid) throws BackstayException {
-    Map<Long, DeletionMarker> deleted = new TreeMap<>(before.deletedPoints());
+  public static ArchiveVolumeMetadata undelete(ArchiveVolumeMetadata before, long gid)
+      throws BackstayException {
+    Map<Long, SoftDeleteMarker> deleted = new TreeMap<>(before.deletedPoints());
     if (deleted.remove(gid) != null) return before.withDeletedPoints(deleted);
     throw ErrorCode.NOT_FOUND
         .exception("there is no deleted point %d to undelete".formatted(gid))

@@ -1,6 +1,6 @@
 package io.backstay.archive.retention;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.model.Point;
 import io.backstay.model.RetentionPolicy;
 import java.time.Instant;
@@ -18,7 +18,7 @@ import java.util.function.LongPredicate;
  */
 record FormerPolicy(Optional<RetentionPolicy> policy, Instant until) {
   /** The replaced policies that are still in effect, newest first. */
-  static List<FormerPolicy> inGracePeriod(ArchiveVolume volume, Instant now) {
+  static List<FormerPolicy> inGracePeriod(ArchiveVolumeMetadata volume, Instant now) {
     return volume.policies().policiesInGracePeriod(now).stream()
         .map(policy -> new FormerPolicy(policy.policy(), policy.until()))
         .toList();

@@ -3,7 +3,7 @@ package io.backstay.archive.retention;
 import io.backstay.archive.diffs.DiffList;
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.diffs.StoredDiff;
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.BranchResolver;
 import io.backstay.diff.DiffDraft;
@@ -34,7 +34,7 @@ import java.util.function.LongPredicate;
  * snapshots and held points. Each step is self-contained, so an interrupted merge leaves a valid
  * chain.
  */
-public final class MergeWork implements OperationTask<ArchiveVolume, Work.Merge> {
+public final class MergeWork implements OperationTask<ArchiveVolumeMetadata, Work.Merge> {
   /** The refusal code if there is no space to merge. The oldest points can still be removed. */
   static final ErrorCode NO_SPACE = ErrorCode.TOO_SMALL;
 
@@ -47,7 +47,8 @@ public final class MergeWork implements OperationTask<ArchiveVolume, Work.Merge>
   }
 
   @Override
-  public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, Work.Merge merge)
+  public ArchiveVolumeMetadata admit(
+      ArchiveVolumeMetadata before, Command.StartOperation start, Work.Merge merge)
       throws BackstayException, IOException {
     int destroyed = destroyedCount(before, merge);
     return destroyed == 0
@@ -56,7 +57,7 @@ public final class MergeWork implements OperationTask<ArchiveVolume, Work.Merge>
             before, start, "merge", "%d-%d".formatted(merge.fromGid(), merge.toGid()));
   }
 
-  private int destroyedCount(ArchiveVolume volume, Work.Merge merge) throws IOException {
+  private int destroyedCount(ArchiveVolumeMetadata volume, Work.Merge merge) throws IOException {
     int destroyed = 0;
     for (PointRemovalDecision decision : previewPointRemovals(volume, merge))
       if (!decision.isRetained()) destroyed++;
@@ -64,8 +65,8 @@ public final class MergeWork implements OperationTask<ArchiveVolume, Work.Merge>
   }
 
   /** The effect of the merge on the points between the two gids. */
-  public Iterable<PointRemovalDecision> previewPointRemovals(ArchiveVolume volume, Work.Merge merge)
-      throws IOException {
+  public Iterable<PointRemovalDecision> previewPointRemovals(
+      ArchiveVolumeMetadata volume, Work.Merge merge) throws IOException {
     DiffList chain = chain(volume, merge);
     LongPredicate isRetained = retainedGids(volume);
     LongPredicate held = validator.heldError(volume);
@@ -96,37 +97,38 @@ public final class MergeWork implements OperationTask<ArchiveVolume, Work.Merge>
     if (held) return RetentionEvaluator.HELD;
     return point.explicit()
         ? point.label().map("snapshot '%s'"::formatted).orElse("created on request")
-        : RequiredPoints.REASON;
+        : ChainBoundaryPoints.REASON;
   }
 
   /**
    * The diffs between the two gids. They come from the chain of the oldest image in that range,
    * which has the most diffs.
    */
-  private DiffList chain(ArchiveVolume volume, Work.Merge merge) throws IOException {
+  private DiffList chain(ArchiveVolumeMetadata volume, Work.Merge merge) throws IOException {
     return chains(volume, merge.fromGid(), merge.toGid()).stream()
         .max(Comparator.comparingInt(DiffList::size))
         .orElse(DiffList.NONE);
   }
 
-  private List<DiffList> chains(ArchiveVolume volume, long fromGid, long toGid) throws IOException {
+  private List<DiffList> chains(ArchiveVolumeMetadata volume, long fromGid, long toGid)
+      throws IOException {
     return archive.points().restorablePoints(volume).chains().stream()
         .map(chain -> chain.diffs().withinGidRange(fromGid, toGid))
         .toList();
   }
 
   /** Points that must be kept: held points and the starting points of hash backups. */
-  public LongPredicate retainedGids(ArchiveVolume volume) throws IOException {
+  public LongPredicate retainedGids(ArchiveVolumeMetadata volume) throws IOException {
     Set<Long> hashBackupGids =
         BranchResolver.branchBoundaryGids(volume, archive.diffStores().diffStore(volume.volume()));
     return validator.heldError(volume).or(hashBackupGids::contains);
   }
 
   @Override
-  public Completion<ArchiveVolume> attempt(RunningOperation operation, Work.Merge merge)
+  public Completion<ArchiveVolumeMetadata> attempt(RunningOperation operation, Work.Merge merge)
       throws BackstayException, IOException, InterruptedException {
     String volume = operation.volume();
-    ArchiveVolume first = archive.store().get(volume);
+    ArchiveVolumeMetadata first = archive.store().get(volume);
     DiffList before = chain(first, merge);
     long bytesBefore = before.bytes();
     int destroyed = destroyedCount(first, merge);
@@ -146,7 +148,7 @@ public final class MergeWork implements OperationTask<ArchiveVolume, Work.Merge>
   }
 
   private interface ChainProvider {
-    List<DiffList> chains(ArchiveVolume now) throws IOException;
+    List<DiffList> chains(ArchiveVolumeMetadata now) throws IOException;
   }
 
   /** Merges diffs in all chains, removing every intermediate point that need not be kept. */
@@ -165,7 +167,7 @@ public final class MergeWork implements OperationTask<ArchiveVolume, Work.Merge>
       merged = false;
       long doneGid = -1;
       for (int number = 0; ; ) {
-        ArchiveVolume now = archive.store().get(operation.volume());
+        ArchiveVolumeMetadata now = archive.store().get(operation.volume());
         List<DiffList> all = chains.chains(now);
         if (number >= all.size()) break;
         DiffList chain = all.get(number);
@@ -214,8 +216,8 @@ public final class MergeWork implements OperationTask<ArchiveVolume, Work.Merge>
     }
   }
 
-  private ArchiveVolume replace(
-      ArchiveVolume now, List<StoredDiff> step, DiffDraft draft, DiffSidecar sidecar)
+  private ArchiveVolumeMetadata replace(
+      ArchiveVolumeMetadata now, List<StoredDiff> step, DiffDraft draft, DiffSidecar sidecar)
       throws BackstayException, IOException {
     DiffStore diffs = archive.diffStores().diffStore(now.volume());
     List<Long> removed = MergePlanner.removedGids(step);

@@ -1,6 +1,6 @@
 package io.backstay.archive.retention;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageReadTracker;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
@@ -25,29 +25,29 @@ public final class RemovalValidator {
   }
 
   /** Removes the holds kept for future replications, because those will no longer run. */
-  public static ArchiveVolume withoutReplicaHolds(ArchiveVolume volume) {
-    ArchiveVolume alone = volume;
+  public static ArchiveVolumeMetadata withoutReplicaHolds(ArchiveVolumeMetadata volume) {
+    ArchiveVolumeMetadata alone = volume;
     for (Hold hold : volume.holds())
       if (hold.isReplicaHoldId()) alone = alone.withoutHold(hold.operation());
     return alone;
   }
 
   /** The current holds. The hold of a running operation does not expire. */
-  List<Hold> holds(ArchiveVolume volume) {
+  List<Hold> holds(ArchiveVolumeMetadata volume) {
     return volume.holds().stream()
         .filter(hold ->
             !context.holdClock().isExpired(hold.expiry()) || isRunning(volume, hold.operation()))
         .toList();
   }
 
-  private static boolean isRunning(ArchiveVolume volume, String operation) {
+  private static boolean isRunning(ArchiveVolumeMetadata volume, String operation) {
     return volume.ledger().entries().stream()
         .anyMatch(entry ->
             entry.operation().equals(operation) && entry.state() == OperationReport.State.RUNNING);
   }
 
   /** Whether the point with this gid is held, or was deleted and can still be undeleted. */
-  LongPredicate heldError(ArchiveVolume volume) {
+  LongPredicate heldError(ArchiveVolumeMetadata volume) {
     Set<Long> gids = holds(volume).stream().map(Hold::gid).collect(Collectors.toSet());
     volume
         .deletedPoints()
@@ -64,7 +64,7 @@ public final class RemovalValidator {
    * @param destroyed the gids that would be lost
    */
   public void requireNotHeld(
-      ArchiveVolume before, Command.StartOperation start, LongPredicate destroyed)
+      ArchiveVolumeMetadata before, Command.StartOperation start, LongPredicate destroyed)
       throws BackstayException {
     for (Hold hold : holds(before)) {
       if (destroyed.test(hold.gid()))
@@ -76,7 +76,8 @@ public final class RemovalValidator {
    * Like {@link #requireNotHeld}, but for an operation admitted before the hold was taken. The
    * operation waits until the hold is released.
    */
-  public void requireStillNotHeld(ArchiveVolume now, LongPredicate destroyed) throws IOException {
+  public void requireStillNotHeld(ArchiveVolumeMetadata now, LongPredicate destroyed)
+      throws IOException {
     for (Hold hold : holds(now)) {
       if (destroyed.test(hold.gid()))
         throw new IOException("point %d has since been placed on hold".formatted(hold.gid()));
@@ -116,8 +117,8 @@ public final class RemovalValidator {
         .next("wait for that operation to finish, cancel it, or close the export");
   }
 
-  ArchiveVolume consumeGrant(
-      ArchiveVolume before, Command.StartOperation start, String command, String target)
+  ArchiveVolumeMetadata consumeGrant(
+      ArchiveVolumeMetadata before, Command.StartOperation start, String command, String target)
       throws BackstayException {
     return new GrantRedeemer(context).redeem(before, start, command, target);
   }

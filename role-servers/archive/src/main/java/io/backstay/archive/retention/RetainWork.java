@@ -1,7 +1,7 @@
 package io.backstay.archive.retention;
 
 import io.backstay.archive.diffs.DiffStore;
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.points.BranchResolver;
 import io.backstay.archive.points.DiffStoreRegistry;
 import io.backstay.archive.points.PointResolver;
@@ -15,10 +15,10 @@ import io.backstay.model.PointRemovalPreview;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.operation.DeletionMarker;
 import io.backstay.operation.OperationHandler.Completion;
 import io.backstay.operation.OperationTask;
 import io.backstay.operation.RunningOperation;
+import io.backstay.operation.SoftDeleteMarker;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.server.DestroyAuthoriser;
 import io.backstay.server.ServerContext;
@@ -40,7 +40,7 @@ import java.util.function.LongPredicate;
  * removed by a merge. Points before the oldest kept point are removed by an apply. An interruption
  * is harmless: only unwanted points have been removed, and the next run decides afresh.
  */
-public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retain> {
+public final class RetainWork implements OperationTask<ArchiveVolumeMetadata, Work.Retain> {
   private static final List<String> NO_POLICY = List.of("no retention policy is set");
   private static final List<String> DELETED = List.of("deleted, but can still be undeleted");
 
@@ -48,7 +48,7 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
   private static final Duration LATER = Duration.ofDays(1);
 
   private final ServerContext context;
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffStoreRegistry diffStores;
   private final PointResolver points;
   private final RemovalValidator validator;
@@ -58,7 +58,7 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
 
   public RetainWork(
       ServerContext context,
-      VolumeMetadataStore<ArchiveVolume> store,
+      VolumeMetadataStore<ArchiveVolumeMetadata> store,
       DiffStoreRegistry diffStores,
       PointResolver points,
       RemovalValidator validator,
@@ -82,12 +82,12 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
    * @param former replaced policies that still apply
    */
   private Function<Point, PointRemovalDecision> decider(
-      ArchiveVolume before,
+      ArchiveVolumeMetadata before,
       RestorablePoints restorables,
       Optional<RetentionPolicy> policy,
       List<FormerPolicy> former)
       throws IOException {
-    ArchiveVolume volume = locks.withRequiredLocks(before);
+    ArchiveVolumeMetadata volume = locks.withRequiredLocks(before);
     Function<Point, PointRemovalDecision> wanted =
         policyDecider(volume, restorables.points(), policy, former);
     Optional<RansomwareAlert> rewrite = points.findRansomwareAlert(volume);
@@ -96,7 +96,7 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
         BranchResolver.branchBoundaryGids(volume, diffStores.diffStore(volume.volume()));
     RetainedGids retainedGids =
         new RetainedGids(LazyRemovalDecisions.of(restorables.pointsIncludingDeleted(), wanted));
-    Set<Long> junctions = RequiredPoints.of(volume, restorables, hashBackupGids, retainedGids);
+    Set<Long> junctions = ChainBoundaryPoints.of(volume, restorables, hashBackupGids, retainedGids);
     return wanted
         .andThen(decision ->
             decision.isRetained() || !junctions.contains(decision.gid())
@@ -107,7 +107,7 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
 
   /** What the policies alone decide, regardless of whether the points can actually be removed. */
   private Function<Point, PointRemovalDecision> policyDecider(
-      ArchiveVolume volume,
+      ArchiveVolumeMetadata volume,
       List<Point> seen,
       Optional<RetentionPolicy> policy,
       List<FormerPolicy> former)
@@ -117,7 +117,7 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
         policy.map(retentionPolicy -> new RetentionEvaluator(retentionPolicy, seen, held));
     List<Function<Point, Optional<String>>> others = new ArrayList<>();
     for (FormerPolicy formerPolicy : former) others.add(formerPolicy.keepReasons(seen, held));
-    for (ArchiveVolume disk : VmBackupRetention.siblingDisks(volume, store.all())) {
+    for (ArchiveVolumeMetadata disk : VmBackupRetention.siblingDisks(volume, store.all())) {
       Optional<RetentionPolicy> retentionPolicy = disk.retention().or(() -> policy);
       List<RetentionPolicy> all = new ArrayList<>(retentionPolicy.stream().toList());
       formerPolicies(disk).forEach(formerPolicy -> formerPolicy.policy().ifPresent(all::add));
@@ -146,12 +146,13 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
 
   private static PointRemovalDecision junction(PointRemovalDecision decision) {
     return new PointRemovalDecision(
-        decision.gid(), decision.time(), decision.label(), List.of(RequiredPoints.REASON));
+        decision.gid(), decision.time(), decision.label(), List.of(ChainBoundaryPoints.REASON));
   }
 
   /** Shows the effect of a policy, without changing anything. */
-  public Reply.RemovalDecisionList previewRetention(Command.PlanRetention plan) throws IOException {
-    ArchiveVolume volume = asPlanned(plan);
+  public Reply.RemovalDecisionList previewRetention(Command.PreviewRetention plan)
+      throws IOException {
+    ArchiveVolumeMetadata volume = asPlanned(plan);
     Optional<RetentionPolicy> policy = volume.retention().or(plan::shared);
     if (policy.isEmpty()) return new Reply.RemovalDecisionList(PointRemovalPreview.NONE);
     // When previewing a proposed policy, show only what that policy itself keeps.
@@ -164,8 +165,8 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
   }
 
   /** The metadata as it would be with the plan's policies. The result is not stored. */
-  private ArchiveVolume asPlanned(Command.PlanRetention plan) {
-    ArchiveVolume volume = store.get(plan.volume());
+  private ArchiveVolumeMetadata asPlanned(Command.PreviewRetention plan) {
+    ArchiveVolumeMetadata volume = store.get(plan.volume());
     if (plan.policy().isPresent())
       return volume.withOwnRetentionPolicy(plan.policy(), context.env().now());
     return plan.shared()
@@ -173,12 +174,13 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
         .orElse(volume);
   }
 
-  private List<FormerPolicy> formerPolicies(ArchiveVolume volume) {
+  private List<FormerPolicy> formerPolicies(ArchiveVolumeMetadata volume) {
     return FormerPolicy.inGracePeriod(volume, context.env().now());
   }
 
   @Override
-  public ArchiveVolume admit(ArchiveVolume before, Command.StartOperation start, Work.Retain retain)
+  public ArchiveVolumeMetadata admit(
+      ArchiveVolumeMetadata before, Command.StartOperation start, Work.Retain retain)
       throws BackstayException {
     Optional<RetentionPolicy> policy = policy(before, retain);
     if (policy.isPresent()) return before.withSharedPolicy(policy.get(), context.env().now());
@@ -191,7 +193,7 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
   }
 
   /** The volume's own policy has priority over a shared one. */
-  private Optional<RetentionPolicy> policy(ArchiveVolume volume, Work.Retain retain)
+  private Optional<RetentionPolicy> policy(ArchiveVolumeMetadata volume, Work.Retain retain)
       throws BackstayException {
     if (volume.retention().isPresent() || retain.shared().isEmpty()) return volume.retention();
     return Optional.of(
@@ -199,11 +201,11 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
   }
 
   @Override
-  public Completion<ArchiveVolume> attempt(RunningOperation operation, Work.Retain retain)
+  public Completion<ArchiveVolumeMetadata> attempt(RunningOperation operation, Work.Retain retain)
       throws BackstayException, IOException, InterruptedException {
     new DestroyAuthoriser(context.servers())
         .authoriseExpiry(operation.volume(), operation.operationId(), context.env().now());
-    ArchiveVolume volume = store.get(operation.volume());
+    ArchiveVolumeMetadata volume = store.get(operation.volume());
     RestorablePoints restorables = points.restorablePoints(volume);
     RetainedGids decisions =
         new RetainedGids(
@@ -217,15 +219,16 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
     WorkResult.Retained result =
         new WorkResult.Retained(retained, gone, operation.elapsedSeconds());
     if (gone == 0) return new Completion<>(result, this::withoutRemoved);
-    Completion<ArchiveVolume> done = removePoints(operation, restorables, decisions, result);
+    Completion<ArchiveVolumeMetadata> done =
+        removePoints(operation, restorables, decisions, result);
     return new Completion<>(
         done.result(), before -> withoutRemoved(done.effect().apply(before)), done.cleanup());
   }
 
   /** Forgets deleted points whose data is gone. */
-  private ArchiveVolume withoutRemoved(ArchiveVolume before) throws IOException {
+  private ArchiveVolumeMetadata withoutRemoved(ArchiveVolumeMetadata before) throws IOException {
     if (before.deletedPoints().isEmpty()) return before;
-    Map<Long, DeletionMarker> left = new TreeMap<>();
+    Map<Long, SoftDeleteMarker> left = new TreeMap<>();
     RestorablePoints restorables = points.restorablePoints(before);
     before
         .deletedPoints()
@@ -238,7 +241,7 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
     return before.withDeletedPoints(left);
   }
 
-  private Completion<ArchiveVolume> removePoints(
+  private Completion<ArchiveVolumeMetadata> removePoints(
       RunningOperation operation,
       RestorablePoints decided,
       RetainedGids decisions,
@@ -267,27 +270,27 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
           result,
           before -> withoutUnneeded(before, decisions),
           () -> diffStores.writeNotesAndPruneFiles(volume));
-    Completion<ArchiveVolume> applied = apply(operation, oldest);
+    Completion<ArchiveVolumeMetadata> applied = apply(operation, oldest);
     return new Completion<>(
         result,
         before -> withoutUnneeded(applied.effect().apply(before), decisions),
         applied.cleanup());
   }
 
-  private Completion<ArchiveVolume> apply(RunningOperation operation, long oldest)
+  private Completion<ArchiveVolumeMetadata> apply(RunningOperation operation, long oldest)
       throws BackstayException, IOException, InterruptedException {
     store.updateOrRefuse(operation.volume(), before -> applyWork.begin(before, oldest));
     return applyWork.attempt(operation, new Work.Apply(oldest, Optional.empty()));
   }
 
   /** If the disk is full, removes the oldest points first. Merging is left to the next run. */
-  private Completion<ArchiveVolume> reclaimSpace(
+  private Completion<ArchiveVolumeMetadata> reclaimSpace(
       RunningOperation operation, RetainedGids decisions, BackstayException full)
       throws BackstayException, IOException, InterruptedException {
     long oldest = decisions.oldestRetained();
     int before = decisions.leadingRemovedCount();
     if (before == 0) throw full;
-    Completion<ArchiveVolume> applied = apply(operation, oldest);
+    Completion<ArchiveVolumeMetadata> applied = apply(operation, oldest);
     return new Completion<>(
         new WorkResult.Retained(
             decisions.retainedCount() + decisions.removedCount() - before,
@@ -316,8 +319,8 @@ public final class RetainWork implements OperationTask<ArchiveVolume, Work.Retai
         });
   }
 
-  private ArchiveVolume withoutUnneeded(ArchiveVolume before, RetainedGids decisions)
-      throws IOException {
+  private ArchiveVolumeMetadata withoutUnneeded(
+      ArchiveVolumeMetadata before, RetainedGids decisions) throws IOException {
     LongPredicate held = validator.heldError(before);
     Set<Long> needed =
         points

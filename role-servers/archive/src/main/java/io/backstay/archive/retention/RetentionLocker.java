@@ -1,6 +1,6 @@
 package io.backstay.archive.retention;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.points.PointResolver;
 import io.backstay.model.Hold;
 import io.backstay.model.Point;
@@ -28,9 +28,9 @@ public final class RetentionLocker {
    * Adds the locks that the current policy requires. Call this in the transaction that destroys
    * points, so that a new point cannot be removed before it is locked.
    */
-  public ArchiveVolume withRequiredLocks(ArchiveVolume before) throws IOException {
+  public ArchiveVolumeMetadata withRequiredLocks(ArchiveVolumeMetadata before) throws IOException {
     Instant now = context.holdClock().now();
-    ArchiveVolume locked =
+    ArchiveVolumeMetadata locked =
         before.withoutHoldsMatching(
             hold -> hold.isRetentionLock() && context.holdClock().isExpired(hold.expiry()));
     RetentionPolicy policy = before.retention().orElse(null);
@@ -46,7 +46,8 @@ public final class RetentionLocker {
   }
 
   /** Adds lock information to points, for listings. */
-  public List<Point> annotatePoints(ArchiveVolume volume, List<Point> some) throws IOException {
+  public List<Point> annotatePoints(ArchiveVolumeMetadata volume, List<Point> some)
+      throws IOException {
     List<Hold> locks =
         withRequiredLocks(volume).holds().stream().filter(Hold::isRetentionLock).toList();
     return some.stream()
@@ -61,7 +62,7 @@ public final class RetentionLocker {
 
   /** Adds the lock's expiry time to the reason why a point is kept. */
   public static PointRemovalDecision annotateDecision(
-      ArchiveVolume volume, PointRemovalDecision decision) {
+      ArchiveVolumeMetadata volume, PointRemovalDecision decision) {
     if (!decision.reasons().contains(RetentionEvaluator.HELD)) return decision;
     return volume.holds().stream()
         .filter(hold -> hold.isRetentionLock() && hold.gid() == decision.gid())

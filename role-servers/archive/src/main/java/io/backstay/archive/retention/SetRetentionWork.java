@@ -1,6 +1,6 @@
 package io.backstay.archive.retention;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
@@ -11,7 +11,8 @@ import io.backstay.platform.Env;
 import io.backstay.wire.Command;
 
 /** Stores a new retention policy that an operator signed. */
-public final class SetRetentionWork implements OperationTask<ArchiveVolume, Work.SetRetention> {
+public final class SetRetentionWork
+    implements OperationTask<ArchiveVolumeMetadata, Work.SetRetention> {
   private final Env env;
   private final RemovalValidator validator;
 
@@ -21,14 +22,15 @@ public final class SetRetentionWork implements OperationTask<ArchiveVolume, Work
   }
 
   @Override
-  public ArchiveVolume admit(
-      ArchiveVolume before, Command.StartOperation start, Work.SetRetention set)
+  public ArchiveVolumeMetadata admit(
+      ArchiveVolumeMetadata before, Command.StartOperation start, Work.SetRetention set)
       throws BackstayException {
     return validator.consumeGrant(before, start, "retain", set.grantTarget());
   }
 
   @Override
-  public Completion<ArchiveVolume> attempt(RunningOperation operation, Work.SetRetention set) {
+  public Completion<ArchiveVolumeMetadata> attempt(
+      RunningOperation operation, Work.SetRetention set) {
     return new Completion<>(
         new WorkResult.RetentionSet(),
         before -> before.withOwnRetentionPolicy(set.policy(), env.now()));

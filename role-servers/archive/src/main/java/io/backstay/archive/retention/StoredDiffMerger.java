@@ -5,9 +5,9 @@ import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.diffs.StoredDiff;
 import io.backstay.chain.Diff;
 import io.backstay.chain.DiffChain;
+import io.backstay.diff.BufferedDiffInput;
 import io.backstay.diff.DiffDraft;
-import io.backstay.diff.DiffInput;
-import io.backstay.diff.DiffSource;
+import io.backstay.diff.DiffExtentReader;
 import io.backstay.diff.MergingDiffReader;
 import io.backstay.diff.SortedDiffReader;
 import io.backstay.diff.SortedDiffWriter;
@@ -110,7 +110,7 @@ public final class StoredDiffMerger {
 
   private static MergingDiffReader open(DiffStore.Pin pin, List<StoredDiff> parts)
       throws IOException {
-    List<DiffSource> sources = new ArrayList<>();
+    List<DiffExtentReader> sources = new ArrayList<>();
     boolean opened = false;
     try {
       for (StoredDiff part : parts) sources.add(source(pin, part));
@@ -118,18 +118,19 @@ public final class StoredDiffMerger {
       opened = true;
       return merge;
     } finally {
-      if (!opened) for (DiffSource source : sources) source.close();
+      if (!opened) for (DiffExtentReader source : sources) source.close();
     }
   }
 
   /** Reads the diff sequentially and verifies each block against its checksum. */
-  private static DiffSource source(DiffStore.Pin pin, StoredDiff storedDiff) throws IOException {
+  private static DiffExtentReader source(DiffStore.Pin pin, StoredDiff storedDiff)
+      throws IOException {
     BlockDevice device = pin.openDiff(storedDiff);
     boolean opened = false;
     try {
       String name = storedDiff.diff().fileName();
-      DiffSource source =
-          new SortedDiffReader(DiffInput.of(name, device, pin.readSidecar(storedDiff)));
+      DiffExtentReader source =
+          new SortedDiffReader(BufferedDiffInput.of(name, device, pin.readSidecar(storedDiff)));
       opened = true;
       return source;
     } finally {

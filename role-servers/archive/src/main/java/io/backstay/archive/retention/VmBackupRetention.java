@@ -1,6 +1,6 @@
 package io.backstay.archive.retention;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.model.Point;
 import io.backstay.model.PointRemovalDecision;
 import io.backstay.model.VolumeRecord;
@@ -19,7 +19,8 @@ import java.util.function.Function;
 final class VmBackupRetention {
   private VmBackupRetention() {}
 
-  static List<ArchiveVolume> siblingDisks(ArchiveVolume volume, List<ArchiveVolume> all) {
+  static List<ArchiveVolumeMetadata> siblingDisks(
+      ArchiveVolumeMetadata volume, List<ArchiveVolumeMetadata> all) {
     Optional<String> vm = vm(volume);
     if (vm.isEmpty()) return List.of();
     return all.stream()
@@ -28,7 +29,7 @@ final class VmBackupRetention {
         .toList();
   }
 
-  private static Optional<String> vm(ArchiveVolume volume) {
+  private static Optional<String> vm(ArchiveVolumeMetadata volume) {
     return volume.record().map(VolumeRecord::source).flatMap(SourceIdentity::vmId);
   }
 

@@ -1,6 +1,6 @@
 package io.backstay.archive.retention;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.points.DiffStoreRegistry;
 import io.backstay.archive.points.PointResolver;
@@ -10,7 +10,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.Names;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
-import io.backstay.operation.DeletionMarker;
+import io.backstay.operation.SoftDeleteMarker;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.NoSpaceException;
@@ -42,7 +42,7 @@ public final class VolumeTrash {
   private static final Duration PURGE_MIN_AGE = Duration.ofDays(1);
 
   private final ServerContext context;
-  private final VolumeMetadataStore<ArchiveVolume> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffStoreRegistry diffStores;
   private final PointResolver points;
   private final RemovalValidator removal;
@@ -50,7 +50,7 @@ public final class VolumeTrash {
 
   public VolumeTrash(
       ServerContext context,
-      VolumeMetadataStore<ArchiveVolume> store,
+      VolumeMetadataStore<ArchiveVolumeMetadata> store,
       DiffStoreRegistry diffStores,
       PointResolver points) {
     this.context = context;
@@ -70,12 +70,12 @@ public final class VolumeTrash {
    * @return the renamed volume
    * @throws IOException while one of its points is being read or is held
    */
-  public ArchiveVolume moveToTrash(String volume, String operation)
+  public ArchiveVolumeMetadata moveToTrash(String volume, String operation)
       throws BackstayException, IOException {
-    Optional<ArchiveVolume> retained = findTrashedByOperation(operation);
+    Optional<ArchiveVolumeMetadata> retained = findTrashedByOperation(operation);
     if (retained.isPresent()) return retained.get();
     Instant now = context.holdClock().now();
-    store.update(volume, before -> before.withDeletionMarker(DeletionMarker.of(operation, now)));
+    store.update(volume, before -> before.withDeletionMarker(SoftDeleteMarker.of(operation, now)));
     diffStores.evictBeforeRename(volume);
     String day = now.atOffset(ZoneOffset.UTC).toLocalDate().toString();
     String trashed =
@@ -96,7 +96,7 @@ public final class VolumeTrash {
    * Refuses to purge a volume within a day of deleting it. Otherwise, an attacker with a stolen key
    * could destroy the volume with just one more command.
    */
-  public void requirePurgeable(ArchiveVolume volume) throws BackstayException {
+  public void requirePurgeable(ArchiveVolumeMetadata volume) throws BackstayException {
     if (!volume.isDeleted()) return;
     Instant from = volume.deletion().orElseThrow().at().plus(PURGE_MIN_AGE);
     if (context.holdClock().isExpired(from)) return;
@@ -108,22 +108,22 @@ public final class VolumeTrash {
   }
 
   /** The volume that this operation deleted and renamed. */
-  public Optional<ArchiveVolume> findTrashedByOperation(String operation) {
+  public Optional<ArchiveVolumeMetadata> findTrashedByOperation(String operation) {
     return all().stream()
         .filter(volume -> volume.deletion().orElseThrow().operation().equals(operation))
         .findFirst();
   }
 
-  private void requireUnused(ArchiveVolume volume) throws IOException {
+  private void requireUnused(ArchiveVolumeMetadata volume) throws IOException {
     removal.requireStillNotHeld(RemovalValidator.withoutReplicaHolds(volume), gid -> true);
     if (points.open().oldestGidInUse(volume.volume()).isPresent())
       throw new IOException("a point of %s is being read".formatted(volume.volume()));
   }
 
   /** All volumes that can be undeleted, oldest first. */
-  private List<ArchiveVolume> all() {
+  private List<ArchiveVolumeMetadata> all() {
     return store.all().stream()
-        .filter(ArchiveVolume::isDeleted)
+        .filter(ArchiveVolumeMetadata::isDeleted)
         .sorted(Comparator.comparing(volume -> volume.deletion().orElseThrow().at()))
         .toList();
   }
@@ -136,7 +136,7 @@ public final class VolumeTrash {
    */
   public void undelete(SignedContent signed, VolumeRecord record) throws IOException {
     try (var _ = deleteLock.acquire()) {
-      Optional<ArchiveVolume> retained =
+      Optional<ArchiveVolumeMetadata> retained =
           all().reversed().stream()
               .filter(volume -> Names.nameBeforeQuarantine(volume.volume()).equals(record.volume()))
               .filter(volume ->
@@ -151,7 +151,7 @@ public final class VolumeTrash {
           trashed,
           record.volume(),
           (before, since) -> {
-            ArchiveVolume again = before.withQuarantineName(record.volume()).orElseThrow();
+            ArchiveVolumeMetadata again = before.withQuarantineName(record.volume()).orElseThrow();
             return again
                 .withNewerRecord(signed, record)
                 .withLedger(again.ledger().mergeAfterUndelete(since.ledger()));
@@ -165,14 +165,14 @@ public final class VolumeTrash {
 
   /** Purges expired volumes, and also unexpired ones while the disk is full. Call regularly. */
   public void purgeExpiredOrIfDiskFull(CatalogView now) {
-    for (ArchiveVolume volume : all())
+    for (ArchiveVolumeMetadata volume : all())
       if (context.holdClock().isExpired(volume.deletion().orElseThrow().until())
           && !isUndeleted(volume, now)) delete(volume, "its undelete period has expired");
     purgeOldestIfDiskFull();
   }
 
   /** Whether an operator undeleted the volume while this archive was offline. */
-  private static boolean isUndeleted(ArchiveVolume volume, CatalogView now) {
+  private static boolean isUndeleted(ArchiveVolumeMetadata volume, CatalogView now) {
     VolumeRecord record = now.volumes().get(Names.nameBeforeQuarantine(volume.volume()));
     return record != null
         && record.createdVersion().equals(volume.record().orElseThrow().createdVersion());
@@ -193,9 +193,9 @@ public final class VolumeTrash {
 
   /** Returns whether there was anything to delete. */
   private boolean deleteOldest() {
-    for (ArchiveVolume volume : all()) if (delete(volume, "the disk is full")) return true;
+    for (ArchiveVolumeMetadata volume : all()) if (delete(volume, "the disk is full")) return true;
     List<DeletedPoint> deleted = new ArrayList<>();
-    for (ArchiveVolume volume : store.all())
+    for (ArchiveVolumeMetadata volume : store.all())
       volume
           .deletedPoints()
           .forEach((gid, value) -> deleted.add(new DeletedPoint(volume.volume(), gid, value.at())));
@@ -226,7 +226,8 @@ public final class VolumeTrash {
     }
   }
 
-  private ArchiveVolume without(ArchiveVolume now, long gid) throws BackstayException, IOException {
+  private ArchiveVolumeMetadata without(ArchiveVolumeMetadata now, long gid)
+      throws BackstayException, IOException {
     removal.requireStillNotHeld(now, held -> held == gid);
     RestorablePoints restorables = points.restorablePoints(now);
     Set<Long> needed = restorables.imageSerials(otherGid -> otherGid != gid);
@@ -240,7 +241,7 @@ public final class VolumeTrash {
   }
 
   /** Returns false if the volume is in use or already gone. */
-  private boolean delete(ArchiveVolume volume, String reason) {
+  private boolean delete(ArchiveVolumeMetadata volume, String reason) {
     String name = volume.volume();
     try (var _ = deleteLock.acquire()) {
       if (!store.get(name).isDeleted()) return false;

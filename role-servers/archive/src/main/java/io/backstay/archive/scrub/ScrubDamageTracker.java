@@ -1,8 +1,8 @@
 package io.backstay.archive.scrub;
 
 import io.backstay.archive.diffs.DiffStore;
-import io.backstay.archive.diffs.ExcludedDiff;
 import io.backstay.archive.diffs.StoredDiff;
+import io.backstay.archive.diffs.UnreadableDiff;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.RestorablePoints;
@@ -193,7 +193,7 @@ final class ScrubDamageTracker {
     for (long serial : archive.points().lostImageTracker().lostImages(volume).keySet())
       lost.add(new DamageLocation(Kind.LOST_IMAGE, serial, ImageFiles.rawFileName(serial), 0, now));
     DiffStore diffs = archive.diffStores().diffStore(volume);
-    for (ExcludedDiff diff : diffs.excludedDiffs()) {
+    for (UnreadableDiff diff : diffs.excludedDiffs()) {
       long gid = diff.diff().to().begin();
       if (diffs.all().touchingGidRange(gid, gid).stream()
           .noneMatch(storedDiff -> covers(storedDiff, gid)))

@@ -1,7 +1,7 @@
 package io.backstay.archive.scrub;
 
 import io.backstay.archive.diffs.StoredDiff;
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.points.ArchiveContext;
@@ -58,7 +58,7 @@ import org.slf4j.LoggerFactory;
  * <p><b>On request.</b> The work {@link ScrubRequest} begins a new pass at full speed. The thread
  * leaves that volume alone meanwhile.
  */
-public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest> {
+public final class Scrubber implements OperationTask<ArchiveVolumeMetadata, ScrubRequest> {
   private static final Logger LOG = LoggerFactory.getLogger(Scrubber.class);
 
   private static final Duration POLL_INTERVAL = Duration.ofMinutes(10);
@@ -128,7 +128,7 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
         if (!isDue(state.findOrCreate(name))) continue;
         if (!state.findOrCreate(name).isUnfinished()) begin(name, Optional.empty());
         finish(name, bytes -> yieldIfNeeded(rateLimiter, lock, bytes));
-      } catch (VolumeScanner.BusyException | DiffStoreRegistry.StillOpeningException e) {
+      } catch (VolumeScrubber.BusyException | DiffStoreRegistry.StillOpeningException e) {
         LOG.debug("{}: the scrub waits: {}", name, e.getMessage());
       } catch (BackstayException | IOException | RuntimeException e) {
         LOG.warn("{}: the scrub will continue later: {}", name, e.toString());
@@ -139,11 +139,11 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
   }
 
   private void yieldIfNeeded(RateLimiter rateLimiter, ReentrantLock lock, long bytes)
-      throws VolumeScanner.BusyException, InterruptedException {
+      throws VolumeScrubber.BusyException, InterruptedException {
     BooleanSupplier isOver = () -> stopped || lock.hasQueuedThreads();
     rateLimiter.acquire(bytes, isOver);
     if (isOver.getAsBoolean())
-      throw new VolumeScanner.BusyException("a request or a stop came first");
+      throw new VolumeScrubber.BusyException("a request or a stop came first");
     // A pass may take days, and new volumes must not stay unnoticed for that long.
     if (env.nanoTime() - refreshedNanos > POLL_INTERVAL.toNanos()) refreshDueSubjects();
   }
@@ -153,7 +153,7 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
     refreshedNanos = env.nanoTime();
     List<String> names = new ArrayList<>();
     if (pool.isPresent()) names.add(ScrubStateStore.POOL);
-    for (ArchiveVolume volume : archive.store().all())
+    for (ArchiveVolumeMetadata volume : archive.store().all())
       if (!volume.images().isEmpty()) names.add(volume.volume());
     state.retainOnly(names);
     Map<String, VolumeOrPoolState> subjects = new HashMap<>();
@@ -179,11 +179,11 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
 
   private long costBytes() {
     long bytes = 0;
-    for (ArchiveVolume volume : archive.store().all()) {
+    for (ArchiveVolumeMetadata volume : archive.store().all()) {
       if (volume.images().isEmpty()) continue;
       try {
         int diffs = archive.diffStores().diffStore(volume.volume()).all().size();
-        bytes += storedBytes(volume.volume()) + diffs * VolumeScanner.FILE_COST_BYTES;
+        bytes += storedBytes(volume.volume()) + diffs * VolumeScrubber.FILE_COST_BYTES;
       } catch (IOException e) {
         LOG.debug("{}: its size is unknown: {}", volume.volume(), e.getMessage());
       }
@@ -201,13 +201,13 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
   // ---- on request
 
   @Override
-  public ArchiveVolume admit(
-      ArchiveVolume before, Command.StartOperation start, ScrubRequest work) {
+  public ArchiveVolumeMetadata admit(
+      ArchiveVolumeMetadata before, Command.StartOperation start, ScrubRequest work) {
     return before;
   }
 
   @Override
-  public Completion<ArchiveVolume> attempt(RunningOperation operation, ScrubRequest work)
+  public Completion<ArchiveVolumeMetadata> attempt(RunningOperation operation, ScrubRequest work)
       throws BackstayException, IOException, InterruptedException {
     String volume = operation.volume();
     Counts all = Counts.NONE;
@@ -241,7 +241,7 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
     Optional<String> id = Optional.of(operation.operationId());
     ReentrantLock lock = lock(name);
     if (!requested.add(name))
-      throw new VolumeScanner.BusyException("another run is scrubbing " + name);
+      throw new VolumeScrubber.BusyException("another run is scrubbing " + name);
     lock.lock();
     try {
       if (!state.findOrCreate(name).pass().flatMap(ScrubPass::operation).equals(id))
@@ -278,13 +278,13 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
     state.update(name, before -> before.with(pass));
   }
 
-  private void finish(String name, VolumeScanner.Throttler throttler)
+  private void finish(String name, VolumeScrubber.Throttler throttler)
       throws BackstayException, IOException, InterruptedException {
     Optional<ScrubPosition> from = state.findOrCreate(name).pass().flatMap(ScrubPass::at);
     if (from.isEmpty()) return;
     if (name.equals(ScrubStateStore.POOL)) scanPool(from.get().toPoolCursor(), throttler);
     else
-      new VolumeScanner(
+      new VolumeScrubber(
               archive,
               findings,
               name,
@@ -301,7 +301,7 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
         counts.repaired());
   }
 
-  private void scanPool(Pool.ScrubCursor from, VolumeScanner.Throttler throttler)
+  private void scanPool(Pool.ScrubCursor from, VolumeScrubber.Throttler throttler)
       throws BackstayException, IOException, InterruptedException {
     for (Pool.ScrubCursor cursor = from; ; ) {
       Pool.ScrubStepResult step = pool.orElseThrow().scrubStep(cursor);
@@ -311,7 +311,7 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
           Optional.of(ScrubPosition.of(cursor)),
           new Counts(step.fileBytes(), step.readBytes(), step.repairedUnits(), step.lostStripes()));
       if (step.next().isEmpty()) return;
-      throttler.throttle(Math.max(step.readBytes(), VolumeScanner.FILE_COST_BYTES));
+      throttler.throttle(Math.max(step.readBytes(), VolumeScrubber.FILE_COST_BYTES));
     }
   }
 
@@ -336,7 +336,7 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
     findings.onHealed(volume, storedDiff.diff().formatGids());
   }
 
-  public Optional<ScrubInfo> scrubInfoOfVolume(ArchiveVolume volume) {
+  public Optional<ScrubInfo> scrubInfoOfVolume(ArchiveVolumeMetadata volume) {
     if (volume.images().isEmpty()) return Optional.empty();
     return state
         .find(volume.volume())
@@ -380,7 +380,7 @@ public final class Scrubber implements OperationTask<ArchiveVolume, ScrubRequest
             .register(registry);
     return () -> {
       Map<Tags, ScrubInfo> all = new LinkedHashMap<>();
-      for (ArchiveVolume volume : archive.store().all())
+      for (ArchiveVolumeMetadata volume : archive.store().all())
         scrubInfoOfVolume(volume)
             .ifPresent(info -> all.put(Tags.of("volume", volume.volume()), info));
       ages.register(

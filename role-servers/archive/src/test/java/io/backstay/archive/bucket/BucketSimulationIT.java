@@ -2,8 +2,8 @@ package io.backstay.archive.bucket;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.bucket.BucketEncryptionKey;
 import io.backstay.bucket.BucketException;
-import io.backstay.bucket.BucketKey;
 import io.backstay.bucket.EncryptedBucket;
 import io.backstay.bucket.MemoryObjectStore;
 import io.backstay.bucket.ObjectRef;
@@ -75,7 +75,7 @@ class BucketSimulationIT {
       this.policy =
           new RetentionPolicy(
               2, Duration.ZERO, 0, random.nextInt(5), 0, random.nextInt(4), 0, ZoneOffset.UTC);
-      Bytes key = BucketKey.generate();
+      Bytes key = BucketEncryptionKey.generate();
       for (int i = 0; i < 2; i++) {
         var volume = new ModelVolume(RANGES, 1024, i * GroupHistory.ABOVE_PARENT);
         archives.add(

@@ -2,7 +2,7 @@ package io.backstay.archive.bucket;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.backstay.bucket.BucketProbe;
+import io.backstay.bucket.BucketCapabilityProbe;
 import io.backstay.bucket.ObjectLockPolicy;
 import io.backstay.bucket.ObjectStore;
 import io.backstay.bucket.PieceBufferPool;
@@ -80,7 +80,7 @@ final class ModelArchive implements BucketRegistry.ArchiveServices {
             Optional.empty(),
             false);
     restart();
-    new BucketProbe(attached.bucket()).probeAndWriteMarker(lock);
+    new BucketCapabilityProbe(attached.bucket()).probeAndWriteMarker(lock);
   }
 
   /** Forgets everything that is not on the disk. */

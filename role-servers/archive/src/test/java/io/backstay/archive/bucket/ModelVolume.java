@@ -2,7 +2,7 @@ package io.backstay.archive.bucket;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.archive.images.SyntheticLogOrigin;
+import io.backstay.archive.images.PlainVolumeCutFactory;
 import io.backstay.bucket.ChangeSource;
 import io.backstay.bucket.ExtentSink;
 import io.backstay.model.Point;
@@ -116,7 +116,7 @@ final class ModelVolume implements UploadSource {
 
   @Override
   public Message.LogOrigin logOriginOf(Point point) {
-    return SyntheticLogOrigin.forPlainVolumePoint(point);
+    return PlainVolumeCutFactory.forPlainVolumePoint(point);
   }
 
   @Override

@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.bucket.BucketEncryptionKey;
 import io.backstay.bucket.BucketException;
-import io.backstay.bucket.BucketKey;
 import io.backstay.bucket.EncryptedBucket;
 import io.backstay.bucket.MemoryObjectStore;
 import io.backstay.bucket.ObjectRef;
@@ -44,7 +44,8 @@ class SeriesMetadataStoreTest {
   private int seeds;
 
   private void begin(Duration lock) throws Exception {
-    archive = new ModelArchive(store, BucketKey.generate(), lock, "00000001", volume, time);
+    archive =
+        new ModelArchive(store, BucketEncryptionKey.generate(), lock, "00000001", volume, time);
     for (int range = 0; range < RANGES; range++) volume.write(range, ++seeds);
     volume.cut(time.now(), true);
   }

@@ -3,7 +3,7 @@ package io.backstay.archive.bucket;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.archive.retention.RetentionEvaluator;
-import io.backstay.bucket.BucketKey;
+import io.backstay.bucket.BucketEncryptionKey;
 import io.backstay.bucket.MemoryObjectStore;
 import io.backstay.bucket.PieceUploader;
 import io.backstay.bucket.StoredPoint;
@@ -48,7 +48,7 @@ class YearOfUploadsIT {
     ModelVolume volume = new ModelVolume(BLOCKS, BLOCK_BYTES, 0);
     ModelArchive archive =
         new ModelArchive(
-            store, BucketKey.generate(), Duration.ofDays(30), "00000001", volume, time);
+            store, BucketEncryptionKey.generate(), Duration.ofDays(30), "00000001", volume, time);
     archive.limits = new PieceUploader.Limits(0, 128);
     var policy = new RetentionPolicy(0, Duration.ofDays(2), 0, 30, 0, monthly, 0, ZoneOffset.UTC);
     archive.setRetention(policy);

@@ -22,7 +22,7 @@ class DiffBlockReaderTest {
   private static final int RUN = 8;
 
   private final MemoryDisk disk = new MemoryDisk();
-  private final ChainCache memory = new ChainCache();
+  private final ChainReadCache memory = new ChainReadCache();
   private StoredDiff storedDiff;
   private DiffBlockReader files;
 

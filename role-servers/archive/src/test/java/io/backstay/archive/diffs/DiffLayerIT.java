@@ -27,7 +27,7 @@ class DiffLayerIT {
   private final DiffStore store = open();
 
   /** Less memory than the chains need, so that many blocks are evicted. */
-  private final ChainCache memory = new ChainCache(24);
+  private final ChainReadCache memory = new ChainReadCache(24);
 
   private DiffStore open() {
     try {

@@ -21,8 +21,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** The segmented list of diffs gives the same answers as a plain list (rule G1). */
 class DiffSetIT {
   private final MemoryDisk disk = new MemoryDisk();
-  private final SegmentStore files =
-      new SegmentStore(disk.directory("/diffs"), disk.directory("/index"), new ChainCache());
+  private final DiffListSegmentStore files =
+      new DiffListSegmentStore(
+          disk.directory("/diffs"), disk.directory("/index"), new ChainReadCache());
   private final DiffSet set = new DiffSet(files::create);
   private final Map<String, StoredDiff> model = new TreeMap<>();
 

@@ -160,7 +160,7 @@ class DiffStoreIT extends DiffStoreFixture {
     });
     assertThatThrownBy(() -> add(store, 5, 6)).isInstanceOf(IOException.class);
     assertThat(store.matcher().checkPresence(sidecar(5, 6), List.of()))
-        .isInstanceOf(DiffPresence.Wanted.class);
+        .isInstanceOf(DiffOfferVerdict.Wanted.class);
     disk.beforeEachOperation(operation -> {});
     add(store, 5, 6);
     disk.powerLoss(new Random(1));

@@ -41,7 +41,7 @@ class ExtentIndexTest {
   private ExtentIndex index(ExtentStream stream) throws IOException {
     directory.delete("index.tmp");
     ExtentIndex.write(directory, "index.tmp", IDENTITY, stream);
-    return ExtentIndex.open(directory, "index.tmp", IDENTITY, new ChainCache());
+    return ExtentIndex.open(directory, "index.tmp", IDENTITY, new ChainReadCache());
   }
 
   /** The owner and content of each sector: the simplest possible merge. */
@@ -168,12 +168,13 @@ class ExtentIndexTest {
     for (int i = 0; i < 2 * ExtentIndex.EXTENTS_IN_PAGE; i++)
       twoPages.add(data(2L * i, 1, 0, 1, 0));
     index(stream(twoPages)).close();
-    assertThatThrownBy(() -> ExtentIndex.open(directory, "index.tmp", 8, new ChainCache()))
+    assertThatThrownBy(() -> ExtentIndex.open(directory, "index.tmp", 8, new ChainReadCache()))
         .isInstanceOf(ExtentIndex.UnreadableException.class);
     try (AppendFile file = directory.openForAppend("index.tmp")) {
       file.truncate(2L * ExtentIndex.PAGE_BYTES);
     }
-    assertThatThrownBy(() -> ExtentIndex.open(directory, "index.tmp", IDENTITY, new ChainCache()))
+    assertThatThrownBy(
+            () -> ExtentIndex.open(directory, "index.tmp", IDENTITY, new ChainReadCache()))
         .hasMessageContaining("truncated");
   }
 }

@@ -39,7 +39,7 @@ class LongHistoryIT {
   private static MemoryDisk indexed;
 
   private MemoryDisk disk = indexed.copy();
-  private final ChainCache memory = new ChainCache();
+  private final ChainReadCache memory = new ChainReadCache();
   private DiffStore store;
 
   @BeforeAll
@@ -114,7 +114,7 @@ class LongHistoryIT {
         List.copyOf(DiffStore.open(UNINDEXED.copy().directory("/volume")).all());
     Map<String, Integer> sidecars = countUses(".side");
     assertThat(open().all()).hasSize(POINTS - 1).isEqualTo(expected);
-    assertThat(sidecars.size()).isBetween(1, DiffSegment.STORED_DIFFS_MIN);
+    assertThat(sidecars.size()).isBetween(1, DiffListSegment.STORED_DIFFS_MIN);
   }
 
   /** Rule G2. */
@@ -258,11 +258,11 @@ class LongHistoryIT {
     DiffSidecar lost = open().readSidecar(store.all().get(1500));
     DiffSidecar alsoLost = store.readSidecar(store.all().get(500));
     assertThat(store.matcher().checkPresence(lost, List.of()))
-        .isInstanceOf(DiffPresence.AlreadyStored.class);
+        .isInstanceOf(DiffOfferVerdict.AlreadyStored.class);
     files().delete(lost.toDiff(true).fileName());
     files().delete(alsoLost.toDiff(true).fileName());
     assertThat(store.matcher().checkPresence(lost, List.of()))
-        .isInstanceOf(DiffPresence.Wanted.class);
+        .isInstanceOf(DiffOfferVerdict.Wanted.class);
     store.excludeMissing();
     assertThat(store.excludedDiffs()).hasSize(2);
     assertThat(chain(store, Long.MAX_VALUE)).hasSize(500);
@@ -273,7 +273,7 @@ class LongHistoryIT {
     StoredDiff stored = open().all().get(1500);
     files().writeAtomically(stored.diff().fileName(), new byte[100]);
     assertThat(open().excludedDiffs()).isEmpty();
-    for (DiffSpan span : store.all().spans()) store.reconcileWithFiles(span);
+    for (DiffListSpan span : store.all().spans()) store.reconcileWithFiles(span);
     assertThat(store.excludedDiffs()).singleElement().asString().contains("it has 100 bytes");
     assertThat(store.all().findWithSameFiles(stored)).isEmpty();
   }

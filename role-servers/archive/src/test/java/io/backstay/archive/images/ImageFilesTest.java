@@ -22,7 +22,7 @@ class ImageFilesTest {
     PartialImage second =
         new PartialImage(
             2, "run", 4096, ChangeStamp.UNKNOWN, 0, 0, Instant.EPOCH, Optional.empty(), 0L);
-    ArchiveVolume before = ArchiveVolume.empty("vol0").withPartialImage(second);
+    ArchiveVolumeMetadata before = ArchiveVolumeMetadata.empty("vol0").withPartialImage(second);
     assertThat(ImageFiles.deleteOrphans(directory, before)).containsExactly("image-000001.raw");
     assertThat(directory.list()).containsExactly("image-000002.raw", "image-000003.raw");
   }

@@ -2,8 +2,8 @@ package io.backstay.archive.points;
 
 import io.backstay.archive.diffs.DiffGenerator;
 import io.backstay.archive.diffs.DiffStore;
-import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.images.CutRange;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
+import io.backstay.archive.images.ImageReadInterval;
 import io.backstay.chain.Snap;
 import io.backstay.diff.DiffDraft;
 import io.backstay.diff.SortedDiffWriter;
@@ -169,7 +169,7 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
   // ---- the files
 
   /** Writes the history of a volume that the archive knows but has no backup of yet. */
-  public void writeTo(VolumeMetadataStore<ArchiveVolume> store, String volume, Env env)
+  public void writeTo(VolumeMetadataStore<ArchiveVolumeMetadata> store, String volume, Env env)
       throws IOException, InterruptedException {
     writeImage(store, volume, 0, 0);
     writeImage(store, volume, secondImageGid(), secondImageGid() + DIRTY_CUTS);
@@ -255,13 +255,13 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
   }
 
   private void writeImage(
-      VolumeMetadataStore<ArchiveVolume> store, String volume, long begin, long end)
+      VolumeMetadataStore<ArchiveVolumeMetadata> store, String volume, long begin, long end)
       throws IOException, InterruptedException {
     State state = contentAt(begin);
     TestImages.add(
         store,
         volume,
-        new CutRange(session(begin), cut(begin), cut(end)),
+        new ImageReadInterval(session(begin), cut(begin), cut(end)),
         sizeBytes,
         offset -> state.bytes(offset, MIB));
   }

@@ -3,8 +3,8 @@ package io.backstay.archive.points;
 import io.backstay.archive.ArchiveOperations;
 import io.backstay.archive.bucket.BucketRegistry;
 import io.backstay.archive.diffs.DiffGenerator;
-import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.images.CutRange;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
+import io.backstay.archive.images.ImageReadInterval;
 import io.backstay.archive.images.PointImage;
 import io.backstay.archive.ingest.ImageIngestService;
 import io.backstay.archive.repair.MetadataRebuilder;
@@ -64,14 +64,14 @@ final class HistoryFixture {
   private static final int MIB = 1 << 20;
 
   MemoryDisk disk = new MemoryDisk();
-  VolumeMetadataStore<ArchiveVolume> store;
+  VolumeMetadataStore<ArchiveVolumeMetadata> store;
   DiffStoreRegistry histories;
   PointResolver points;
 
   /** The root of the pool that holds the volumes when the archive is next opened. */
   Optional<Directory> poolRoot = Optional.empty();
 
-  private OperationExecutor<ArchiveVolume> operations;
+  private OperationExecutor<ArchiveVolumeMetadata> operations;
   private ServerContext context;
   private int nonces;
   private volatile boolean dead;
@@ -148,7 +148,10 @@ final class HistoryFixture {
     Optional<Directory> caches = poolRoot.map(_ -> disk.directory("/state/caches"));
     store =
         new VolumeMetadataStore<>(
-            context.dataDirectory(), caches, ArchiveVolume.class, ArchiveVolume::empty);
+            context.dataDirectory(),
+            caches,
+            ArchiveVolumeMetadata.class,
+            ArchiveVolumeMetadata::empty);
     store.loadAll();
     histories = new DiffStoreRegistry(store, context.env());
     points = new PointResolver(store, histories);
@@ -207,7 +210,7 @@ final class HistoryFixture {
 
   /** Replaces lost metadata with metadata rebuilt from the files. */
   void rebuildMetadata() throws IOException {
-    ArchiveVolume lost = store.get(VOLUME);
+    ArchiveVolumeMetadata lost = store.get(VOLUME);
     for (String name : List.of("metadata", "metadata-copy"))
       disk.directory("/state/volumes/" + VOLUME).delete(name);
     MetadataRebuilder.Result result =
@@ -298,7 +301,7 @@ final class HistoryFixture {
       TestImages.add(
           store,
           VOLUME,
-          new CutRange(history.session(), history.cut(begin), history.cut(end)),
+          new ImageReadInterval(history.session(), history.cut(begin), history.cut(end)),
           content.length,
           at -> Arrays.copyOfRange(content, (int) at, (int) Math.min(at + MIB, content.length)));
     } catch (InterruptedException e) {

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.archive.diffs.DiffGenerator;
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.CorruptImageException;
 import io.backstay.archive.images.PointImage;
 import io.backstay.archive.points.QuietTimeTracker.QuietReport;
@@ -372,9 +372,9 @@ class PointsOfDiffsIT {
     fixture.addImage(history, 6, 8, random);
     send(2);
     fixture.histories.writeNotesAndPruneFiles(VOLUME);
-    ArchiveVolume lost = fixture.store.get(VOLUME);
+    ArchiveVolumeMetadata lost = fixture.store.get(VOLUME);
     fixture.rebuildMetadata();
-    ArchiveVolume made = fixture.store.get(VOLUME);
+    ArchiveVolumeMetadata made = fixture.store.get(VOLUME);
     assertThat(made.images()).isEqualTo(lost.images());
     assertThat(made.sessions()).isEqualTo(lost.sessions());
     assertThat(made.nextGid()).isGreaterThan(lost.nextGid());

@@ -1,8 +1,8 @@
 package io.backstay.archive.points;
 
-import io.backstay.archive.images.ArchiveVolume;
-import io.backstay.archive.images.CutRange;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageFiles;
+import io.backstay.archive.images.ImageReadInterval;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.PartialImage;
 import io.backstay.archive.ingest.ImageSink;
@@ -27,9 +27,9 @@ final class TestImages {
    * @param ranges the content of the range of 1 MiB at an offset; the last one may be shorter
    */
   static void add(
-      VolumeMetadataStore<ArchiveVolume> store,
+      VolumeMetadataStore<ArchiveVolumeMetadata> store,
       String volume,
-      CutRange cuts,
+      ImageReadInterval cuts,
       long sizeBytes,
       LongFunction<byte[]> ranges)
       throws IOException, InterruptedException {

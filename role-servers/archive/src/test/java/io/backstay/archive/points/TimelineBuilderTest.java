@@ -4,12 +4,12 @@ import static io.backstay.archive.points.HistoryFixture.VOLUME;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.model.Hold;
 import io.backstay.model.LogSession;
 import io.backstay.model.Point;
 import io.backstay.model.Timeline;
-import io.backstay.model.Timeline.Marker;
+import io.backstay.model.Timeline.NotablePoint;
 import io.backstay.model.Timeline.TimeSlot;
 import io.backstay.model.Work;
 import io.backstay.platform.Env;
@@ -49,7 +49,7 @@ class TimelineBuilderTest {
     return timeline(fixture.store.get(VOLUME), from, to, steps);
   }
 
-  private Timeline timeline(ArchiveVolume volume, Instant from, Instant to, int steps)
+  private Timeline timeline(ArchiveVolumeMetadata volume, Instant from, Instant to, int steps)
       throws IOException {
     return new TimelineBuilder("a0", fixture.points, NOW.plusSeconds(60))
         .build(
@@ -130,15 +130,16 @@ class TimelineBuilderTest {
   @Test
   void locksAndProofsAreMarkedAtTheirPoints() throws Exception {
     fixture.run("verify", new Work.Verify(24, 0));
-    ArchiveVolume locked =
+    ArchiveVolumeMetadata locked =
         fixture.store.get(VOLUME).withHold(Hold.forRetentionLock(12, NOW.plusSeconds(3600)));
 
     Timeline all = timeline(locked, null, null, 500);
 
     assertThat(all.marks())
         .containsExactly(
-            new Marker(Marker.Kind.LOCK, 12, AGED.time(12), "locked until 2027-01-12T13:00:00Z"),
-            new Marker(Marker.Kind.PROOF, 24, AGED.time(24), "verified at " + NOW));
+            new NotablePoint(
+                NotablePoint.Kind.LOCK, 12, AGED.time(12), "locked until 2027-01-12T13:00:00Z"),
+            new NotablePoint(NotablePoint.Kind.PROOF, 24, AGED.time(24), "verified at " + NOW));
     assertThat(all.steps())
         .filteredOn(TimeSlot::locked)
         .extracting(TimeSlot::first)
@@ -155,7 +156,7 @@ class TimelineBuilderTest {
 
     assertThat(sum.marks())
         .hasSize(Timeline.LISTED_MAX)
-        .startsWith(new Marker(Marker.Kind.LABEL, 1, NOW, "l1"));
+        .startsWith(new NotablePoint(NotablePoint.Kind.LABEL, 1, NOW, "l1"));
     assertThat(sum.hasOmittedMarkers()).isTrue();
   }
 
@@ -166,7 +167,7 @@ class TimelineBuilderTest {
         new TimelineBuilder("a0", fixture.points, to)
             .buildCoarseTimeline(
                 fixture.store.get(VOLUME),
-                new Command.OutlinePoints(to.minus(Duration.ofHours(48)), to));
+                new Command.OutlinePointCoverage(to.minus(Duration.ofHours(48)), to));
 
     assertThat(outline).isEqualTo(".".repeat(42) + "|" + ".".repeat(47) + "xxxxx=");
   }

@@ -2,7 +2,7 @@ package io.backstay.archive.retention;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.archive.images.ArchiveVolume;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.model.Bytes;
 import io.backstay.model.Point;
 import io.backstay.model.Point.ConsistencyProof;
@@ -62,7 +62,7 @@ class VmBackupRetentionTest {
     assertThat(staying(second, first)).containsExactly(0L, 20L);
   }
 
-  private static ArchiveVolume volume(String name, String identity) {
+  private static ArchiveVolumeMetadata volume(String name, String identity) {
     VolumeRecord record =
         VolumeRecord.builder()
             .version(1)
@@ -75,16 +75,16 @@ class VmBackupRetentionTest {
             .primary("a0")
             .source(new SourceIdentity(identity, ""))
             .build();
-    return ArchiveVolume.empty(name).asSyncReady(SIGNED, record);
+    return ArchiveVolumeMetadata.empty(name).asSyncReady(SIGNED, record);
   }
 
   @Test
   void disksOfTheSameVmBelongTogether() {
-    ArchiveVolume disk = volume("web-vda", "disk of VM 1: vda");
-    ArchiveVolume other = volume("web-vdb", "disk of VM 1: vdb");
-    ArchiveVolume foreign = volume("db-vda", "disk of VM 2: vda");
-    ArchiveVolume plain = volume("vol0", "serial 7");
-    List<ArchiveVolume> all = List.of(disk, other, foreign, plain);
+    ArchiveVolumeMetadata disk = volume("web-vda", "disk of VM 1: vda");
+    ArchiveVolumeMetadata other = volume("web-vdb", "disk of VM 1: vdb");
+    ArchiveVolumeMetadata foreign = volume("db-vda", "disk of VM 2: vda");
+    ArchiveVolumeMetadata plain = volume("vol0", "serial 7");
+    List<ArchiveVolumeMetadata> all = List.of(disk, other, foreign, plain);
     assertThat(VmBackupRetention.siblingDisks(disk, all)).containsExactly(other);
     assertThat(VmBackupRetention.siblingDisks(plain, all)).isEmpty();
   }

@@ -87,7 +87,7 @@ final class FlowReplyChecker implements RpcObserver {
               floors.putIfAbsent(start.operation(), copyModel.history().acknowledgedMoment()));
       volume.listings().onRequest(server, start.work());
     }
-    if (command instanceof Command.KeepSnapshot keep && !keep.kept())
+    if (command instanceof Command.SetMergeProtection keep && !keep.kept())
       volumes.get(keep.volume()).issuerOf(keep.gid()).gidHistory().allowMerge(keep.gid());
     if (command instanceof Command.ListPoints list) {
       List<Long> listed = volumes.get(list.volume()).listings().cleanGids(server);
@@ -128,11 +128,11 @@ final class FlowReplyChecker implements RpcObserver {
               .listings()
               .recordListing(server, priorState.points(), page.points());
       }
-      case Reply.SessionNegotiated(int number, long firstGid) ->
+      case Reply.LogSessionNegotiated(int number, long firstGid) ->
           volumes
-              .get(((Command.NegotiateSession) command).volume())
+              .get(((Command.NegotiateLogSession) command).volume())
               .onSessionNegotiated(to.name(), number, firstGid);
-      case Reply.SignedRecord(SignedContent signed) -> onRecordReported(signed);
+      case Reply.SignedVolumeRecord(SignedContent signed) -> onRecordReported(signed);
       case Reply.CatalogRecords records -> records.volumeRecords().forEach(this::onRecordReported);
       case Reply.Refused refused -> count(refused.error().code().externalName());
       default -> {}

@@ -71,7 +71,7 @@ final class FlowWorkflowScripts {
                               steps.query(
                                   "c0",
                                   new Command.WriteVolumeRecord(epoch, record),
-                                  Reply.SignedRecord.class))
+                                  Reply.SignedVolumeRecord.class))
                       .record();
               List<String> servers = new ArrayList<>(record.allArchives());
               servers.add(record.storage());
@@ -161,7 +161,7 @@ final class FlowWorkflowScripts {
             .query(
                 "c0",
                 new Command.WriteVolumeRecord(epoch, change.apply(now)),
-                Reply.SignedRecord.class)
+                Reply.SignedVolumeRecord.class)
             .record();
     }
     throw new IllegalStateException("no record of " + volume);
@@ -282,7 +282,7 @@ final class FlowWorkflowScripts {
 
   /** The points that the archive would remove. */
   StoredRun.Script planRetention(String volume, String archive) {
-    Command plan = Command.PlanRetention.forCurrentPolicy(volume);
+    Command plan = Command.PreviewRetention.forCurrentPolicy(volume);
     return steps ->
         steps.step(
             "plan", () -> steps.query(archive, plan, Reply.RemovalDecisionList.class).summary());
@@ -311,7 +311,7 @@ final class FlowWorkflowScripts {
             "keep",
             () ->
                 steps.queryAsOperator(
-                    archive, new Command.KeepSnapshot(volume, gid, kept), Reply.Done.class));
+                    archive, new Command.SetMergeProtection(volume, gid, kept), Reply.Done.class));
   }
 
   /** Serves a point immediately (rule X8). */

@@ -178,7 +178,7 @@ final class OperatorWorkload {
     try {
       group
           .operatorClient()
-          .call(volume.record().storage(), new Command.ResetVolume(volume.name(), session));
+          .call(volume.record().storage(), new Command.ResetVolumeLog(volume.name(), session));
     } catch (UnreachableException e) {
       return; // or the volume was reset, and the answer was lost
     }

@@ -6,7 +6,7 @@ import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Role;
 import io.backstay.model.ShippingSettings;
-import io.backstay.model.Standby;
+import io.backstay.model.StandbyServer;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.WorkResult;
 import io.backstay.model.WriteLogConfig;
@@ -110,12 +110,12 @@ final class PlacementWorkload {
       throw new IllegalStateException("no standby at " + storage);
   }
 
-  private static Standby standby(VolumeRecord record, String storage, String place) {
+  private static StandbyServer standby(VolumeRecord record, String storage, String place) {
     var log = record.log().orElseThrow();
     var own =
         new WriteLogConfig(
             place + "log-device", log.sizeBytes(), log.tailBytes(), log.onFull(), log.cutSeconds());
-    return new Standby(storage, place + "data", own, null, false);
+    return new StandbyServer(storage, place + "data", own, null, false);
   }
 
   /**
@@ -144,7 +144,7 @@ final class PlacementWorkload {
   }
 
   private static VolumeRecord succeeding(VolumeRecord now, String to) {
-    List<Standby> next =
+    List<StandbyServer> next =
         now.standbys().stream()
             .map(standby -> standby.withSuccessorFlag(standby.storage().equals(to)))
             .toList();
@@ -350,7 +350,7 @@ final class PlacementWorkload {
   /** Completes interrupted changes. */
   void settle(FlowVolumeModel volume) throws InterruptedException {
     while (!isCatalogRead()) group.scheduler().sleep(POLL_INTERVAL.toNanos());
-    boolean halfway = volume.record().standbys().stream().anyMatch(Standby::successor);
+    boolean halfway = volume.record().standbys().stream().anyMatch(StandbyServer::successor);
     if (halfway && !abortSwitch(volume))
       throw new InvariantViolation(
           "9", "the change of the target of %s is not cancelled".formatted(volume.name()));

@@ -110,9 +110,9 @@ final class Checkpointer implements Runnable {
   }
 
   private void flushData() throws IOException {
-    tail.memory().setFlushMark(TailMemory.FlushMark.DATA);
+    tail.memory().setFlushMark(TailMemory.UnconfirmedFlushFlag.DATA);
     data.flush();
-    tail.memory().clearFlushMark(TailMemory.FlushMark.DATA);
+    tail.memory().clearFlushMark(TailMemory.UnconfirmedFlushFlag.DATA);
   }
 
   /** The super sector must be durable before any block below {@code oldest} is reused. */

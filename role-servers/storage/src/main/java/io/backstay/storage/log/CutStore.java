@@ -4,7 +4,7 @@ import io.backstay.model.Cut;
 import io.backstay.model.LogSession;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Directory;
-import io.backstay.storage.log.CutsFileEntry.Overflow;
+import io.backstay.storage.log.CutsFileEntry.LogDiscarded;
 import io.backstay.wlog.SessionUuid;
 import java.io.IOException;
 import java.time.Duration;
@@ -29,7 +29,7 @@ final class CutStore {
   private final RandomGenerator random;
   private LogSession session;
   private Optional<Cut> newest = Optional.empty();
-  private Optional<Overflow> overflow = Optional.empty();
+  private Optional<LogDiscarded> overflow = Optional.empty();
   private RetainedCuts retained;
   private Optional<Duration> clockAdjustment = Optional.empty();
 
@@ -220,7 +220,7 @@ final class CutStore {
   }
 
   /** Present if the session's log was discarded. Unsent cuts can then never be restored. */
-  Optional<Overflow> overflow() {
+  Optional<LogDiscarded> overflow() {
     return locked(() -> overflow);
   }
 
@@ -306,7 +306,7 @@ final class CutStore {
    * @param sentUpTo lsid; later cuts were not sent and can never be restored
    */
   void recordOverflow(long sentUpTo, Instant time) throws IOException {
-    discardLog(new Overflow(session.number(), sentUpTo, time, Optional.empty()));
+    discardLog(new LogDiscarded(session.number(), sentUpTo, time, Optional.empty()));
   }
 
   /**
@@ -318,10 +318,10 @@ final class CutStore {
     if (session().number() != number)
       throw new IOException("another session started in the meantime");
     long sentUpTo = oldest().map(Cut::lsid).orElse(0L);
-    discardLog(new Overflow(number, sentUpTo, time, Optional.of(found)));
+    discardLog(new LogDiscarded(number, sentUpTo, time, Optional.of(found)));
   }
 
-  private void discardLog(Overflow mark) throws IOException {
+  private void discardLog(LogDiscarded mark) throws IOException {
     try (var _ = lock.acquire()) {
       persist(List.of(CutsFileEntry.overflow(mark)));
       retained.retainIf(cut -> cut.explicit() || cut.equals(newest.orElseThrow()));

@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 record CutsFileEntry(
     Optional<LogSession> session,
     Optional<Cut> cut,
-    Optional<Overflow> overflow,
+    Optional<LogDiscarded> overflow,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Cut> further) {
   /** Maximum number of cuts, including their labels, that fit into one entry. */
   static final int CUTS_MAX = 32;
@@ -29,7 +29,7 @@ record CutsFileEntry(
    * @param keptUpTo lsid up to which cuts were sent
    * @param rolledBack as in {@link LogSessionStatus.DiscardedLog}
    */
-  record Overflow(
+  record LogDiscarded(
       int session,
       long keptUpTo,
       Instant time,
@@ -64,7 +64,8 @@ record CutsFileEntry(
         made.subList(1, made.size()));
   }
 
-  static CutsFileEntry overflow(Overflow overflow) {
-    return new CutsFileEntry(Optional.empty(), Optional.empty(), Optional.of(overflow), List.of());
+  static CutsFileEntry overflow(LogDiscarded logDiscarded) {
+    return new CutsFileEntry(
+        Optional.empty(), Optional.empty(), Optional.of(logDiscarded), List.of());
   }
 }

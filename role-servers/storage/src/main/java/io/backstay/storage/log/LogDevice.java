@@ -152,9 +152,9 @@ final class LogDevice implements Closeable {
         throw new IOException(
             "an earlier flush of %s failed: %s".formatted(device, flushFailure.get().getMessage()),
             flushFailure.get());
-      tail.ifPresent(memory -> memory.setFlushMark(TailMemory.FlushMark.LOG));
+      tail.ifPresent(memory -> memory.setFlushMark(TailMemory.UnconfirmedFlushFlag.LOG));
       device.flush();
-      tail.ifPresent(memory -> memory.clearFlushMark(TailMemory.FlushMark.LOG));
+      tail.ifPresent(memory -> memory.clearFlushMark(TailMemory.UnconfirmedFlushFlag.LOG));
     } catch (IOException e) {
       if (flushFailure.isEmpty()) flushFailure = Optional.of(e);
       throw e;

@@ -39,7 +39,7 @@ final class LogOpener {
   private final LogDevice log;
   private final BlockDevice data;
   private final CutStore cuts;
-  private final MirroredFile<LogState> stateFile;
+  private final MirroredFile<SavedTailState> stateFile;
 
   private LogOpener(LogContext context, LogDevice log, BlockDevice data, CutStore cuts)
       throws IOException {
@@ -54,7 +54,7 @@ final class LogOpener {
   }
 
   private Optional<Instant> clockZero() throws IOException {
-    Optional<LogState> before = stateFile.load();
+    Optional<SavedTailState> before = stateFile.load();
     return before.isPresent() && isSameBoot(before.get())
         ? before.get().clockZero()
         : Optional.empty();
@@ -64,7 +64,7 @@ final class LogOpener {
       LogTail tail,
       LogDevice log,
       BlockDevice data,
-      LogState state,
+      SavedTailState state,
       CutStore cuts,
       SteadyClock clock) {
     /** Drops the cuts whose log an earlier process released, so that they are not sent again. */
@@ -130,8 +130,8 @@ final class LogOpener {
     return CutStore.open(context.directory(), context.env().random());
   }
 
-  static MirroredFile<LogState> stateFile(LogContext context) {
-    return new MirroredFile<>(context.directory(), LoggedVolume.STATE_FILE, LogState.class);
+  static MirroredFile<SavedTailState> stateFile(LogContext context) {
+    return new MirroredFile<>(context.directory(), LoggedVolume.STATE_FILE, SavedTailState.class);
   }
 
   private OpenedLog open(boolean lossAccepted) throws IOException {
@@ -141,7 +141,7 @@ final class LogOpener {
           "%s has %d bytes, but volume %s has %d"
               .formatted(data, data.sizeBytes(), context.volume(), needed));
     }
-    Optional<LogState> before = stateFile.load();
+    Optional<SavedTailState> before = stateFile.load();
     if (before.isPresent() && !before.get().closed() && isSameBoot(before.get())) {
       Optional<SharedMemory> memory = context.memories().openSegment(before.get().tail());
       if (memory.isEmpty() && !lossAccepted)
@@ -162,13 +162,13 @@ final class LogOpener {
     return redo(before, lossAccepted, 0);
   }
 
-  private boolean isSameBoot(LogState state) throws IOException {
+  private boolean isSameBoot(SavedTailState state) throws IOException {
     return state.bootId().equals(context.memories().bootId());
   }
 
   // ---- after a process crash
 
-  private OpenedLog adoptTail(LogState state, SharedMemory shared) throws IOException {
+  private OpenedLog adoptTail(SavedTailState state, SharedMemory shared) throws IOException {
     SuperSector sector = log.superSector();
     TailMemory memory = TailMemory.open(shared, sector.uuid(), sector.ringBlocks());
     // The tail is from this boot and matches this log, so the cuts file must be at fault.
@@ -185,13 +185,13 @@ final class LogOpener {
     if (cuts.isTruncated())
       throw new CutsMismatchException("the cuts file of %s is truncated".formatted(log), true);
     completeLog(memory, recoveredState);
-    if (recoveredState.flushMarks().contains(TailMemory.FlushMark.DATA)) {
+    if (recoveredState.flushMarks().contains(TailMemory.UnconfirmedFlushFlag.DATA)) {
       long applied =
           recoveredState.entries().isEmpty()
               ? recoveredState.endLsid()
               : recoveredState.entries().getFirst().packLsid();
       new LogReplayer(log, data).replay(sector.writtenLsid(), applied);
-      memory.clearFlushMark(TailMemory.FlushMark.DATA);
+      memory.clearFlushMark(TailMemory.UnconfirmedFlushFlag.DATA);
     }
     memory.markDurable(recoveredState.next());
     new CutBackfiller(context.volume(), log, cuts, context.settings())
@@ -239,8 +239,9 @@ final class LogOpener {
    */
   private void completeLog(TailMemory memory, TailMemory.RecoveredState recoveredState)
       throws IOException {
-    boolean flushUncertain = recoveredState.flushMarks().contains(TailMemory.FlushMark.LOG);
-    memory.setFlushMark(TailMemory.FlushMark.LOG);
+    boolean flushUncertain =
+        recoveredState.flushMarks().contains(TailMemory.UnconfirmedFlushFlag.LOG);
+    memory.setFlushMark(TailMemory.UnconfirmedFlushFlag.LOG);
     TreeMap<Long, List<TailEntry>> packs = new TreeMap<>();
     for (TailEntry entry : recoveredState.entries())
       packs.computeIfAbsent(entry.packLsid(), lsid -> new ArrayList<>()).add(entry);
@@ -258,7 +259,7 @@ final class LogOpener {
       // If the earlier flush failed, the super sector on disk may be older than the one just read.
       log.writeSuperSector(log.superSector());
     }
-    memory.clearFlushMark(TailMemory.FlushMark.LOG);
+    memory.clearFlushMark(TailMemory.UnconfirmedFlushFlag.LOG);
   }
 
   private void verify(TailMemory memory, TreeMap<Long, List<TailEntry>> packs, long durable)
@@ -287,7 +288,7 @@ final class LogOpener {
   /**
    * @param newestLsid if this log is an older copy, the known end of the newer log; otherwise 0
    */
-  private OpenedLog redo(Optional<LogState> before, boolean lossAccepted, long newestLsid)
+  private OpenedLog redo(Optional<SavedTailState> before, boolean lossAccepted, long newestLsid)
       throws IOException {
     SuperSector sector = log.superSector();
     LogReplayer logReplayer = new LogReplayer(log, data);
@@ -302,7 +303,7 @@ final class LogOpener {
     log.writeSuperSector(redone);
     long end = redone.writtenLsid();
     new CutBackfiller(context.volume(), log, cuts, context.settings()).backfill(end, clock.now());
-    int lost = before.map(LogState::tailBlocks).orElse(context.settings().tailBlocks());
+    int lost = before.map(SavedTailState::tailBlocks).orElse(context.settings().tailBlocks());
     log.zeroBlocks(end, lost);
     if (before.isPresent() && before.get().closed())
       context.memories().deleteSegment(before.get().tail());
@@ -364,9 +365,9 @@ final class LogOpener {
     String name = "%s-%s".formatted(context.volume(), sector.uuid());
     SharedMemory shared = context.memories().createSegment(name, TailMemory.sizeBytes(blocks));
     TailMemory memory = TailMemory.create(shared, blocks, sector.uuid(), end, sector.ringBlocks());
-    long generation = OfflineLog.generation(context) + 1;
-    LogState state =
-        new LogState(
+    long generation = LogDecommissioner.generation(context) + 1;
+    SavedTailState state =
+        new SavedTailState(
             name,
             context.memories().bootId(),
             blocks,

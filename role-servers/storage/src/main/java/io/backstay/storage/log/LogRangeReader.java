@@ -60,7 +60,7 @@ public final class LogRangeReader {
     this.session = log.superSector();
     this.reader =
         new PackHeaderReader(
-            LogLayout.LOG_BLOCK, session.salt(), PackHeaderReader.PaddingMode.FILLED);
+            LogLayout.LOG_BLOCK, session.salt(), PackHeaderReader.EmptyPaddingPolicy.FILLED);
   }
 
   /** The log's session id. A change means that the log was discarded. */

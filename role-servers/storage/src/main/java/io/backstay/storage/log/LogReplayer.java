@@ -31,7 +31,9 @@ final class LogReplayer {
     this.volumeBytes = log.superSector().volumeSectors() * LogLayout.SECTOR_BYTES;
     this.reader =
         new PackHeaderReader(
-            LogLayout.LOG_BLOCK, log.superSector().salt(), PackHeaderReader.PaddingMode.FILLED);
+            LogLayout.LOG_BLOCK,
+            log.superSector().salt(),
+            PackHeaderReader.EmptyPaddingPolicy.FILLED);
   }
 
   /**

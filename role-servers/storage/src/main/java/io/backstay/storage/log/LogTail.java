@@ -59,7 +59,7 @@ final class LogTail {
   private final FlushWaitQueue flushWaiters = new FlushWaitQueue();
   private final ArrayDeque<ClientWrite> waiting = new ArrayDeque<>();
   private final LogSignals signals;
-  private final WritePressure pressure;
+  private final WriteOverloadDetector pressure;
 
   private long durableLsid;
   private boolean ringFull;
@@ -78,7 +78,7 @@ final class LogTail {
     this.recordBytesMax = LogRingAllocator.recordBytesMax(memory.blocks());
     this.entries = new UnappliedEntries(memory.blocks(), first);
     this.durableLsid = ring.latestLsid();
-    this.pressure = new WritePressure(env);
+    this.pressure = new WriteOverloadDetector(env);
     this.signals = LogSignals.of(env);
   }
 
@@ -197,7 +197,7 @@ final class LogTail {
     return ring.latestLsid() - durableLsid > memory.blocks() / 4;
   }
 
-  WritePressure pressure() {
+  WriteOverloadDetector pressure() {
     return pressure;
   }
 
@@ -248,13 +248,13 @@ final class LogTail {
 
   // ---- the log writer
 
-  WriteUrgency writeUrgency() {
+  LogFlushUrgency writeUrgency() {
     return locked(() -> {
-      if (failure.isPresent() || entries.allDurable()) return WriteUrgency.NONE;
-      if (!flushWaiters.isEmpty()) return WriteUrgency.FLUSH;
+      if (failure.isPresent() || entries.allDurable()) return LogFlushUrgency.NONE;
+      if (!flushWaiters.isEmpty()) return LogFlushUrgency.FLUSH;
       return stopping || hasLargeBacklog() || !waiting.isEmpty()
-          ? WriteUrgency.NOW
-          : WriteUrgency.SOON;
+          ? LogFlushUrgency.NOW
+          : LogFlushUrgency.SOON;
     });
   }
 

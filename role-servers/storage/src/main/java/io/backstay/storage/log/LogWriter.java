@@ -58,7 +58,7 @@ final class LogWriter implements Runnable {
   public void run() {
     try {
       while (!tail.isStoppedAndWritten()) {
-        WriteUrgency urgency = tail.writeUrgency();
+        LogFlushUrgency urgency = tail.writeUrgency();
         switch (urgency) {
           case NONE -> work.await(IDLE_WAIT);
           case SOON -> {
@@ -67,7 +67,7 @@ final class LogWriter implements Runnable {
           }
           case FLUSH, NOW -> commit();
         }
-        if (urgency != WriteUrgency.NONE) ahead = urgency == WriteUrgency.FLUSH;
+        if (urgency != LogFlushUrgency.NONE) ahead = urgency == LogFlushUrgency.FLUSH;
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

@@ -39,7 +39,10 @@ import java.util.function.Consumer;
  * <p>The methods of {@link Export} never block, and respond with an NBD error code.
  */
 public final class LoggedVolume implements Export {
-  /** The file in the volume's directory that stores the {@link LogState}. A second copy is kept. */
+  /**
+   * The file in the volume's directory that stores the {@link SavedTailState}. A second copy is
+   * kept.
+   */
   public static final String STATE_FILE = "log-state";
 
   /** The file in the volume's directory that stores its sessions and cuts. */
@@ -49,7 +52,7 @@ public final class LoggedVolume implements Export {
   private final LogTail tail;
   private final LogDevice log;
   private final BlockDevice data;
-  private final LogState state;
+  private final SavedTailState state;
   private final CutStore cuts;
   private final CutScheduler cutScheduler;
   private final LogRetention retention;
@@ -273,13 +276,13 @@ public final class LoggedVolume implements Export {
    * Makes a cut and reads the volume as it was at that cut. Clients may write meanwhile, but their
    * writes stay in the tail, so the read must be quick.
    */
-  public <T> T readAtNewCut(CutImage.ReadAction<T> reading)
+  public <T> T readAtNewCut(VolumeImageAtCut.ReadAction<T> reading)
       throws BackstayException, IOException, InterruptedException {
     sessionLock.lockInterruptibly();
     applyLock.lock();
     try {
       Cut cut = cutScheduler.cut(false, Optional.empty(), Optional.empty());
-      return reading.read(cut, new CutImage(tail, data, cut.lsid()));
+      return reading.read(cut, new VolumeImageAtCut(tail, data, cut.lsid()));
     } finally {
       applyLock.unlock();
       sessionLock.unlock();

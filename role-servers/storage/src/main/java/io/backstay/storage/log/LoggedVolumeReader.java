@@ -32,12 +32,12 @@ final class LoggedVolumeReader {
 
   /** See {@link Export#read}. */
   int read(long offset, ByteBuffer into, Export.ReplyCallback callback) {
-    List<GapFinder.Gap> gaps = tail.read(offset, into).missing();
+    List<UncoveredRangeFinder.Gap> gaps = tail.read(offset, into).missing();
     for (int i = 0; i < gaps.size(); i++) {
-      GapFinder.Gap gap = gaps.get(i);
+      UncoveredRangeFinder.Gap gap = gaps.get(i);
       try {
         if (!data.readCached(gap.start(), slice(into, offset, gap))) {
-          List<GapFinder.Gap> rest = List.copyOf(gaps.subList(i, gaps.size()));
+          List<UncoveredRangeFinder.Gap> rest = List.copyOf(gaps.subList(i, gaps.size()));
           env.offloadDiskIo(volume + "/read", () -> readSlowly(offset, into, rest, callback));
           return Export.DEFERRED;
         }
@@ -52,9 +52,12 @@ final class LoggedVolumeReader {
 
   /** Reads parts that are not in the page cache, on a thread that may wait for the disk. */
   private void readSlowly(
-      long offset, ByteBuffer into, List<GapFinder.Gap> gaps, Export.ReplyCallback callback) {
+      long offset,
+      ByteBuffer into,
+      List<UncoveredRangeFinder.Gap> gaps,
+      Export.ReplyCallback callback) {
     try {
-      for (GapFinder.Gap gap : gaps) data.read(gap.start(), slice(into, offset, gap));
+      for (UncoveredRangeFinder.Gap gap : gaps) data.read(gap.start(), slice(into, offset, gap));
       into.position(into.limit());
       callback.complete(Export.DONE);
     } catch (IOException e) {
@@ -78,11 +81,12 @@ final class LoggedVolumeReader {
   static void readGaps(
       BlockDevice data, long offset, ByteBuffer into, TailIndex.ReadResult readResult)
       throws IOException {
-    for (GapFinder.Gap gap : readResult.missing()) data.read(gap.start(), slice(into, offset, gap));
+    for (UncoveredRangeFinder.Gap gap : readResult.missing())
+      data.read(gap.start(), slice(into, offset, gap));
     into.position(into.limit());
   }
 
-  private static ByteBuffer slice(ByteBuffer into, long offset, GapFinder.Gap gap) {
+  private static ByteBuffer slice(ByteBuffer into, long offset, UncoveredRangeFinder.Gap gap) {
     return into.slice(into.position() + (int) (gap.start() - offset), gap.lengthBytes());
   }
 

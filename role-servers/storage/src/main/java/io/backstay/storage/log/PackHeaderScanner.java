@@ -18,7 +18,9 @@ final class PackHeaderScanner {
     this.log = log;
     this.reader =
         new PackHeaderReader(
-            LogLayout.LOG_BLOCK, log.superSector().salt(), PackHeaderReader.PaddingMode.FILLED);
+            LogLayout.LOG_BLOCK,
+            log.superSector().salt(),
+            PackHeaderReader.EmptyPaddingPolicy.FILLED);
   }
 
   /** Empty if no pack of this log begins at this lsid. */

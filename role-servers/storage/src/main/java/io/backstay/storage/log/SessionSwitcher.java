@@ -37,8 +37,8 @@ final class SessionSwitcher {
   private final CutStore cuts;
   private final CutScheduler cutScheduler;
   private final Checkpointer checkpointer;
-  private final MirroredFile<LogState> stateFile;
-  private final LogState state;
+  private final MirroredFile<SavedTailState> stateFile;
+  private final SavedTailState state;
   private final SteadyClock clock;
 
   SessionSwitcher(

@@ -5,7 +5,7 @@ import io.backstay.model.Cut;
 import io.backstay.model.ErrorCode;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.WakeSignal;
-import io.backstay.wire.CommonSnapshotCommand;
+import io.backstay.wire.MultiVolumeSnapshotCommand;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -69,7 +69,7 @@ public final class SnapshotParticipant {
     this.clock = clock;
     this.changed = clock.newSignal();
     this.readyNanos = clock.nanoTime();
-    this.deadlineNanos = readyNanos + CommonSnapshotCommand.IDLE_TIMEOUT.toNanos();
+    this.deadlineNanos = readyNanos + MultiVolumeSnapshotCommand.IDLE_TIMEOUT.toNanos();
   }
 
   public String volume() {
@@ -81,7 +81,7 @@ public final class SnapshotParticipant {
     try (var _ = lock.acquire()) {
       if (clock.nanoTime() - readyNanos > READY_MAX.toNanos()) end();
       requireStep(Step.READY);
-      transitionTo(Step.READY, CommonSnapshotCommand.IDLE_TIMEOUT);
+      transitionTo(Step.READY, MultiVolumeSnapshotCommand.IDLE_TIMEOUT);
     }
   }
 
@@ -112,7 +112,7 @@ public final class SnapshotParticipant {
       if (steady.isBefore(heldSince)) end();
       requireStep(Step.HELD);
       tail.resumeWrites();
-      transitionTo(Step.RELEASED, CommonSnapshotCommand.IDLE_TIMEOUT);
+      transitionTo(Step.RELEASED, MultiVolumeSnapshotCommand.IDLE_TIMEOUT);
       point
           .request()
           .complete(
@@ -122,7 +122,9 @@ public final class SnapshotParticipant {
     cutScheduler.wake();
     Duration held = Duration.between(heldSince, clock.now());
     LOG.info(
-        "volume {}: writes were held for {} ms for a common snapshot", volume, held.toMillis());
+        "volume {}: writes were held for {} ms for a multi-volume snapshot",
+        volume,
+        held.toMillis());
   }
 
   /** Has the snapshot recorded. It has the position and the time of the point. */
@@ -172,7 +174,7 @@ public final class SnapshotParticipant {
     try (var _ = lock.acquire()) {
       Duration left = Duration.ofNanos(deadlineNanos - clock.nanoTime());
       if (left.isPositive() || step == Step.ENDED) return left;
-      LOG.warn("volume {}: a common snapshot timed out in step {}", volume, step);
+      LOG.warn("volume {}: a multi-volume snapshot timed out in step {}", volume, step);
       end();
       return left;
     }

@@ -37,7 +37,7 @@ final class TailIndex {
    * @param missing the missing parts, in order
    * @param end the highest entry number in the range, plus one; 0 if the range has no entries
    */
-  record ReadResult(List<GapFinder.Gap> missing, long end) {}
+  record ReadResult(List<UncoveredRangeFinder.Gap> missing, long end) {}
 
   private static final ByteBuffer ZEROES = ByteBuffer.allocateDirect(1 << 16);
 
@@ -174,7 +174,7 @@ final class TailIndex {
   ReadResult read(long offset, ByteBuffer into, TailMemory memory) {
     long end = offset + into.remaining();
     int base = into.position();
-    GapFinder gaps = new GapFinder(offset, end);
+    UncoveredRangeFinder gaps = new UncoveredRangeFinder(offset, end);
     long[] newest = {0};
     forEachExtent(
         offset,

@@ -27,7 +27,7 @@ import java.util.zip.CRC32C;
  *   64     8  applied: number of the first entry that is not yet durable in the log and applied to
  *             the data device; earlier entries may be overwritten
  *  128     8  durable: number of the first entry that is not yet durable in the log
- *  192     8  1: the log is in doubt, see {@link FlushMark}
+ *  192     8  1: the log is in doubt, see {@link UnconfirmedFlushFlag}
  *  256     8  1: the data device is in doubt
  *  320     8  lsid up to which the super sector says that the data device has everything
  *
@@ -68,7 +68,7 @@ final class TailMemory {
    * even though the earlier one lost data. A restarted process cannot see the earlier error, so the
    * mark is set before each flush.
    */
-  enum FlushMark {
+  enum UnconfirmedFlushFlag {
     /** All entries that might not be durable are rewritten and verified. */
     LOG(LOG_FLUSH_MARK),
     /** The log is replayed from the stored position. */
@@ -76,7 +76,7 @@ final class TailMemory {
 
     private final int at;
 
-    FlushMark(int at) {
+    UnconfirmedFlushFlag(int at) {
       this.at = at;
     }
   }
@@ -89,7 +89,11 @@ final class TailMemory {
    * @param endLsid the position where the log continues
    */
   record RecoveredState(
-      List<TailEntry> entries, long durable, long next, long endLsid, Set<FlushMark> flushMarks) {}
+      List<TailEntry> entries,
+      long durable,
+      long next,
+      long endLsid,
+      Set<UnconfirmedFlushFlag> flushMarks) {}
 
   private final SharedMemory memory;
   private final int blocks;
@@ -237,13 +241,13 @@ final class TailMemory {
   }
 
   /** Called before a flush. */
-  void setFlushMark(FlushMark flushMark) {
-    memory.writeLong(flushMark.at, 1);
+  void setFlushMark(UnconfirmedFlushFlag flushFlag) {
+    memory.writeLong(flushFlag.at, 1);
   }
 
   /** Clears the mark after a successful flush. The caller must rewrite any lost data first. */
-  void clearFlushMark(FlushMark flushMark) {
-    memory.writeLong(flushMark.at, 0);
+  void clearFlushMark(UnconfirmedFlushFlag flushFlag) {
+    memory.writeLong(flushFlag.at, 0);
   }
 
   // ---- the blocks
@@ -293,9 +297,9 @@ final class TailMemory {
     while (number - applied < blocks && isCommitted(number)) entries.add(readChecked(number++));
     long end = memory.slice(32, 8).getLong(0);
     if (number > 0) end = readChecked(number - 1).endLsid();
-    EnumSet<FlushMark> flushMarks = EnumSet.noneOf(FlushMark.class);
-    for (FlushMark flushMark : FlushMark.values()) {
-      if (memory.readLong(flushMark.at) != 0) flushMarks.add(flushMark);
+    EnumSet<UnconfirmedFlushFlag> flushMarks = EnumSet.noneOf(UnconfirmedFlushFlag.class);
+    for (UnconfirmedFlushFlag flushFlag : UnconfirmedFlushFlag.values()) {
+      if (memory.readLong(flushFlag.at) != 0) flushMarks.add(flushFlag);
     }
     return new RecoveredState(entries, memory.readLong(DURABLE), number, end, flushMarks);
   }

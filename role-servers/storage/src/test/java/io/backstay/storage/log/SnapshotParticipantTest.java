@@ -9,7 +9,7 @@ import io.backstay.model.Cut;
 import io.backstay.model.ErrorCode;
 import io.backstay.nbd.Export;
 import io.backstay.platform.ForwardingEnv;
-import io.backstay.wire.CommonSnapshotCommand;
+import io.backstay.wire.MultiVolumeSnapshotCommand;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -24,8 +24,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Rule S5: one volume's part in a common snapshot, with a clock that only sleeping and the test
- * advance.
+ * Rule S5: one volume's part in a multi-volume snapshot, with a clock that only sleeping and the
+ * test advance.
  */
 @Timeout(60)
 class SnapshotParticipantTest extends CutsFixture {
@@ -157,7 +157,7 @@ class SnapshotParticipantTest extends CutsFixture {
   void noSnapshotIsMadeIfTheCallerFallsSilentAfterTheRelease() throws Exception {
     holdAndRelease();
 
-    advanceUntilEnd(CommonSnapshotCommand.IDLE_TIMEOUT);
+    advanceUntilEnd(MultiVolumeSnapshotCommand.IDLE_TIMEOUT);
 
     assertThat(errorCode(() -> cut.requestSnapshot(LABEL))).isEqualTo(ErrorCode.UNKNOWN_OPERATION);
     volume.makeCut();

@@ -1,0 +1,80 @@
+package io.backstay.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.backstay.fake.ManualEnv;
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorCode;
+import io.backstay.wire.Reply;
+import java.time.Instant;
+import org.junit.jupiter.api.Test;
+
+/** Rule N6: two hosts with the identity of one server. */
+class ClonedHostDetectorTest {
+  private final ManualEnv time = new ManualEnv(Instant.EPOCH, 1);
+  private final ClonedHostDetector living = new ClonedHostDetector(time);
+
+  private void original(long count) throws BackstayException {
+    living.checkHeartbeat(
+        "a1", HeartbeatSender.createSealed(count, "original", "key"), "10.0.0.2:1");
+  }
+
+  private void copy(long count) throws BackstayException {
+    living.checkHeartbeat("a1", HeartbeatSender.createSealed(count, "copy", "key"), "10.0.0.7:1");
+  }
+
+  private void isRefused(long count, ErrorCode code) {
+    assertThatThrownBy(() -> copy(count))
+        .extracting(e -> ((BackstayException) e).error().code())
+        .isEqualTo(code);
+  }
+
+  private void advance(int seconds) {
+    time.advance(java.time.Duration.ofSeconds(seconds));
+  }
+
+  @Test
+  void theCopyThatHasRunLongerKeepsRunning() throws Exception {
+    original(100);
+    advance(5);
+    isRefused(90, ErrorCode.STARTING);
+    assertThat(living.detectedClones()).isEmpty();
+    advance(5);
+    original(101);
+    isRefused(90, ErrorCode.ALREADY_RUNNING);
+    assertThat(living.detectedClones())
+        .extracting(Reply.DuplicateServerInfo::server, Reply.DuplicateServerInfo::address)
+        .containsExactly(org.assertj.core.groups.Tuple.tuple("a1", "10.0.0.7:1"));
+    advance(24 * 60 * 60 + 1);
+    assertThat(living.detectedClones()).isEmpty();
+  }
+
+  @Test
+  void aResetHostResumesIfNoOtherCopyIsAlive() throws Exception {
+    original(100);
+    advance(1);
+    isRefused(40, ErrorCode.STARTING);
+    advance(20);
+    isRefused(40, ErrorCode.STARTING);
+    advance(5);
+    copy(40);
+    advance(10);
+    copy(41);
+  }
+
+  /** For example while the original had no network. */
+  @Test
+  void aCopyThatRanAloneStopsWhenTheOriginalReturns() throws Exception {
+    original(100);
+    advance(60);
+    copy(90);
+    advance(10);
+    original(106);
+    advance(1);
+    isRefused(91, ErrorCode.STARTING);
+    advance(9);
+    original(107);
+    isRefused(91, ErrorCode.ALREADY_RUNNING);
+  }
+}
