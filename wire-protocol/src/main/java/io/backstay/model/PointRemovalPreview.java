@@ -101,7 +101,7 @@ public record PointRemovalPreview(
   }
 
   /** Whether there were no points to evaluate. */
-  public boolean hasNoPoints() {
+  public boolean evaluatedNoPoints() {
     return kept + removed == 0;
   }
 }

@@ -62,7 +62,7 @@ public final class ReplicationPlanActivitiesImpl implements ReplicationPlanActiv
   public SynchronizePlan planSynchronize(SynchronizeWorkflow.Input input) {
     VolumeRecord record = context.requireActiveVolume(input.volume());
     return planOrFail(() ->
-        SynchronizePlan.choose(
+        SynchronizePlan.planStartOrStop(
             context.head(), calls.fetchCatalog(), record, input.archive(), input.stop()));
   }
 }

@@ -119,10 +119,10 @@ public record TemporalClientConfig(
         SslContextBuilder.forServer(new TlsKeyProvider(server)).clientAuth(ClientAuth.REQUIRE);
     return NettyServerBuilder.forAddress(new InetSocketAddress("127.0.0.1", port))
         .sslContext(sslContext(builder, server.authority()))
-        .intercept(new AuthInterceptor());
+        .intercept(new CallerRoleCheck());
   }
 
-  private static final class AuthInterceptor implements ServerInterceptor {
+  private static final class CallerRoleCheck implements ServerInterceptor {
     @Override
     public <Q, A> ServerCall.Listener<Q> interceptCall(
         ServerCall<Q, A> call, Metadata headers, ServerCallHandler<Q, A> next) {

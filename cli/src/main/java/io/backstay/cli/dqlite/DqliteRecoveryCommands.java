@@ -175,7 +175,7 @@ public final class DqliteRecoveryCommands {
             .next(
                 "omit --cluster: the recovered cluster consists of the nodes whose"
                     + " directories you specify");
-      return new InPlaceRecovery(cliContext).run(destination.cluster, directories, yes);
+      return new DqliteRecoveryLauncher(cliContext).run(destination.cluster, directories, yes);
     }
 
     private static ClusterConfiguration members(Path file) throws IOException, BackstayException {

@@ -57,7 +57,9 @@ public final class RetentionCommands {
       print(
           retention.preview(volume, archive.name(), listFrom),
           preview ->
-              preview.summary().hasNoPoints() ? NOTHING : new RemovalFormatter(preview).table());
+              preview.summary().evaluatedNoPoints()
+                  ? NOTHING
+                  : new RemovalFormatter(preview).table());
       return 0;
     }
   }

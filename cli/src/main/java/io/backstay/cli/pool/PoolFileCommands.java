@@ -89,7 +89,7 @@ public final class PoolFileCommands {
     final int follow(CheckObjectsWorkflow.Input input)
         throws BackstayException, IOException, InterruptedException {
       return new RunPrinter(cliContext)
-          .print(cliContext.client().pools().checkFiles(input), detach.waitMode());
+          .print(cliContext.client().pools().startVerifyOrRepair(input), detach.waitMode());
     }
   }
 

@@ -119,7 +119,8 @@ public final class PoolClient {
   }
 
   /** Verifies or repairs a file, or all files of a volume. */
-  public RunHandle<CheckObjectsWorkflow.Result> checkFiles(CheckObjectsWorkflow.Input input)
+  public RunHandle<CheckObjectsWorkflow.Result> startVerifyOrRepair(
+      CheckObjectsWorkflow.Input input)
       throws BackstayException, IOException, InterruptedException {
     requireAvailable(input.archive());
     return new RunClient(connection).start(input);

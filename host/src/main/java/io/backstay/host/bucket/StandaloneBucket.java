@@ -286,7 +286,8 @@ public final class StandaloneBucket implements Closeable {
    */
   public boolean deleteSeries(String volume, String series) throws IOException {
     SeriesName name = new SeriesName(bucket.key().pseudonymizeName(volume), series);
-    return bucket.deleteAll(name.recordPrefix()) && bucket.deleteAll(name.piecePrefix());
+    return bucket.tryDeleteAllVersions(name.recordPrefix())
+        && bucket.tryDeleteAllVersions(name.piecePrefix());
   }
 
   @Override

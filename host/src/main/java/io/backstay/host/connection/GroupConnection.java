@@ -142,7 +142,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
   }
 
   @Override
-  public Optional<String> findOtherCatalog(GroupConfigFile group)
+  public Optional<String> findTakeoverCatalog(GroupConfigFile group)
       throws IOException, InterruptedException {
     serverRpc(group);
     RemoteServerClient asked = serverRpc.orElseThrow();

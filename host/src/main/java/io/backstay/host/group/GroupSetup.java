@@ -46,7 +46,7 @@ public final class GroupSetup implements Closeable {
   private final List<PortBlock> claimed = new ArrayList<>();
 
   public GroupSetup(GroupLayout layout, Env env) {
-    this(layout, env, PortBlock::isFree);
+    this(layout, env, PortBlock::isPortFree);
   }
 
   public GroupSetup(GroupLayout layout, Env env, IntPredicate free) {

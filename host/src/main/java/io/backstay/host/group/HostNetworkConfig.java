@@ -118,7 +118,8 @@ public record HostNetworkConfig(
   public static List<Integer> findFreePorts(int count, Set<Integer> taken) throws IOException {
     return PortBlock.findPublicPorts(
         count,
-        port -> port >= PortBlock.JOINED_FIRST && !taken.contains(port) && PortBlock.isFree(port));
+        port ->
+            port >= PortBlock.JOINED_FIRST && !taken.contains(port) && PortBlock.isPortFree(port));
   }
 
   /** Whether a server of this host could listen on this port now. */

@@ -113,7 +113,7 @@ public final class PortBlock implements Closeable {
   }
 
   /** Whether a server could listen on this port of the loopback address now. */
-  public static boolean isFree(int port) {
+  public static boolean isPortFree(int port) {
     Optional<ServerSocket> socket = listen(port);
     try {
       if (socket.isPresent()) socket.get().close();

@@ -94,7 +94,7 @@ public final class GroupController {
     }
 
     /** The address of another catalog of this group that responds while ours is down, if any. */
-    Optional<String> findOtherCatalog(GroupConfigFile group)
+    Optional<String> findTakeoverCatalog(GroupConfigFile group)
         throws IOException, InterruptedException;
   }
 
@@ -218,7 +218,7 @@ public final class GroupController {
     if (!hasOthers || !group.isFirstHost() || isRunning(group)) return;
     // Other nodes are expected to answer. This one finds out by itself if it has been replaced.
     if (new CatalogLossHandler(layout, group).usesRaft()) return;
-    Optional<String> other = connector.findOtherCatalog(group);
+    Optional<String> other = connector.findTakeoverCatalog(group);
     if (other.isEmpty()) return;
     throw ErrorCode.WRONG_STATE
         .exception("another host has taken over from this host")

@@ -107,7 +107,7 @@ final class TemporalDatabaseRecovery {
     GroupLayout trial = new GroupLayout(directory);
     Files.createDirectories(trial.temporalDirectory());
     Files.createDirectories(trial.serverConfigFile(ProcessSpec.TEMPORAL).getParent());
-    try (PortBlock ports = PortBlock.choose(1, env.random(), PortBlock::isFree)) {
+    try (PortBlock ports = PortBlock.choose(1, env.random(), PortBlock::isPortFree)) {
       GroupConfigFile.TemporalEndpoint at = endpoint.withAddress(ports.list().getFirst());
       TemporalClientConfig.TlsIdentity identity = TemporalServerSetup.tlsIdentity(layout);
       TemporalServerSetup.configure(

@@ -50,9 +50,9 @@ class PortBlockIT {
   /** Rule U1: browsers send the web UI's secret path to this port. */
   @Test
   void onlyRootCanOpenThePortOfTheWebUi() throws Exception {
-    assumeTrue(PortBlock.isFree(PortBlock.ROOT_FIRST), "not root");
+    assumeTrue(PortBlock.isPortFree(PortBlock.ROOT_FIRST), "not root");
     try (PortBlock port =
-        PortBlock.choosePrivileged(new Random(1), PortBlock::isFree).orElseThrow()) {
+        PortBlock.choosePrivileged(new Random(1), PortBlock::isPortFree).orElseThrow()) {
       assertThat(port.list()).hasSize(1).allMatch(number -> number < 1024);
     }
     assertThat(PortBlock.choosePrivileged(new Random(1), port -> port >= 1024)).isEmpty();
@@ -68,7 +68,7 @@ class PortBlockIT {
   void aPortWithAListenerIsNotFree() throws Exception {
     try (ServerSocket socket = new ServerSocket()) {
       socket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
-      assertThat(PortBlock.isFree(socket.getLocalPort())).isFalse();
+      assertThat(PortBlock.isPortFree(socket.getLocalPort())).isFalse();
     }
   }
 }

@@ -82,7 +82,7 @@ class JoinServiceTest {
     }
 
     @Override
-    public Optional<String> findOtherCatalog(GroupConfigFile file) {
+    public Optional<String> findTakeoverCatalog(GroupConfigFile file) {
       return Optional.empty();
     }
 

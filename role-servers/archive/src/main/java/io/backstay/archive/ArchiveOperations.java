@@ -231,7 +231,8 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolumeMe
   }
 
   @Override
-  public ArchiveVolumeMetadata onParked(ArchiveVolumeMetadata before, LedgerEntry entry) {
+  public ArchiveVolumeMetadata metadataAfterParking(
+      ArchiveVolumeMetadata before, LedgerEntry entry) {
     Instant until = context.holdClock().now().plus(ArchiveVolumeMetadata.HOLD_AFTER_PARKING);
     return before.holds().stream()
         .filter(hold -> hold.operation().equals(entry.operation()))

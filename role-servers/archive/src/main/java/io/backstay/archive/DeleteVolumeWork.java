@@ -52,7 +52,8 @@ final class DeleteVolumeWork implements OperationTask<ArchiveVolumeMetadata, Wor
   public ArchiveVolumeMetadata admit(
       ArchiveVolumeMetadata before, Command.StartOperation start, Work.DeleteVolume deletion)
       throws BackstayException {
-    validator.requireNotHeld(RemovalValidator.withoutReplicaHolds(before), start, gid -> true);
+    validator.requireNotHeld(
+        RemovalValidator.metadataWithoutReplicaHolds(before), start, gid -> true);
     deleted.requirePurgeable(before);
     return before.images().isEmpty()
         ? before
@@ -76,7 +77,8 @@ final class DeleteVolumeWork implements OperationTask<ArchiveVolumeMetadata, Wor
     return new Completion<>(
         result(trashed.orElse(volume), trashed),
         before -> {
-          validator.requireStillNotHeld(RemovalValidator.withoutReplicaHolds(before), gid -> true);
+          validator.requireStillNotHeld(
+              RemovalValidator.metadataWithoutReplicaHolds(before), gid -> true);
           return before.withoutPoints();
         },
         () -> {

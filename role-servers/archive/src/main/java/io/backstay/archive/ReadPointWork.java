@@ -66,7 +66,8 @@ final class ReadPointWork<W extends Work> implements OperationTask<ArchiveVolume
   }
 
   @Override
-  public ArchiveVolumeMetadata onAborted(ArchiveVolumeMetadata before, LedgerEntry entry, W work) {
+  public ArchiveVolumeMetadata metadataAfterAbort(
+      ArchiveVolumeMetadata before, LedgerEntry entry, W work) {
     return before.withoutHold(entry.operation());
   }
 }

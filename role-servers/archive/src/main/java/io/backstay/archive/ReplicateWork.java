@@ -173,7 +173,7 @@ final class ReplicateWork implements OperationTask<ArchiveVolumeMetadata, Work.R
   }
 
   @Override
-  public ArchiveVolumeMetadata onAborted(
+  public ArchiveVolumeMetadata metadataAfterAbort(
       ArchiveVolumeMetadata before, LedgerEntry entry, Work.Replicate replicate) {
     return ended(before, entry.operation(), replicate);
   }

@@ -225,7 +225,7 @@ public final class EncryptedBucket {
    *
    * @return false if the store refused to delete some of them
    */
-  public boolean deleteAll(String prefix) throws IOException {
+  public boolean tryDeleteAllVersions(String prefix) throws IOException {
     // Deleting during a listing can make a store skip entries, so take one page at a time.
     for (List<ObjectRef> previous = List.of(); ; ) {
       List<ObjectRef> page = new ArrayList<>();
@@ -238,16 +238,16 @@ public final class EncryptedBucket {
               if (page.size() == ObjectStore.PAGE_ENTRIES) throw new PageFullException();
               page.add(entry.object());
             });
-        return deleteAll(page);
+        return tryDeleteAllVersions(page);
       } catch (PageFullException e) {
         // A store may claim to delete objects, and keep them.
-        if (page.equals(previous) || !deleteAll(page)) return false;
+        if (page.equals(previous) || !tryDeleteAllVersions(page)) return false;
         previous = page;
       }
     }
   }
 
-  private boolean deleteAll(List<ObjectRef> objects) throws IOException {
+  private boolean tryDeleteAllVersions(List<ObjectRef> objects) throws IOException {
     boolean areGone = true;
     for (ObjectRef object : objects) areGone &= objectStore.delete(object);
     return areGone;

@@ -15,9 +15,9 @@ import java.util.concurrent.atomic.AtomicReference;
  */
 public final class ParallelRunner {
   /** One unit of work. */
-  public interface Step {
+  public interface RepeatedStep {
     /** Returns false if there is nothing left to do. */
-    boolean run(ParallelRunner parallelRunner)
+    boolean runNextIfAny(ParallelRunner parallelRunner)
         throws BackstayException, IOException, InterruptedException;
   }
 
@@ -27,11 +27,11 @@ public final class ParallelRunner {
   }
 
   private final Env env;
-  private final Step step;
+  private final RepeatedStep step;
   private final List<Thread> threads = new CopyOnWriteArrayList<>();
   private final AtomicReference<Throwable> failure = new AtomicReference<>();
 
-  private ParallelRunner(Env env, Step step) {
+  private ParallelRunner(Env env, RepeatedStep step) {
     this.env = env;
     this.step = step;
   }
@@ -40,7 +40,8 @@ public final class ParallelRunner {
    * Starts with one thread, and returns when all have ended. Throws the first failure. A step asks
    * for more threads with {@link #addThread}.
    */
-  static void run(Env env, Step step) throws BackstayException, IOException, InterruptedException {
+  static void run(Env env, RepeatedStep step)
+      throws BackstayException, IOException, InterruptedException {
     ParallelRunner parallelRunner = new ParallelRunner(env, step);
     parallelRunner.addThread();
     parallelRunner.await();
@@ -69,7 +70,8 @@ public final class ParallelRunner {
 
   private void repeat() {
     try {
-      for (boolean hasMore = true; hasMore && failure.get() == null; ) hasMore = step.run(this);
+      for (boolean hasMore = true; hasMore && failure.get() == null; )
+        hasMore = step.runNextIfAny(this);
     } catch (BackstayException | IOException | InterruptedException | RuntimeException | Error e) {
       failure.compareAndSet(null, e);
     }

@@ -74,7 +74,7 @@ class DirectoryObjectStoreIT extends ObjectStoreContract {
 
     for (ThrowingCallable request :
         List.<ThrowingCallable>of(
-            () -> bucket.deleteAll(EncryptedBucket.PROBES),
+            () -> bucket.tryDeleteAllVersions(EncryptedBucket.PROBES),
             () -> store.delete(object),
             () -> text(store, object),
             () -> put(store, EncryptedBucket.PROBES + "new", "text")))

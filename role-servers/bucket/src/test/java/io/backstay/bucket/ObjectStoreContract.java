@@ -117,7 +117,7 @@ abstract class ObjectStoreContract {
     assertThat(
             new EncryptedBucket(
                     store, new BucketEncryptionKey(BucketEncryptionKey.generate()), Env.system())
-                .deleteAll("pieces/"))
+                .tryDeleteAllVersions("pieces/"))
         .isTrue();
     assertThat(listed(store, "")).as("an object that is not ours").containsExactly(foreign);
   }

@@ -54,16 +54,16 @@ public interface OperationHandler<M extends VolumeMetadata<M>> {
   }
 
   /** The metadata to commit when an operation ends without a result. */
-  default M onAborted(M before, LedgerEntry entry) {
+  default M metadataAfterAbort(M before, LedgerEntry entry) {
     try {
-      return taskFor(entry.work()).onAborted(before, entry);
+      return taskFor(entry.work()).metadataAfterAbort(before, entry);
     } catch (BackstayException e) {
       return before; // the work never started
     }
   }
 
   /** The metadata to commit when the operation is parked. */
-  default M onParked(M before, LedgerEntry entry) {
+  default M metadataAfterParking(M before, LedgerEntry entry) {
     return before;
   }
 

@@ -229,7 +229,7 @@ final class OperationRetryLoop<M extends VolumeMetadata<M>> {
       store.update(
           live.volume(),
           before -> {
-            M after = handler.onParked(before, parked);
+            M after = handler.metadataAfterParking(before, parked);
             return after.withLedger(after.ledger().withEntry(parked, env.now()));
           });
     } else if (reason == RunningOperation.StopReason.CANCELLED) {
@@ -249,7 +249,7 @@ final class OperationRetryLoop<M extends VolumeMetadata<M>> {
     store.update(
         volume,
         before -> {
-          M after = handler.onAborted(before, ended);
+          M after = handler.metadataAfterAbort(before, ended);
           return after.withFinishedOperation(ended, env.now());
         });
   }

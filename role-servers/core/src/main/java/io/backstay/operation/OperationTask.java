@@ -22,7 +22,7 @@ public interface OperationTask<M extends VolumeMetadata<M>, W extends Work> {
       throws BackstayException, IOException, InterruptedException;
 
   /** The metadata to commit when an operation ends without a result. */
-  default M onAborted(M before, LedgerEntry entry, W work) {
+  default M metadataAfterAbort(M before, LedgerEntry entry, W work) {
     return before;
   }
 
@@ -38,8 +38,8 @@ public interface OperationTask<M extends VolumeMetadata<M>, W extends Work> {
       return task.attempt(operation, work);
     }
 
-    public M onAborted(M before, LedgerEntry entry) {
-      return task.onAborted(before, entry, work);
+    public M metadataAfterAbort(M before, LedgerEntry entry) {
+      return task.metadataAfterAbort(before, entry, work);
     }
   }
 }

@@ -240,7 +240,7 @@ final class AddVolumeTask implements OperationTask<StorageVolumeMetadata, Work.A
   }
 
   @Override
-  public StorageVolumeMetadata onAborted(
+  public StorageVolumeMetadata metadataAfterAbort(
       StorageVolumeMetadata before, LedgerEntry entry, Work.AddVolume add) {
     logged.paths().rollBackClaims(add.record(), before.record());
     return before;

@@ -283,13 +283,13 @@ final class InPlaceRestoreTask
   }
 
   @Override
-  public StorageVolumeMetadata onAborted(
+  public StorageVolumeMetadata metadataAfterAbort(
       StorageVolumeMetadata before, LedgerEntry entry, RestoreInPlaceRequest work) {
-    return onAborted(before);
+    return metadataAfterAbort(before);
   }
 
   /** Serves the volume again after a cancelled restore, unless the volume's data is gone. */
-  StorageVolumeMetadata onAborted(StorageVolumeMetadata before) {
+  StorageVolumeMetadata metadataAfterAbort(StorageVolumeMetadata before) {
     StorageVolumeMetadata after = before.withRestoreCancelled();
     if (!after.equals(before) && after.state().isServed()) logged.scheduleServe(before.volume());
     return after;

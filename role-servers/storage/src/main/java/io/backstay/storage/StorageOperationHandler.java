@@ -79,8 +79,11 @@ final class StorageOperationHandler implements OperationHandler<StorageVolumeMet
   }
 
   @Override
-  public StorageVolumeMetadata onParked(StorageVolumeMetadata before, LedgerEntry entry) {
-    return entry.work() instanceof RestoreInPlaceRequest ? restoreTask.onAborted(before) : before;
+  public StorageVolumeMetadata metadataAfterParking(
+      StorageVolumeMetadata before, LedgerEntry entry) {
+    return entry.work() instanceof RestoreInPlaceRequest
+        ? restoreTask.metadataAfterAbort(before)
+        : before;
   }
 
   private VolumeKind kind(StorageVolumeMetadata before, Command.StartOperation start)

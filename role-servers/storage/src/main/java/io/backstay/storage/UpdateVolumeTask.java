@@ -125,7 +125,8 @@ final class UpdateVolumeTask<W extends Work.RecordUpdate>
   }
 
   @Override
-  public StorageVolumeMetadata onAborted(StorageVolumeMetadata before, LedgerEntry entry, W work) {
+  public StorageVolumeMetadata metadataAfterAbort(
+      StorageVolumeMetadata before, LedgerEntry entry, W work) {
     logged.paths().rollBackClaims(work.record(), before.record());
     return before;
   }

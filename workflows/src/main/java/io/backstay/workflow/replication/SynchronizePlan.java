@@ -20,7 +20,7 @@ public record SynchronizePlan(Head head, VolumeRecord record, String archive, bo
    * @param stop whether to stop sending the log
    * @throws BackstayException {@code needs-log}, {@code unknown-server} or {@code bad-input}
    */
-  public static SynchronizePlan choose(
+  public static SynchronizePlan planStartOrStop(
       Head head, CatalogView view, VolumeRecord record, String archive, boolean stop)
       throws BackstayException {
     String attempted =

@@ -219,7 +219,7 @@ final class BucketMonitor {
       attached.uploadKitAndCatalog(locks);
     });
     volumes().forEach(record -> steps.add(() -> maintain(record, locks)));
-    steps.add(() -> attached.bucket().deleteAll(EncryptedBucket.PROBES));
+    steps.add(() -> attached.bucket().tryDeleteAllVersions(EncryptedBucket.PROBES));
     List<BucketException> failures = new ArrayList<>();
     for (Step step : steps)
       try {

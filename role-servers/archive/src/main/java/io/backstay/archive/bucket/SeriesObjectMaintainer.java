@@ -305,8 +305,8 @@ final class SeriesObjectMaintainer {
     writer.put(whole);
     SeriesName name = whole.record().series();
     if (whole.object().isPresent() && !bucket.objectStore().delete(whole.object().get())
-        || !bucket.deleteAll(name.recordPrefix(whole.id()))
-        || !bucket.deleteAll(name.piecePrefix(whole.id()))) {
+        || !bucket.tryDeleteAllVersions(name.recordPrefix(whole.id()))
+        || !bucket.tryDeleteAllVersions(name.piecePrefix(whole.id()))) {
       // Some objects can be locked for longer than the note says, for example after a crash.
       if (locks.expiryForNewLock().isEmpty() && whole.lockedUntil().isEmpty()
           || !new BucketCapabilityProbe(bucket).canDelete())

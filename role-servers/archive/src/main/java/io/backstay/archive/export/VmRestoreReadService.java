@@ -42,14 +42,14 @@ public final class VmRestoreReadService {
 
   private static final long HOLE_BYTES_MAX = 16L << 30;
 
-  private record Key(String volume, long gid) {}
+  private record PointKey(String volume, long gid) {}
 
   private final PointProvider points;
   private final Env env;
   private final CloseableLock lock = new CloseableLock();
 
   /** The least recently used point comes first. */
-  private final SequencedMap<Key, OpenPoint> open = new LinkedHashMap<>();
+  private final SequencedMap<PointKey, OpenPoint> open = new LinkedHashMap<>();
 
   private final Queue<ByteBuffer> pages = new ConcurrentLinkedQueue<>();
   private Optional<PeriodicTask> watcher = Optional.empty();
@@ -77,7 +77,7 @@ public final class VmRestoreReadService {
     ByteBuffer page =
         Optional.ofNullable(pages.poll())
             .orElseGet(() -> BufferPool.allocateAligned(PointReader.PAGE_BYTES));
-    try (OpenPoint point = acquire(new Key(read.volume(), read.gid()))) {
+    try (OpenPoint point = acquire(new PointKey(read.volume(), read.gid()))) {
       PointReader reader = point.reader;
       requireInside(reader, read.offset(), read.lengthBytes());
       ByteBuffer bytes = ByteBuffer.allocate(read.lengthBytes());
@@ -101,7 +101,7 @@ public final class VmRestoreReadService {
 
   public Reply.RemoteExtent mapExtent(VmRestoreReadCommand.FindRemoteExtent map)
       throws BackstayException, IOException {
-    try (OpenPoint point = acquire(new Key(map.volume(), map.gid()))) {
+    try (OpenPoint point = acquire(new PointKey(map.volume(), map.gid()))) {
       PointReader reader = point.reader;
       long from = map.offset();
       requireInside(reader, from, 1);
@@ -125,7 +125,7 @@ public final class VmRestoreReadService {
   }
 
   /** The caller must close the result once. */
-  private OpenPoint acquire(Key key) throws BackstayException, IOException {
+  private OpenPoint acquire(PointKey key) throws BackstayException, IOException {
     try (var _ = lock.acquire()) {
       OpenPoint point = open.remove(key);
       if (point == null) {
@@ -143,7 +143,7 @@ public final class VmRestoreReadService {
     }
   }
 
-  private OpenPoint openPoint(Key key) throws BackstayException, IOException {
+  private OpenPoint openPoint(PointKey key) throws BackstayException, IOException {
     points.hold(key.volume(), key.gid(), HOLDER + key.gid());
     try {
       return new OpenPoint(points.openHeldPoint(key.volume(), key.gid()));
@@ -159,7 +159,7 @@ public final class VmRestoreReadService {
 
   private void closeIf(Predicate<OpenPoint> isDue) {
     try (var _ = lock.acquire()) {
-      for (Key key : List.copyOf(open.keySet())) {
+      for (PointKey key : List.copyOf(open.keySet())) {
         if (open.get(key).users > 0 || !isDue.test(open.get(key))) continue;
         try {
           open.remove(key).reader.close();

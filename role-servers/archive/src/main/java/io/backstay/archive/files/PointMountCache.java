@@ -39,14 +39,14 @@ final class PointMountCache {
         throws BackstayException, IOException, InterruptedException;
   }
 
-  private record Key(String volume, long gid) {}
+  private record PointKey(String volume, long gid) {}
 
   private final Opener opener;
   private final Env env;
   private final CloseableLock lock = new CloseableLock();
 
   /** The least recently used point comes first. */
-  private final SequencedMap<Key, SharedMount> points = new LinkedHashMap<>();
+  private final SequencedMap<PointKey, SharedMount> points = new LinkedHashMap<>();
 
   private boolean isClosed;
 
@@ -63,7 +63,7 @@ final class PointMountCache {
    */
   SharedMount acquire(String volume, long gid)
       throws BackstayException, IOException, InterruptedException {
-    Key key = new Key(volume, gid);
+    PointKey key = new PointKey(volume, gid);
     Optional<SharedMount> evicted = Optional.empty();
     SharedMount point;
     try (var _ = lock.acquire()) {
@@ -117,13 +117,13 @@ final class PointMountCache {
 
   /** An open point. Each reader closes it once. */
   final class SharedMount implements AutoCloseable {
-    private final Key key;
+    private final PointKey key;
     private final CloseableLock openLock = new CloseableLock();
     private final AtomicReference<MountedPoint> opened = new AtomicReference<>();
     private int readers;
     private long usedNanos;
 
-    private SharedMount(Key key) {
+    private SharedMount(PointKey key) {
       this.key = key;
     }
 

@@ -377,7 +377,7 @@ public record ArchiveVolumeMetadata(
   }
 
   /** Records that a run uses this shared policy, unless the volume has a policy of its own. */
-  public ArchiveVolumeMetadata withSharedPolicy(RetentionPolicy policy, Instant now) {
+  public ArchiveVolumeMetadata withFallbackRetention(RetentionPolicy policy, Instant now) {
     if (retention.isPresent()) return this;
     return change(builder -> builder.policies = policies.withSharedPolicy(policy, now));
   }

@@ -192,7 +192,7 @@ public final class DiffIngest {
       return new OfferResponse(verdict, diffs.describeVerdict(volume, sidecar));
     LogSession session = sidecar.session();
     if (known.sessions().isSessionSuperseded(session)
-        || diffs.hasConflictingSession(volume, session))
+        || diffs.isSessionNumberTakenByOther(volume, session))
       return new OfferResponse(
           Verdict.CLOSED_SESSION, "%s is closed, or belongs to another log".formatted(session));
     if (sidecar.volumeBytes() > known.record().get().sizeBytes())

@@ -223,7 +223,7 @@ public final class ImageIngestService {
           .attempted("send an image of %s at %s".formatted(open.volume(), origin.begin()))
           .found("a different cut with the same gid, or later cuts");
     boolean other =
-        archive.diffStores().hasConflictingSession(open.volume(), origin.session())
+        archive.diffStores().isSessionNumberTakenByOther(open.volume(), origin.session())
             || volume.sessions().isSessionSuperseded(origin.session())
             || !open.isReplica() && isOvertaken(volume, origin);
     if (!other) return;

@@ -29,7 +29,7 @@ public interface DiffIngestStore {
    * has no data does not count: the storage server replaced it with the given session while this
    * archive was unreachable.
    */
-  boolean hasConflictingSession(String volume, LogSession session) throws IOException;
+  boolean isSessionNumberTakenByOther(String volume, LogSession session) throws IOException;
 
   /**
    * Whether the storage server was rolled back before making this cut. If so, the session's stored

@@ -313,7 +313,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   }
 
   @Override
-  public boolean hasConflictingSession(String volume, LogSession session) throws IOException {
+  public boolean isSessionNumberTakenByOther(String volume, LogSession session) throws IOException {
     ArchiveVolumeMetadata known = store.get(volume);
     Optional<LogSession> mine =
         known
@@ -336,7 +336,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
                 storedDiff.session().number() > session.number()
                     || storedDiff.session().uuid().equals(session.uuid()))
             .map(StoredDiff::end);
-    boolean isOther = hasConflictingSession(volume, session);
+    boolean isOther = isSessionNumberTakenByOther(volume, session);
     Stream<Cut> begins =
         images(volume).stream()
             .filter(cut ->

@@ -21,7 +21,7 @@ final class PointList {
   /** The index of each range's first point, followed by the number of points. */
   private final int[] starts;
 
-  private final PointTimeCertainty times;
+  private final ClockChangeEvaluator times;
 
   /**
    * @param quiet the storage server's report that nothing was written after its newest cut
@@ -33,14 +33,14 @@ final class PointList {
     this.starts = new int[ranges.size() + 1];
     for (int i = 0; i < ranges.size(); i++) starts[i + 1] = starts[i] + ranges.get(i).size();
     this.times =
-        new PointTimeCertainty(
+        new ClockChangeEvaluator(
             ranges.stream().map(range -> block(range, quiet, mirrored)).toList());
   }
 
-  private static PointTimeCertainty.MonotonicSpan block(
+  private static ClockChangeEvaluator.MonotonicSpan block(
       PointRange range, Optional<QuietReport> quiet, boolean mirrored) {
     ImageChain chain = range.chain();
-    return new PointTimeCertainty.MonotonicSpan(
+    return new ClockChangeEvaluator.MonotonicSpan(
         chain.cut(range.from()).clockSet().orElse(Duration.ZERO),
         chain.time(range.from()),
         chain.time(range.to() - 1),

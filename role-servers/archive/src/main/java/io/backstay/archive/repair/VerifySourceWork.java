@@ -82,7 +82,7 @@ public final class VerifySourceWork
   }
 
   @Override
-  public ArchiveVolumeMetadata onAborted(
+  public ArchiveVolumeMetadata metadataAfterAbort(
       ArchiveVolumeMetadata before, LedgerEntry entry, VerifySourceRequest work) {
     return before.withoutHold(entry.operation());
   }

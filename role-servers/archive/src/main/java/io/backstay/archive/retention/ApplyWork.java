@@ -309,7 +309,7 @@ public final class ApplyWork implements OperationTask<ArchiveVolumeMetadata, Wor
 
   /** If the apply has not written any data yet, no point is lost. */
   @Override
-  public ArchiveVolumeMetadata onAborted(
+  public ArchiveVolumeMetadata metadataAfterAbort(
       ArchiveVolumeMetadata before, LedgerEntry entry, Work.Apply apply) {
     return before.withLedger(
         before.images().stream()

@@ -25,7 +25,7 @@ public final class RemovalValidator {
   }
 
   /** Removes the holds kept for future replications, because those will no longer run. */
-  public static ArchiveVolumeMetadata withoutReplicaHolds(ArchiveVolumeMetadata volume) {
+  public static ArchiveVolumeMetadata metadataWithoutReplicaHolds(ArchiveVolumeMetadata volume) {
     ArchiveVolumeMetadata alone = volume;
     for (Hold hold : volume.holds())
       if (hold.isReplicaHoldId()) alone = alone.withoutHold(hold.operation());

@@ -170,7 +170,7 @@ public final class RetainWork implements OperationTask<ArchiveVolumeMetadata, Wo
     if (plan.policy().isPresent())
       return volume.withOwnRetentionPolicy(plan.policy(), context.env().now());
     return plan.shared()
-        .map(value -> volume.withSharedPolicy(value, context.env().now()))
+        .map(value -> volume.withFallbackRetention(value, context.env().now()))
         .orElse(volume);
   }
 
@@ -183,7 +183,7 @@ public final class RetainWork implements OperationTask<ArchiveVolumeMetadata, Wo
       ArchiveVolumeMetadata before, Command.StartOperation start, Work.Retain retain)
       throws BackstayException {
     Optional<RetentionPolicy> policy = policy(before, retain);
-    if (policy.isPresent()) return before.withSharedPolicy(policy.get(), context.env().now());
+    if (policy.isPresent()) return before.withFallbackRetention(policy.get(), context.env().now());
     if (!before.deletedPoints().isEmpty()) return before;
     throw ErrorCode.WRONG_STATE
         .exception("the archive has no retention policy for the volume")

@@ -38,7 +38,7 @@ class RetentionPolicyHistoryTest {
   @Test
   void theFirstPolicyDoesNotWaitUnlessKeepAllWasChosen() {
     assertThat(NEW.withOwnRetentionPolicy(last(2), day(0)).policies().replaced()).isEmpty();
-    assertThat(NEW.withSharedPolicy(last(2).get(), day(0)).policies().replaced()).isEmpty();
+    assertThat(NEW.withFallbackRetention(last(2).get(), day(0)).policies().replaced()).isEmpty();
     ArchiveVolumeMetadata chosen =
         NEW.withOwnRetentionPolicy(Optional.empty(), day(0))
             .withOwnRetentionPolicy(last(2), day(90));
@@ -62,8 +62,8 @@ class RetentionPolicyHistoryTest {
     for (int day = 0; day < 100; day++)
       volume =
           volume
-              .withSharedPolicy(last(100).get(), day(day))
-              .withSharedPolicy(last(2).get(), day(day));
+              .withFallbackRetention(last(100).get(), day(day))
+              .withFallbackRetention(last(2).get(), day(day));
     assertThat(volume.policies().policiesInGracePeriod(day(100)))
         .extracting(ReplacedPolicy::policy)
         .containsExactly(last(100), last(2));

@@ -17,10 +17,10 @@ import java.util.Optional;
  * {@code dqlite recover --in-place}: starts {@link RecoverDqliteWorkflow}, and answers its approval
  * request. If the command is interrupted, run it again to resume.
  */
-public final class InPlaceRecovery {
+public final class DqliteRecoveryLauncher {
   private final CliContext cliContext;
 
-  public InPlaceRecovery(CliContext cliContext) {
+  public DqliteRecoveryLauncher(CliContext cliContext) {
     this.cliContext = cliContext;
   }
 

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** A real group recovers a real dqlite cluster (rule P22). */
 @Tag("kill")
-class InPlaceRecoveryIT {
+class DqliteRecoveryLauncherIT {
   @TempDir Path directory;
 
   @Test

@@ -15,7 +15,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** Which times can be trusted after a storage's clock was changed (rule M4). */
-class PointTimeCertaintyTest {
+class ClockChangeEvaluatorTest {
   private static final Instant TEN = Instant.parse("2026-03-01T10:00:00Z");
 
   private final List<Point> points = new ArrayList<>();
@@ -49,7 +49,7 @@ class PointTimeCertaintyTest {
   }
 
   private List<Point> judged(int blockSize) {
-    List<PointTimeCertainty.MonotonicSpan> blocks = new ArrayList<>();
+    List<ClockChangeEvaluator.MonotonicSpan> blocks = new ArrayList<>();
     for (int from = 0, to = 1; to <= points.size(); to++) {
       boolean continues =
           to < points.size()
@@ -59,11 +59,11 @@ class PointTimeCertaintyTest {
       if (continues) continue;
       List<Point> some = points.subList(from, to);
       blocks.add(
-          new PointTimeCertainty.MonotonicSpan(
+          new ClockChangeEvaluator.MonotonicSpan(
               clock(from), some.getFirst().time(), some.getLast().time(), () -> some));
       from = to;
     }
-    PointTimeCertainty times = new PointTimeCertainty(blocks);
+    ClockChangeEvaluator times = new ClockChangeEvaluator(blocks);
     return IntStream.range(0, blocks.size())
         .mapToObj(times::resolve)
         .flatMap(List::stream)

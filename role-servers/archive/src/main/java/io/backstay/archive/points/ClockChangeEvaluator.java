@@ -30,7 +30,7 @@ import java.util.stream.Stream;
  * <p>Points are grouped in blocks. Evaluating a block reads no other blocks, except those near a
  * clock change.
  */
-final class PointTimeCertainty {
+final class ClockChangeEvaluator {
   /** A clock that has not been changed for this long is considered correct. */
   static final Duration TRUSTED_AFTER = Duration.ofHours(1);
 
@@ -75,7 +75,7 @@ final class PointTimeCertainty {
   /**
    * @param blocks sorted by gids
    */
-  PointTimeCertainty(List<MonotonicSpan> blocks) {
+  ClockChangeEvaluator(List<MonotonicSpan> blocks) {
     this.blocks = blocks;
     this.clockPeriodOf = new int[blocks.size()];
     this.before = new Instant[blocks.size() + 1];
