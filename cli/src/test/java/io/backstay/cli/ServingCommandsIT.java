@@ -376,9 +376,15 @@ class ServingCommandsIT {
   @Tag("system")
   void aWaitingRecoveryCanBeRejectedOrApproved() throws Exception {
     add("asking", "--size", "8M");
-    group.runChecked("backup", "asking");
+    group.backstay("backup", "asking").successJson("backup-full");
+    group.backstay("backup", "asking").successJson("snapshot-take");
+    // A running server would rescue the deleted file.
+    LiveGroup.signal("STOP", group.pid("s0"));
     Files.delete(group.directory().resolve("servers/s0/storage/volumes/asking/data"));
-    group.runChecked("server", "restart", "s0", "--yes");
+    group.killAndAwaitNext("s0");
+    Await.until(
+        "the loss is found",
+        () -> group.backstay("doctor", "asking").out().contains("storage-lost"));
 
     String id = startWaitingRecovery("asking");
     group.backstay("run", "reject", id).successJson("run-answer");

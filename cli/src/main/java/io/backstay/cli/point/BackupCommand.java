@@ -3,10 +3,14 @@ package io.backstay.cli.point;
 import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.ConcurrencyOption;
+import io.backstay.client.status.StatusReport;
+import io.backstay.client.volume.VolumeClient;
+import io.backstay.diagnosis.Problem;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Names;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.backup.HashBackupWorkflow;
+import io.backstay.workflow.backup.SnapshotWorkflow;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import io.backstay.workflow.core.RunInput;
 import java.io.IOException;
@@ -26,7 +30,8 @@ import picocli.CommandLine.Spec;
     name = "backup",
     description =
         "Back up volumes. A volume that has no point yet gets a full backup, and any other gets a"
-            + " hash backup, which sends only the changes. Use a subcommand to choose the kind.",
+            + " hash backup, which sends only the changes. If you name one volume whose continuous"
+            + " backup is working, it gets a snapshot. Use a subcommand to choose the kind.",
     footer = {"  backstay backup vol0", "  backstay backup 'vm*'", "  backstay backup full vol0"})
 public class BackupCommand extends CliCommand {
   /** Optional for the parser, because the names follow the subcommand if there is one. */
@@ -76,11 +81,23 @@ public class BackupCommand extends CliCommand {
   }
 
   RunInput<?> input(String volume) throws BackstayException, IOException, InterruptedException {
-    var hash =
-        new HashBackupWorkflow.Input(volume, options.rateLimit.rate(), options.archive.name());
-    return cliContext.client().points().browse(volume, options.archive.name()).isEmpty()
-        ? new FullBackupWorkflow.Input(volume, options.rateLimit.rate(), options.archive.name())
-        : hash;
+    String archive = options.archive.name();
+    if (cliContext.client().points().browse(volume, archive).isEmpty())
+      return new FullBackupWorkflow.Input(volume, options.rateLimit.rate(), archive);
+    if (archive == null && hasIntactLog(volume))
+      return new SnapshotWorkflow.Input(
+          volume, null, true, SnapshotCommands.Take.newRequestId(cliContext.env()));
+    return new HashBackupWorkflow.Input(volume, options.rateLimit.rate(), archive);
+  }
+
+  /** Whether the archive receives every write, so that it would refuse a hash backup. */
+  private boolean hasIntactLog(String volume)
+      throws BackstayException, IOException, InterruptedException {
+    VolumeClient client = cliContext.client().volumes();
+    if (client.catalogRecord(volume).log().isEmpty()) return false;
+    var status = client.describe(volume).volume();
+    return status.protection() == StatusReport.ProtectionLevel.CONTINUOUS
+        && status.problems().stream().noneMatch(Problem::isFixedByVolumeRecovery);
   }
 
   /** A batch of hash backups makes a full backup of each volume that has no point. */

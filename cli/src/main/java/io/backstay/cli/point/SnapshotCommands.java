@@ -64,7 +64,7 @@ public final class SnapshotCommands {
     @Override
     public Integer call() throws Exception {
       String names = String.join(",", volumes);
-      String request = request(cliContext.env());
+      String request = newRequestId(cliContext.env());
       return run(
           names.contains(",")
               ? new MultiVolumeSnapshotWorkflow.Input(names, label, !noWait, request)
@@ -72,7 +72,7 @@ public final class SnapshotCommands {
     }
 
     /** A unique id, because attaching to an earlier run would yield an older snapshot. */
-    private static String request(Env env) {
+    static String newRequestId(Env env) {
       return "%s-%08x".formatted(MOMENT.format(env.now()), env.random().nextInt());
     }
   }
