@@ -42,7 +42,7 @@ export function findRow(name) {
   );
 }
 
-/** The findings about a row's volumes, its archives, and the server that its trouble names. */
+/** The findings about a row's volumes, its archives, and the server that its problem names. */
 export function findingsOf(row) {
   return live.overview.findings.filter(({ finding }) =>
     finding.volume

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import io.backstay.cli.command.CliContext;
 import io.backstay.diagnosis.CopyCondition;
 import io.backstay.diagnosis.RemedyChoice;
-import io.backstay.diagnosis.RemedyHostFacts;
+import io.backstay.diagnosis.RemedyHostInfo;
 import io.backstay.diagnosis.RemedyKind;
 import io.backstay.diagnosis.RemedyStep;
 import io.backstay.diagnosis.VolumeCopy;
@@ -216,7 +216,7 @@ class NamedCommandsTest {
             Instant.EPOCH);
     RemedyChoice choice =
         new RemedyChoice(kind, new VolumeCopy(VolumeCopy.Kind.ARCHIVE, "a1"), List.of());
-    return new VolumeDiagnoser(evidence, RemedyHostFacts.UNKNOWN)
+    return new VolumeDiagnoser(evidence, RemedyHostInfo.UNKNOWN)
         .remedy(finding, choice).steps().stream().map(RemedyStep::command).toList();
   }
 

@@ -3,7 +3,7 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.diagnosis.Problem;
-import io.backstay.diagnosis.RemedyHostFacts;
+import io.backstay.diagnosis.RemedyHostInfo;
 import io.backstay.diagnosis.RemedyStep;
 import io.backstay.diagnosis.VolumeDiagnoser;
 import io.backstay.fake.FileDamage;
@@ -190,7 +190,7 @@ class DamagedFilesIT {
       failing.writeAndCut();
       storage.disk.devices().delete(FailingGroup.DEVICE);
       assertThat(
-              new VolumeDiagnoser(failing.evidence(), RemedyHostFacts.UNKNOWN)
+              new VolumeDiagnoser(failing.evidence(), RemedyHostInfo.UNKNOWN)
                   .serverReportedProblems())
           .extracting(Problem::kind)
           .containsExactly(Problem.Kind.FILE_DELETED);
@@ -215,7 +215,7 @@ class DamagedFilesIT {
   static List<String> recover(FailingGroup failing) throws Exception {
     List<String> taken = new ArrayList<>();
     while (true) {
-      VolumeDiagnoser diagnosis = new VolumeDiagnoser(failing.evidence(), RemedyHostFacts.UNKNOWN);
+      VolumeDiagnoser diagnosis = new VolumeDiagnoser(failing.evidence(), RemedyHostInfo.UNKNOWN);
       List<Problem> problems = new ArrayList<>(diagnosis.copyProblems());
       problems.addAll(diagnosis.serverReportedProblems());
       if (problems.isEmpty()) return taken;

@@ -32,9 +32,9 @@ import java.util.stream.Stream;
 /** Converts the {@link io.backstay.diagnosis.RemedyKind} of repairing a copy into steps. */
 final class RemedyBuilder {
   private final VolumeEvidence evidence;
-  private final RemedyHostFacts site;
+  private final RemedyHostInfo site;
 
-  RemedyBuilder(VolumeEvidence evidence, RemedyHostFacts site) {
+  RemedyBuilder(VolumeEvidence evidence, RemedyHostInfo site) {
     this.evidence = evidence;
     this.site = site;
   }

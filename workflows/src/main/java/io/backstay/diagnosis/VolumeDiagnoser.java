@@ -40,11 +40,11 @@ public final class VolumeDiagnoser {
   private final CopyExaminer.Result result;
   private final RemedyBuilder remedies;
 
-  public VolumeDiagnoser(VolumeEvidence evidence, RemedyHostFacts hostFacts) {
+  public VolumeDiagnoser(VolumeEvidence evidence, RemedyHostInfo hostInfo) {
     this.evidence = evidence;
     this.volumeRecord = evidence.record();
     this.result = CopyExaminer.examine(evidence);
-    this.remedies = new RemedyBuilder(evidence, hostFacts);
+    this.remedies = new RemedyBuilder(evidence, hostInfo);
   }
 
   public VolumeRecord volumeRecord() {

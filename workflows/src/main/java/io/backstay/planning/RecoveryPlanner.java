@@ -2,7 +2,7 @@ package io.backstay.planning;
 
 import io.backstay.activity.ActivityRpcClient;
 import io.backstay.diagnosis.CopyCondition;
-import io.backstay.diagnosis.RemedyHostFacts;
+import io.backstay.diagnosis.RemedyHostInfo;
 import io.backstay.diagnosis.VolumeDiagnoser;
 import io.backstay.diagnosis.VolumeEvidence;
 import io.backstay.model.OperationKind;
@@ -44,7 +44,7 @@ final class RecoveryPlanner {
             view.confirmed());
     VolumeDiagnoser diagnosis =
         new VolumeDiagnoser(
-            evidence.withFetchedDeviceInfo(calls::callIfReachable), RemedyHostFacts.UNKNOWN);
+            evidence.withFetchedDeviceInfo(calls::callIfReachable), RemedyHostInfo.UNKNOWN);
     return new RecoveryStepSelector(head, diagnosis, hasWaited).plan();
   }
 

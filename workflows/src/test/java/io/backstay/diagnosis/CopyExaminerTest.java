@@ -212,7 +212,7 @@ class CopyExaminerTest {
   private VolumeDiagnoser diagnosis() {
     return new VolumeDiagnoser(
         evidence(),
-        new RemedyHostFacts(
+        new RemedyHostInfo(
             "/restores", server -> List.of(new RemedyStep.StartServers(List.of(server)))));
   }
 

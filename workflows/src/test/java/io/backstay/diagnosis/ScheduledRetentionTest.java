@@ -134,7 +134,7 @@ class ScheduledRetentionTest {
     var replies = Map.of("a0", new Reply.Volumes(List.of(info("vol0", retention))));
     VolumeEvidence evidence =
         new VolumeEvidence("c0", CopyCondition.HEALTHY, record("vol0"), replies, Map.of(), NOW);
-    return new VolumeDiagnoser(evidence, RemedyHostFacts.UNKNOWN)
+    return new VolumeDiagnoser(evidence, RemedyHostInfo.UNKNOWN)
         .problems(overdueChecker, PlacementPolicy.NONE).stream()
             .filter(problem -> problem.kind() == Problem.Kind.RETENTION_UNSCHEDULED)
             .toList();
@@ -200,7 +200,7 @@ class ScheduledRetentionTest {
                   : List.of()));
     VolumeEvidence evidence =
         new VolumeEvidence("c0", CopyCondition.HEALTHY, record, replies, Map.of(), NOW);
-    return new VolumeDiagnoser(evidence, RemedyHostFacts.UNKNOWN)
+    return new VolumeDiagnoser(evidence, RemedyHostInfo.UNKNOWN)
         .problems(overdueChecker, PlacementPolicy.NONE).stream().map(Problem::id).toList();
   }
 

@@ -3,7 +3,7 @@ package io.backstay.planning;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.diagnosis.CopyCondition;
-import io.backstay.diagnosis.RemedyHostFacts;
+import io.backstay.diagnosis.RemedyHostInfo;
 import io.backstay.diagnosis.VolumeDiagnoser;
 import io.backstay.diagnosis.VolumeEvidence;
 import io.backstay.fake.RecordFixtures;
@@ -58,7 +58,7 @@ class RecoveryStepSelectorTest {
             Map.of(),
             NOW);
     return new RecoveryStepSelector(
-            new Plan.Head(true), new VolumeDiagnoser(evidence, RemedyHostFacts.UNKNOWN), false)
+            new Plan.Head(true), new VolumeDiagnoser(evidence, RemedyHostInfo.UNKNOWN), false)
         .plan();
   }
 

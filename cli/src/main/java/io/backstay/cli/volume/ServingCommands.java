@@ -45,7 +45,7 @@ abstract sealed class ServingCommands extends SingleVolumeCommand {
         .formatted(
             served.volume(),
             served.nbdUri().map(uri -> "served at " + uri).orElse("not served"),
-            served.error().map(error -> ", trouble: " + error).orElse(""));
+            served.error().map(error -> ", error: " + error).orElse(""));
   }
 
   @Command(

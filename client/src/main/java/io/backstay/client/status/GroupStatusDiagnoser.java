@@ -2,7 +2,7 @@ package io.backstay.client.status;
 
 import io.backstay.diagnosis.CopyCondition;
 import io.backstay.diagnosis.Problem;
-import io.backstay.diagnosis.RemedyHostFacts;
+import io.backstay.diagnosis.RemedyHostInfo;
 import io.backstay.diagnosis.UncataloguedVolume;
 import io.backstay.diagnosis.VolumeDiagnoser;
 import io.backstay.diagnosis.VolumeEvidence;
@@ -65,8 +65,8 @@ final class GroupStatusDiagnoser {
     String catalog = host().catalog().name();
     HostInspection first = hosts.infoOf(catalog);
     ServerDiagnoser byServer = new ServerDiagnoser(servers, hosts);
-    RemedyHostFacts hostFacts =
-        new RemedyHostFacts(first.restores(), byServer::startSteps, first.buckets());
+    RemedyHostInfo hostInfo =
+        new RemedyHostInfo(first.restores(), byServer::startSteps, first.buckets());
     CopyCondition recordCondition =
         first.missing().containsKey(catalog) && !servers.isCatalogReplicated()
             ? CopyCondition.LOST
@@ -89,7 +89,7 @@ final class GroupStatusDiagnoser {
     List<VolumeDiagnoser> volumes =
         evidence.stream()
             .map(volumeEvidence ->
-                new VolumeDiagnoser(volumeEvidence.withFetchedDeviceInfo(paths), hostFacts))
+                new VolumeDiagnoser(volumeEvidence.withFetchedDeviceInfo(paths), hostInfo))
             .toList();
     Map<String, List<Problem>> problems = new TreeMap<>();
     for (VolumeDiagnoser volume : volumes)

@@ -3,7 +3,7 @@ package io.backstay.client.status;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
-import io.backstay.diagnosis.RemedyHostFacts;
+import io.backstay.diagnosis.RemedyHostInfo;
 import io.backstay.diagnosis.RemedyKind;
 import io.backstay.diagnosis.RemedyStep;
 import io.backstay.model.ErrorCode;
@@ -141,7 +141,7 @@ public record HostInspection(
         lastSeen,
         List.of(),
         List.of(),
-        RemedyHostFacts.UNKNOWN.restoreDirectory(),
+        RemedyHostInfo.UNKNOWN.restoreDirectory(),
         List.of(),
         List.of());
   }

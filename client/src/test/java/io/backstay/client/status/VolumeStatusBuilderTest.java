@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.diagnosis.CopyCondition;
 import io.backstay.diagnosis.Problem;
-import io.backstay.diagnosis.RemedyHostFacts;
+import io.backstay.diagnosis.RemedyHostInfo;
 import io.backstay.diagnosis.VolumeDiagnoser;
 import io.backstay.diagnosis.VolumeEvidence;
 import io.backstay.fake.RecordFixtures;
@@ -164,7 +164,7 @@ class VolumeStatusBuilderTest {
     VolumeEvidence evidence =
         new VolumeEvidence("c0", CopyCondition.HEALTHY, record, replies, last, NOW);
     List<Problem> problems =
-        new VolumeDiagnoser(evidence, RemedyHostFacts.UNKNOWN)
+        new VolumeDiagnoser(evidence, RemedyHostInfo.UNKNOWN)
             .problems(OverdueChecker.NONE, PlacementPolicy.NONE);
     return new VolumeStatusBuilder(
             record,

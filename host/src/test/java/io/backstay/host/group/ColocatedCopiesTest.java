@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.diagnosis.CopyCondition;
 import io.backstay.diagnosis.Problem;
-import io.backstay.diagnosis.RemedyHostFacts;
+import io.backstay.diagnosis.RemedyHostInfo;
 import io.backstay.diagnosis.VolumeDiagnoser;
 import io.backstay.diagnosis.VolumeEvidence;
 import io.backstay.fake.RecordFixtures;
@@ -80,7 +80,7 @@ class ColocatedCopiesTest {
             List.of());
     VolumeEvidence evidence =
         new VolumeEvidence("c0", CopyCondition.HEALTHY, record, Map.of(), Map.of(), Instant.EPOCH);
-    return new VolumeDiagnoser(evidence, RemedyHostFacts.UNKNOWN)
+    return new VolumeDiagnoser(evidence, RemedyHostInfo.UNKNOWN)
         .problems(OverdueChecker.NONE, PlacementPolicy.of(catalog)).stream()
             .filter(problem -> problem.kind() == Problem.Kind.COPIES_NOT_SPREAD)
             .map(Problem::summary)

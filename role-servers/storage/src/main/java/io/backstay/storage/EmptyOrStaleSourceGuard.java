@@ -105,7 +105,7 @@ final class EmptyOrStaleSourceGuard {
       if (answer.isEmpty()) unreachable.add(archive);
       answer
           .flatMap(volumes -> volumes.find(record.volume()))
-          // A record older than 'born' belongs to an earlier volume with this name.
+          // A record older than createdVersion belongs to an earlier volume with this name.
           .filter(info -> info.recordVersion() >= record.createdVersion().orElse(0L))
           .flatMap(Reply.VolumeInfo::newestPoint)
           .ifPresent(point -> newest.put(archive, point));

@@ -427,7 +427,7 @@ final class LoggedVolumeService {
                 "state %s, %s"
                     .formatted(
                         known.state(),
-                        findProblem(name).map(ReportedProblem::found).orElse("no trouble")))
+                        findProblem(name).map(ReportedProblem::found).orElse("no known problem")))
             .next("see 'backstay volume show " + name + "'"));
   }
 

@@ -155,7 +155,7 @@ public record ResizePlan(Head head, VolumeRecord record, long formerBytes, List<
                         source.problems().stream()
                             .findFirst()
                             .map(ReportedProblem::found)
-                            .orElse("no trouble")))
+                            .orElse("no known problem")))
             .next("see 'backstay volume show " + record.volume() + "'"));
   }
 

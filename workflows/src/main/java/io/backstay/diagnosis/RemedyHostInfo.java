@@ -10,18 +10,18 @@ import java.util.function.Function;
  * @param startStepsByServer returns the steps that restart the named server
  * @param buckets names of the group's buckets, which are known even if all archives are lost
  */
-public record RemedyHostFacts(
+public record RemedyHostInfo(
     String restoreDirectory,
     Function<String, List<RemedyStep>> startStepsByServer,
     List<String> buckets) {
-  public RemedyHostFacts(
+  public RemedyHostInfo(
       String restoreDirectory, Function<String, List<RemedyStep>> startStepsByServer) {
     this(restoreDirectory, startStepsByServer, List.of());
   }
 
   /** Used by workers, which cannot see server processes. */
-  public static final RemedyHostFacts UNKNOWN =
-      new RemedyHostFacts("/var/tmp", _ -> List.of(new RemedyStep.StartServers(List.of())));
+  public static final RemedyHostInfo UNKNOWN =
+      new RemedyHostInfo("/var/tmp", _ -> List.of(new RemedyStep.StartServers(List.of())));
 
   List<RemedyStep> startSteps(String server) {
     return startStepsByServer.apply(server);
