@@ -122,7 +122,7 @@ final class Browser implements AutoCloseable {
 
   List<String> texts(String selector) {
     return strings(
-        "return [...document.querySelectorAll(arguments[0])].map(one => one.textContent)",
+        "return [...document.querySelectorAll(arguments[0])].map(element => element.textContent)",
         selector);
   }
 
@@ -259,8 +259,8 @@ final class Browser implements AutoCloseable {
     return strings(
         """
         return [...document.querySelectorAll('html, .card')]
-          .filter(one => one.scrollWidth > one.clientWidth)
-          .map(one => `${one.localName}#${one.id}`);
+          .filter(element => element.scrollWidth > element.clientWidth)
+          .map(element => `${element.localName}#${element.id}`);
         """);
   }
 
