@@ -82,12 +82,14 @@ public class BackupCommand extends CliCommand {
 
   RunInput<?> input(String volume) throws BackstayException, IOException, InterruptedException {
     String archive = options.archive.name();
+    // Validates the arguments before any server is contacted.
+    var hash = new HashBackupWorkflow.Input(volume, options.rateLimit.rate(), archive);
     if (cliContext.client().points().browse(volume, archive).isEmpty())
       return new FullBackupWorkflow.Input(volume, options.rateLimit.rate(), archive);
     if (archive == null && hasIntactLog(volume))
       return new SnapshotWorkflow.Input(
           volume, null, true, SnapshotCommands.Take.newRequestId(cliContext.env()));
-    return new HashBackupWorkflow.Input(volume, options.rateLimit.rate(), archive);
+    return hash;
   }
 
   /** Whether the archive receives every write, so that it would refuse a hash backup. */
