@@ -174,7 +174,7 @@ class DamagedFilesIT {
       verify(failing, failing.group.points().getLast().gid());
       failing.writeAndCut();
       List<String> steps = recover(failing);
-      assertThat(steps).first().asString().startsWith("Run");
+      assertThat(steps).first().asString().startsWith("StartWorkflow");
       failing.writeAndCut();
       failing.awaitDelivery(List.of("a0"));
       failing.source.assertRestored(failing.source.newestGid());
