@@ -3,9 +3,7 @@ package io.backstay.cli.point;
 import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.ConcurrencyOption;
-import io.backstay.client.status.StatusReport;
-import io.backstay.client.volume.VolumeClient;
-import io.backstay.diagnosis.Problem;
+import io.backstay.client.volume.BackupNeed;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Names;
 import io.backstay.workflow.backup.FullBackupWorkflow;
@@ -31,7 +29,8 @@ import picocli.CommandLine.Spec;
     description =
         "Back up volumes. A volume that has no point yet gets a full backup, and any other gets a"
             + " hash backup, which sends only the changes. If you name one volume whose continuous"
-            + " backup is working, it gets a snapshot. Use a subcommand to choose the kind.",
+            + " backup is working, it gets a snapshot; among several volumes, it is skipped. Use a"
+            + " subcommand to choose the kind.",
     footer = {"  backstay backup vol0", "  backstay backup 'vm*'", "  backstay backup full vol0"})
 public class BackupCommand extends CliCommand {
   /** Optional for the parser, because the names follow the subcommand if there is one. */
@@ -84,22 +83,13 @@ public class BackupCommand extends CliCommand {
     String archive = options.archive.name();
     // Validates the arguments before any server is contacted.
     var hash = new HashBackupWorkflow.Input(volume, options.rateLimit.rate(), archive);
-    if (cliContext.client().points().browse(volume, archive).isEmpty())
-      return new FullBackupWorkflow.Input(volume, options.rateLimit.rate(), archive);
-    if (archive == null && hasIntactLog(volume))
-      return new SnapshotWorkflow.Input(
-          volume, null, true, SnapshotCommands.Take.newRequestId(cliContext.env()));
-    return hash;
-  }
-
-  /** Whether the archive receives every write, so that it would refuse a hash backup. */
-  private boolean hasIntactLog(String volume)
-      throws BackstayException, IOException, InterruptedException {
-    VolumeClient client = cliContext.client().volumes();
-    if (client.catalogRecord(volume).log().isEmpty()) return false;
-    var status = client.describe(volume).volume();
-    return status.protection() == StatusReport.ProtectionLevel.CONTINUOUS
-        && status.problems().stream().noneMatch(Problem::isFixedByVolumeRecovery);
+    return switch (BackupNeed.determine(cliContext.client().connection(), volume, archive)) {
+      case FULL -> new FullBackupWorkflow.Input(volume, options.rateLimit.rate(), archive);
+      case HASH -> hash;
+      case NONE ->
+          new SnapshotWorkflow.Input(
+              volume, null, true, SnapshotCommands.Take.newRequestId(cliContext.env()));
+    };
   }
 
   /** A batch of hash backups makes a full backup of each volume that has no point. */

@@ -6,6 +6,7 @@ import io.backstay.client.connection.CommandError;
 import io.backstay.client.connection.VolumeLookup;
 import io.backstay.client.point.LocatedPoint;
 import io.backstay.client.point.PointClient;
+import io.backstay.client.volume.BackupNeed;
 import io.backstay.model.AccessToken;
 import io.backstay.model.AuditEntry;
 import io.backstay.model.BackstayException;
@@ -170,43 +171,29 @@ public final class ConsoleRunStarter {
   private RunInput<?> backupInput(VolumeRecord record)
       throws BackstayException, IOException, InterruptedException {
     String volume = record.volume();
-    if (info(record.primary(), volume).flatMap(Reply.VolumeInfo::newestPoint).isEmpty())
-      return new FullBackupWorkflow.Input(volume, null, null);
-    if (record.log().isPresent() && isLogSent(record))
-      throw ErrorCode.LOG_INTACT
-          .exception("the volume is backed up continuously")
-          .attempted("back up " + volume)
-          .found("its log has no gap")
-          .next("to keep this moment, take a snapshot instead");
-    return new HashBackupWorkflow.Input(volume, null, null);
+    return switch (BackupNeed.determine(connection, volume, null)) {
+      case FULL -> new FullBackupWorkflow.Input(volume, null, null);
+      case HASH -> new HashBackupWorkflow.Input(volume, null, null);
+      case NONE ->
+          throw ErrorCode.LOG_INTACT
+              .exception("the volume is backed up continuously")
+              .attempted("back up " + volume)
+              .found("its log has no gap")
+              .next("to keep this moment, take a snapshot instead");
+    };
   }
 
   /** Refuses here rather than in the run, so that the attempt does not count toward the limit. */
   private SnapshotWorkflow.Input snapshotInput(VolumeRecord record)
       throws BackstayException, IOException, InterruptedException {
     ArchiveSelector.requireLoggedVolume(record, "take a snapshot of");
-    if (isLogSent(record)) return new SnapshotWorkflow.Input(record.volume(), null, true, null);
+    if (BackupNeed.isLogSent(connection.serverRpc(), record))
+      return new SnapshotWorkflow.Input(record.volume(), null, true, null);
     throw ErrorCode.NOT_PROTECTED
         .exception("a snapshot would not be restorable")
         .attempted("take a snapshot of " + record.volume())
         .found("the volume has no backup yet, or its log has a gap")
         .next("start a backup first");
-  }
-
-  private boolean isLogSent(VolumeRecord record)
-      throws BackstayException, IOException, InterruptedException {
-    return info(record.storage(), record.volume())
-        .flatMap(Reply.VolumeInfo::log)
-        .filter(Reply.LogInfo::protectedNow)
-        .isPresent();
-  }
-
-  private Optional<Reply.VolumeInfo> info(String server, String volume)
-      throws BackstayException, IOException, InterruptedException {
-    return connection
-        .serverRpc()
-        .query(server, new Command.ListVolumes(volume), Reply.Volumes.class)
-        .find(volume);
   }
 
   private LocatedPoint point(Command.StartRun request)

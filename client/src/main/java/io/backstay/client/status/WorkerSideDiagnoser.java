@@ -12,7 +12,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 
-/** Diagnoses the group for a worker. Like an operator's host, it sees no processes or files. */
+/** Diagnoses the group from its servers' responses alone, without inspecting any host. */
 public final class WorkerSideDiagnoser implements GroupDiagnoser {
   private final String group;
   private final ServerRpc servers;
@@ -39,7 +39,7 @@ public final class WorkerSideDiagnoser implements GroupDiagnoser {
             catalog,
             List.of(),
             new HostProfile.TemporalEndpoint("", "", "", false));
-    // Temporal needs no probe: it has just delivered this task.
+    // Temporal is not probed: no caller acts on its state.
     StatusReport report =
         new StatusCollector(new EmptyHostProbe(host), servers, () -> {}, env).collect();
     if (report.catalogConfirmed().isEmpty())

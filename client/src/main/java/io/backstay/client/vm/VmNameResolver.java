@@ -134,7 +134,7 @@ final class VmNameResolver {
             .findFirst()
             .map(name -> unescape(name.group(1)));
       } catch (BackstayException | IOException e) {
-        // Another archive may have it.
+        // Try the next archive, which may also have the VM's definition.
       }
     }
     return Optional.empty();
