@@ -1,7 +1,9 @@
 package io.backstay.planning;
 
 import io.backstay.activity.ActivityRpcClient;
+import io.backstay.activity.ApplicationFailures;
 import io.backstay.activity.TemporalOutageDetector;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VolumeRecord;
@@ -17,6 +19,7 @@ import io.backstay.workflow.recovery.GroupRecoveryPlan;
 import io.backstay.workflow.recovery.RecoverGroupWorkflow;
 import io.temporal.activity.Activity;
 import io.temporal.client.ActivityCanceledException;
+import io.temporal.failure.ApplicationFailure;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -81,10 +84,15 @@ public final class GroupRecoveryActivitiesImpl implements GroupRecoveryActivitie
   }
 
   @Override
-  public boolean rebuildPool(String archive) {
-    return calls
-        .callIfReachable(archive, new PoolCommand.RepairPool(), Reply.Done.class)
-        .isPresent();
+  public String rebuildPool(String archive) {
+    try {
+      calls.call(archive, new PoolCommand.RepairPool(), Reply.Done.class);
+      return "";
+    } catch (ApplicationFailure e) {
+      return ApplicationFailures.extractErrorInfo(e)
+          .map(ErrorInfo::message)
+          .orElse(e.getOriginalMessage());
+    }
   }
 
   @Override

@@ -113,6 +113,18 @@ class RecoverGroupRunsIT {
   }
 
   @Test
+  void aBatchInWhichOneVolumeFailsStillReportsWhatTheOthersLost() throws Exception {
+    overflow("log0");
+
+    StartResult run =
+        group.startRaw(
+            "ForEachVolume", "batch", "{\"volumes\": \"log0,missing\", \"run\": \"Recover\"}");
+
+    assertThat(((RunOutcome.Failed) group.awaitOutcome(run)).error().found())
+        .contains("missing: ", "have lost: log0: ");
+  }
+
+  @Test
   void aServerThatTheCommandCouldNotStartIsReportedWithoutWaiting() throws Exception {
     problems.add(down("a1"));
 
@@ -168,6 +180,8 @@ class RecoverGroupRunsIT {
 
   @Test
   void anUnreachablePoolDoesNotDelayTheVolumes() throws Exception {
+    group.servers.addArchive("a9");
+    group.servers.stop("a9");
     overflow("log0");
     problems.add(
         new Problem(
@@ -182,7 +196,7 @@ class RecoverGroupRunsIT {
     assertThat(result.warnings())
         .singleElement()
         .asString()
-        .contains("could not rebuild the pool of a9");
+        .contains("could not rebuild the pool of a9", "a9 cannot be reached");
   }
 
   @Test

@@ -27,6 +27,12 @@ import java.util.stream.Collectors;
 public interface ForEachVolumeWorkflow {
   String TYPE = "ForEachVolume";
 
+  /** The JSON field of a child's result that is collected in {@link Result#lost}. */
+  String LOST_FIELD = "lost";
+
+  /** The JSON field of a child's result that is collected in {@link Result#warnings}. */
+  String WARNINGS_FIELD = "left";
+
   /**
    * @param volumes names, separated by commas; {@code *} matches any characters
    * @param run workflow type, such as {@code Replicate}

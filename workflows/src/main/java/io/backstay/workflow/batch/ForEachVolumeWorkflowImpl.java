@@ -1,6 +1,7 @@
 package io.backstay.workflow.batch;
 
 import io.backstay.activity.ApplicationFailures;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
 import io.backstay.platform.ExponentialBackoff;
 import io.backstay.policy.BatchRunId;
@@ -28,7 +29,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -94,8 +95,12 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
     } finally {
       ChildRunBatch.awaitAll(children);
     }
+    for (String volume : new TreeSet<>(runs.results().keySet())) {
+      collectReport(volume, LOST_FIELD, lost);
+      collectReport(volume, WARNINGS_FIELD, warnings);
+    }
     if (input.rest() == null && !runs.failures().isEmpty())
-      throw ApplicationFailures.of(plan.batchError(runs.failures()));
+      throw ApplicationFailures.of(partialFailure());
     steps.progressLog().finish();
     return new Result(
         input.run(),
@@ -103,24 +108,27 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
         runs.unchangedVolumes(),
         skipped,
         runs.failures(),
-        withReports(lost, "lost"),
-        withReports(warnings, "left"));
+        lost,
+        warnings);
   }
 
-  /** Adds a line for each child whose result has entries in this field of a recovery's result. */
-  private List<String> withReports(List<String> ofContinuation, String field) {
-    List<String> lines = new ArrayList<>(ofContinuation);
-    if (!input.run().equals("Recover")) return lines;
-    new TreeMap<>(runs.results())
-        .forEach((volume, result) -> {
-          if (result instanceof Map<?, ?> fields
-              && fields.get(field) instanceof List<?> entries
-              && !entries.isEmpty()) {
-            String text = entries.stream().map(String::valueOf).collect(Collectors.joining("; "));
-            lines.add(volume + ": " + ChildRunBatch.truncateChildText(text, lines.size()));
-          }
-        });
-    return lines;
+  /** A failed run has no result, so its error must say what the other volumes have lost. */
+  private ErrorInfo partialFailure() {
+    ErrorInfo error = plan.batchError(runs.failures());
+    return lost.isEmpty()
+        ? error
+        : error.found(
+            error.found() + "; the recovered volumes have lost: " + String.join("; ", lost));
+  }
+
+  /** Adds one line for the volume if its result has entries in this field. */
+  private void collectReport(String volume, String field, List<String> lines) {
+    if (runs.results().get(volume) instanceof Map<?, ?> fields
+        && fields.get(field) instanceof List<?> entries
+        && !entries.isEmpty()) {
+      String text = entries.stream().map(String::valueOf).collect(Collectors.joining("; "));
+      lines.add(volume + ": " + ChildRunBatch.truncateChildText(text, lines.size()));
+    }
   }
 
   /** Adds and moves the volumes of virtual machines. One that fails does not stop the others. */
@@ -163,7 +171,7 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
           steps.call(
               RunControlActivities.class,
               "take over from the previous round",
-              all -> all.takeOverRound(started));
+              control -> control.takeOverRound(started));
       handedOver |= takeover.superseded();
       queue.enqueue(takeover.first());
       if (!handedOver) poll();
@@ -209,7 +217,8 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
             .distinct()
             .toList();
     return queue.updateOpenRuns(
-        steps.call(RunControlActivities.class, "find open runs", all -> all.findOpenRuns(types)));
+        steps.call(
+            RunControlActivities.class, "find open runs", control -> control.findOpenRuns(types)));
   }
 
   private void runGroup(RunGroup group) {

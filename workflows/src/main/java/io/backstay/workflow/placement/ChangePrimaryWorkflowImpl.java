@@ -32,7 +32,9 @@ public final class ChangePrimaryWorkflowImpl implements ChangePrimaryWorkflow {
   private void terminate(String backup, String to) {
     String reason = "its archive is unreachable, so a new backup to %s replaces it".formatted(to);
     steps.call(
-        RunControlActivities.class, "terminate " + backup, all -> all.terminate(backup, reason));
+        RunControlActivities.class,
+        "terminate " + backup,
+        control -> control.terminate(backup, reason));
     steps.progressLog().recordCompleted("terminated %s: %s".formatted(backup, reason));
   }
 

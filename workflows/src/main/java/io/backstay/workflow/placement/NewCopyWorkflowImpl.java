@@ -51,7 +51,9 @@ public final class NewCopyWorkflowImpl implements NewCopyWorkflow {
     String reason =
         "it was waiting for an unreachable server, and kept the volume from getting a new copy";
     steps.call(
-        RunControlActivities.class, "terminate " + backup, all -> all.terminate(backup, reason));
+        RunControlActivities.class,
+        "terminate " + backup,
+        control -> control.terminate(backup, reason));
     steps.progressLog().recordCompleted("terminated %s: %s".formatted(backup, reason));
   }
 

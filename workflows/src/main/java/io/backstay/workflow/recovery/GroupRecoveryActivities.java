@@ -19,9 +19,9 @@ public interface GroupRecoveryActivities {
   /**
    * Lets the archive's pool rebuild its missing shards at full speed.
    *
-   * @return false if the archive is unreachable or has refused
+   * @return empty on success; otherwise why the archive is unreachable or has refused
    */
-  boolean rebuildPool(String archive);
+  String rebuildPool(String archive);
 
   /**
    * If one of the sources is a bucket and there are several, waits until the archives have listed

@@ -140,12 +140,13 @@ final class GroupRecoverySteps {
   void rebuildPool(String archive) {
     String description = "rebuild the pool of %s at full speed".formatted(archive);
     steps.progressLog().beginStep(description);
-    if (steps.call(
-        GroupRecoveryActivities.class, description, group -> group.rebuildPool(archive))) {
+    String failure =
+        steps.call(GroupRecoveryActivities.class, description, group -> group.rebuildPool(archive));
+    if (failure.isEmpty()) {
       record(description + "; to follow it: backstay repair status");
     } else {
       // The pool rebuilds by itself too, and the volumes must not wait for it.
-      warnings.add("could not %s; see: backstay repair status".formatted(description));
+      warnings.add("could not %s: %s".formatted(description, failure));
     }
   }
 

@@ -1,8 +1,10 @@
 package io.backstay.workflow.recovery;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonProperty;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
+import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import io.backstay.workflow.core.DurationParser;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.core.StrictlyParsed;
@@ -90,10 +92,11 @@ public interface RecoverWorkflow {
   record Result(
       String volume,
       List<String> steps,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> lost,
+      @JsonProperty(ForEachVolumeWorkflow.LOST_FIELD) @JsonInclude(JsonInclude.Include.NON_EMPTY)
+          List<String> lost,
       Long gid,
       Boolean proven,
-      List<String> left) {
+      @JsonProperty(ForEachVolumeWorkflow.WARNINGS_FIELD) List<String> left) {
     public Result {
       lost = lost == null ? List.of() : List.copyOf(lost);
     }

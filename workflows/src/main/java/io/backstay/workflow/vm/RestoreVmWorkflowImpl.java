@@ -194,6 +194,6 @@ public final class RestoreVmWorkflowImpl implements RestoreVmWorkflow {
       steps.call(
           RunControlActivities.class,
           "terminate " + obsolete.get(),
-          all -> all.terminate(obsolete.get(), "the VM has moved to " + plan.host()));
+          control -> control.terminate(obsolete.get(), "the VM has moved to " + plan.host()));
   }
 }

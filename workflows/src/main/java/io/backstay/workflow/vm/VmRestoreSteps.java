@@ -57,7 +57,7 @@ final class VmRestoreSteps {
           steps.call(
               VmRestoreActivities.class,
               description,
-              all -> all.prepareVm(steps.originalRunId(), request, signed));
+              vms -> vms.prepareVm(steps.originalRunId(), request, signed));
       steps.progressLog().recordCompleted("chose the moment " + preview.time());
       return work.apply(preview);
     } catch (TemporalFailure e) {
@@ -67,7 +67,7 @@ final class VmRestoreSteps {
           steps.call(
               VmRestoreActivities.class,
               cleaning,
-              all -> all.abandonVm(steps.originalRunId(), plan.storage())));
+              vms -> vms.abandonVm(steps.originalRunId(), plan.storage())));
       throw e;
     }
   }
@@ -87,7 +87,7 @@ final class VmRestoreSteps {
           steps.call(
               VmRestoreActivities.class,
               description,
-              all -> all.launchVm(steps.originalRunId(), plan.storage()));
+              vms -> vms.launchVm(steps.originalRunId(), plan.storage()));
       if (progress.done()) return progress;
       if (progress.started() && totalBytes > 0)
         steps
