@@ -75,7 +75,8 @@ class MessagesIT {
               .getCompilationUnit()
               .getSourceFile()
               .getName()
-              .matches(".*/(dqlite|role-servers/(?!vm/)[a-z]+|wire-protocol)/src/.*");
+              .matches(
+                  ".*/(dqlite|role-servers/(?!vm/)[a-z]+|wire-protocol)/src/(?!.*/guestfs/).*");
       return FOR_DEVELOPERS.contains(type) || isInternal && type.equals("IllegalArgumentException")
           ? null
           : super.visitNewClass(tree, nothing);

@@ -26,7 +26,7 @@ class ModuleTableIT {
   private static final Map<String, AllowedDependencies> TABLE =
       Map.ofEntries(
           row("wire-protocol", "", ""),
-          row("dqlite", "", ""),
+          Map.entry("dqlite", new AllowedDependencies(List.of("wire-protocol"), List.of("java"))),
           row("native", "", "com.sun.jna com.sun.nio.file"),
           row(
               "core",
@@ -61,7 +61,7 @@ class ModuleTableIT {
               "native dqlite core diff nbd bucket catalog storage proxy archive vm activities workflows client gateway host",
               TEMPORAL + "io.micrometer picocli com.google.zxing ch.qos.logback org.jspecify"));
 
-  /** Adds what every module may use. The lists are separated by spaces. */
+  /** Adds what nearly every module may use. The lists are separated by spaces. */
   private static Map.Entry<String, AllowedDependencies> row(
       String module, String modules, String packages) {
     return Map.entry(

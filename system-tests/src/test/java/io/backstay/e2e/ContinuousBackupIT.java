@@ -137,8 +137,7 @@ class ContinuousBackupIT {
   /** Merges at a1. */
   private void merge(String volume, long from, long to) throws IOException, InterruptedException {
     String[] span = {"--between", Long.toString(from), Long.toString(to)};
-    group.runChecked(
-        "merge", volume, span[0], span[1], span[2], span[3], "--archive", "a1", "--yes");
+    group.runChecked("merge", volume, span[0], span[1], span[2], "--archive", "a1", "--yes");
   }
 
   /** Leaves p0 killed and both archives stopped. */

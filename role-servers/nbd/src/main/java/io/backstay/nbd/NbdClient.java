@@ -50,12 +50,12 @@ public final class NbdClient implements AutoCloseable {
     return UnixDomainSocketAddress.of(URI.create(nbdUri).getQuery().substring("socket=".length()));
   }
 
-  /** Extracts the export name from such a URI. */
+  /** Extracts the export name from a URI printed by {@code volume show}. */
   public static String parseExportName(String nbdUri) {
     return URI.create(nbdUri).getPath().substring(1);
   }
 
-  /** Connects to the volume at such a URI, without a metadata context. */
+  /** Connects to a URI printed by {@code volume show}, without a metadata context. */
   public static NbdClient connect(String nbdUri) throws IOException {
     NbdSocket socket = NbdSocket.connect(parseSocketAddress(nbdUri));
     try {

@@ -85,7 +85,7 @@ final class UploadGraph {
    */
   record ChainInfo(int length, long bytes, Optional<Instant> lockedUntil, boolean isIntact) {}
 
-  /** The needs of all stored uploads, by id. */
+  /** For each stored upload, by id: the chain of uploads that a restore of it reads. */
   Map<String, ChainInfo> chainInfos() {
     Map<String, ChainInfo> all = new HashMap<>();
     for (UploadRecord upload : inState(UploadRecord.State.STORED)) {

@@ -29,6 +29,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
@@ -140,10 +141,14 @@ class BucketSimulationIT {
       AtomicInteger untilOmission =
           new AtomicInteger(random.nextInt(4) == 0 ? random.nextInt(30) : -1);
       boolean dies = random.nextBoolean();
+      Set<String> ownProbes = ConcurrentHashMap.newKeySet();
       store.omits = _ -> untilOmission.getAndDecrement() == 0;
       store.faults =
           (request, name) -> {
-            if (request.equals("delete")) assertThat(name).as("a deleted object").contains(series);
+            if (request.equals("put") && name.startsWith(EncryptedBucket.PROBES))
+              ownProbes.add(name);
+            if (request.equals("delete") && !ownProbes.contains(name))
+              assertThat(name).as("a deleted object").contains(series);
             if (untilFault.getAndDecrement() != 0) return;
             if (dies) process.die();
             throw new BucketException(ErrorInfo.of(ErrorCode.UNREACHABLE, "the answer was lost"));
