@@ -74,7 +74,7 @@ tests:
           - {labels: '{alertname="BackstayPoolDegraded"}', value: 1}
           - {labels: '{alertname="BackstayPoolRestoreOnly"}', value: 1}
           - {labels: '{alertname="BackstayPoolUnavailable"}', value: 1}
-          - {labels: '{alertname="BackstayPoolDiskInTrouble"}', value: 2}
+          - {labels: '{alertname="BackstayPoolDiskUnhealthy"}', value: 2}
           - {labels: '{alertname="BackstayPoolFilesLost"}', value: 1}
 
   - name: a catalog without a majority is critical before its nodes are reported
@@ -106,12 +106,12 @@ tests:
       - {series: 'backstay_scrub_damaged{group="g",server="a0",volume="db"}', values: 1x90}
       - {series: 'backstay_repair_volumes{group="g",state="no-target"}', values: 2x90}
       - {series: 'backstay_device_ready{group="g",volume="db"}', values: 0x90}
-      - {series: 'backstay_log_given_up{group="g",volume="db"}', values: 1x90}
+      - {series: 'backstay_log_discarded{group="g",volume="db"}', values: 1x90}
       - {series: 'backstay_log_time_to_full_seconds{group="g",volume="db"}', values: 600x90}
       - {series: 'backstay_wlog_lag_seconds{group="g",volume="db"}', values: 0+60x90}
       - {series: 'backstay_wlog_failing_seconds{group="g",volume="db"}', values: 0+60x90}
       - {series: 'backstay_wdiff_failing_seconds{group="g",volume="db",archive="a0"}', values: 0+60x90}
-      - {series: 'backstay_wdiff_put_aside{group="g",volume="db"}', values: 1x90}
+      - {series: 'backstay_wdiff_quarantined{group="g",volume="db"}', values: 1x90}
       - {series: 'backstay_nbd_errors_total{group="g",server="s0",volume="db",kind="write"}', values: 0+1x90}
       - {series: 'backstay_server_crashes{server="a0"}', values: 3x90}
       - {series: 'backstay_disk_time_to_full_seconds{server="a0"}', values: 3600x90}

@@ -9,7 +9,7 @@ groups:
         expr: |
           min by (group, volume) (backstay_restorable_age_seconds{volume!~".*~.*"}) > 900
           and on (group, volume)
-          (max_over_time(backstay_log_protected[1d]) == 1 or backstay_log_given_up == 1)
+          (max_over_time(backstay_log_protected[1d]) == 1 or backstay_log_discarded == 1)
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -20,7 +20,7 @@ groups:
         expr: |
           min by (group, volume) (backstay_restorable_age_seconds{volume!~".*~.*"}) > 3600
           and on (group, volume)
-          (max_over_time(backstay_log_protected[1d]) == 1 or backstay_log_given_up == 1)
+          (max_over_time(backstay_log_protected[1d]) == 1 or backstay_log_discarded == 1)
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -103,7 +103,7 @@ groups:
           description: 'Run: backstay doctor'
 
       - alert: BackstayLogDiscarded
-        expr: backstay_log_given_up == 1
+        expr: backstay_log_discarded == 1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -133,7 +133,7 @@ groups:
           description: 'To see where the data waits, run: backstay volume show {{ $labels.volume }}'
 
       - alert: BackstayDiffsRejected
-        expr: backstay_wdiff_put_aside > 0
+        expr: backstay_wdiff_quarantined > 0
         labels: {severity: warning}
         annotations:
           summary: 'An archive permanently rejected diffs of {{ $labels.volume }}'
@@ -172,7 +172,7 @@ groups:
           summary: 'Too many disks of {{ $labels.server }} are missing. Bring them back'
           description: 'Run: backstay doctor'
 
-      - alert: BackstayPoolDiskInTrouble
+      - alert: BackstayPoolDiskUnhealthy
         expr: backstay_pool_disk_state{state=~"missing|suspect"} == 1
         for: 5m
         labels: {severity: warning}

@@ -80,7 +80,7 @@ final class LostLogDetector {
     return !point.archives().stream()
         .allMatch(archive ->
             info(archive)
-                .flatMap(Reply.VolumeInfo::chain)
+                .flatMap(Reply.VolumeInfo::diffChainInfo)
                 .filter(chain -> !chain.imageComing())
                 .isPresent());
   }

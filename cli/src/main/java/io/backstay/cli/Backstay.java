@@ -3,8 +3,8 @@ package io.backstay.cli;
 import io.backstay.cli.aot.AotTraining;
 import io.backstay.cli.bucket.BucketCommands;
 import io.backstay.cli.catalog.CatalogCommands;
+import io.backstay.cli.command.AuditedInvocation;
 import io.backstay.cli.command.CliContext;
-import io.backstay.cli.command.CommandInvocation;
 import io.backstay.cli.console.WebConsoleCommand;
 import io.backstay.cli.demo.DemoCommand;
 import io.backstay.cli.doctor.DoctorCommand;
@@ -190,8 +190,8 @@ public final class Backstay implements Callable<Integer> {
     int exit =
         isServer
             ? execute(cliContext, args)
-            : new CommandInvocation(cliContext, attempted(args), List.of(args))
-                .run(() ->
+            : new AuditedInvocation(cliContext, attempted(args), List.of(args))
+                .runAndAudit(() ->
                     hasDefaults ? execute(cliContext, defaults, args) : execute(cliContext, args));
     System.exit(isServer ? exit : checkOutputWritten(cliContext, exit, args));
   }
@@ -332,7 +332,7 @@ public final class Backstay implements Callable<Integer> {
   }
 
   private static String firstPositional(String[] args) {
-    return CommandInvocation.positionalArguments(List.of(args)).stream().findFirst().orElse("");
+    return AuditedInvocation.positionalArguments(List.of(args)).stream().findFirst().orElse("");
   }
 
   @Option(

@@ -3,8 +3,8 @@ package io.backstay.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.cli.command.AuditedInvocation;
 import io.backstay.cli.command.CliContext;
-import io.backstay.cli.command.CommandInvocation;
 import io.backstay.cli.harness.CliResult;
 import io.backstay.cli.harness.ScratchGroup;
 import io.backstay.fake.Prerequisites;
@@ -41,8 +41,8 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
   }
 
   private static int typed(CliContext cliContext, String... words) {
-    return new CommandInvocation(cliContext, "backstay " + String.join(" ", words), List.of(words))
-        .run(() -> Backstay.execute(cliContext, words));
+    return new AuditedInvocation(cliContext, "backstay " + String.join(" ", words), List.of(words))
+        .runAndAudit(() -> Backstay.execute(cliContext, words));
   }
 
   /**
@@ -63,7 +63,7 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
     group.variables.putAll(variables);
     List<String> up = new ArrayList<>(List.of("up", "--while"));
     up.add(Long.toString(ProcessHandle.current().pid()));
-    up.addAll(ScratchGroup.defaultToNoGateway(more));
+    up.addAll(ScratchGroup.optionsWithGatewayOff(more));
     group.succeeded(group.start(up.toArray(String[]::new)).await());
     return group;
   }

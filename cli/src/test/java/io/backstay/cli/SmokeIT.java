@@ -138,8 +138,8 @@ class SmokeIT {
   }
 
   private long writeAndSnapshot() throws Exception {
-    logged.writer().client().start();
-    logged.writer().client().awaitMoreWrites(50);
+    logged.writer().continuousWriter().start();
+    logged.writer().continuousWriter().awaitMoreWrites(50);
     return logged.pauseAndSnapshot();
   }
 

@@ -216,7 +216,7 @@ class DamagedFilesIT {
     List<String> taken = new ArrayList<>();
     while (true) {
       VolumeDiagnoser diagnosis = new VolumeDiagnoser(failing.evidence(), RemedyHostInfo.UNKNOWN);
-      List<Problem> problems = new ArrayList<>(diagnosis.copyProblems());
+      List<Problem> problems = new ArrayList<>(diagnosis.problemsOfCopies());
       problems.addAll(diagnosis.serverReportedProblems());
       if (problems.isEmpty()) return taken;
       Problem first = problems.getFirst();

@@ -148,7 +148,7 @@ final class FailingGroup implements AutoCloseable {
     for (String archive : archives)
       LoggedVolumeFixture.await(() ->
           info(server(archive))
-              .flatMap(Reply.VolumeInfo::chain)
+              .flatMap(Reply.VolumeInfo::diffChainInfo)
               .flatMap(Reply.DiffChainInfo::latestGid)
               .filter(gid -> gid >= source.newestGid())
               .isPresent());

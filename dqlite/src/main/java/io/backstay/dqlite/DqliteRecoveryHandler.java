@@ -20,7 +20,7 @@ public final class DqliteRecoveryHandler {
     switch (command) {
       case DqliteRecoveryCommand.ExamineNodeDirectory find -> {
         NodeDirectoryReplacer home =
-            NodeDirectoryReplacer.requireStoppedNode(Path.of(find.path()), writerLookup);
+            NodeDirectoryReplacer.resolveForStoppedNode(Path.of(find.path()), writerLookup);
         return new Reply.DqliteDirectoryInfo(
             home.path().toString(), home.readChangeStamp(), home.listNodeFiles());
       }

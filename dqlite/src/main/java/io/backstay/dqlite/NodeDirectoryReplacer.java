@@ -83,7 +83,7 @@ public final class NodeDirectoryReplacer {
    *
    * @throws BackstayException if the directory is missing, or a node is running in it
    */
-  public static NodeDirectoryReplacer requireStoppedNode(Path path, WriterLookup writerLookup)
+  public static NodeDirectoryReplacer resolveForStoppedNode(Path path, WriterLookup writerLookup)
       throws IOException, BackstayException {
     if (!Files.isDirectory(path)) throw notFound(path);
     NodeDirectoryReplacer found = resolveAllowingMissing(path, writerLookup);
@@ -98,7 +98,7 @@ public final class NodeDirectoryReplacer {
   }
 
   /**
-   * Like {@link #requireStoppedNode}, but the directory may be missing, because it may have been
+   * Like {@link #resolveForStoppedNode}, but the directory may be missing, because it may have been
    * quarantined.
    */
   public static NodeDirectoryReplacer resolveAllowingMissing(Path path, WriterLookup writerLookup)

@@ -118,7 +118,7 @@ class NodeDirectoryReplacerTest {
   void theDirectoryOfARunningNodeIsRefused() {
     NodeDirectoryBuilder node = node();
     assertThatThrownBy(() ->
-            NodeDirectoryReplacer.requireStoppedNode(
+            NodeDirectoryReplacer.resolveForStoppedNode(
                 node.directory(), _ -> Optional.of("process 7 (lxd)")))
         .isInstanceOf(BackstayException.class)
         .hasMessageContaining("is still running");
@@ -144,8 +144,8 @@ class NodeDirectoryReplacerTest {
     RaftPosition end = send(node);
     NodeDirectoryReplacer home = home(node.directory());
     home.quarantineOld(RUN, home.readChangeStamp(), end);
-    assertThatThrownBy(
-            () -> NodeDirectoryReplacer.requireStoppedNode(node.directory(), _ -> Optional.empty()))
+    assertThatThrownBy(() ->
+            NodeDirectoryReplacer.resolveForStoppedNode(node.directory(), _ -> Optional.empty()))
         .satisfies(
             e -> assertThat(((BackstayException) e).error().next()).contains("node1.old-" + RUN));
   }
@@ -156,7 +156,7 @@ class NodeDirectoryReplacerTest {
     NodeDirectoryBuilder node = node();
     Path link = Files.createSymbolicLink(directory.resolve("current"), Path.of("node1"));
     NodeDirectoryReplacer found =
-        NodeDirectoryReplacer.requireStoppedNode(link, _ -> Optional.empty());
+        NodeDirectoryReplacer.resolveForStoppedNode(link, _ -> Optional.empty());
     assertThat(found.path()).isEqualTo(node.directory().toRealPath());
     found.quarantineOld(RUN, found.readChangeStamp(), send(node));
     assertThat(home(link).path()).isEqualTo(found.path());
@@ -178,15 +178,15 @@ class NodeDirectoryReplacerTest {
   void aDirectoryThatAnotherUserCouldExchangeIsRefused() throws Exception {
     NodeDirectoryBuilder node = node();
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xrwx"));
-    assertThatThrownBy(
-            () -> NodeDirectoryReplacer.requireStoppedNode(node.directory(), _ -> Optional.empty()))
+    assertThatThrownBy(() ->
+            NodeDirectoryReplacer.resolveForStoppedNode(node.directory(), _ -> Optional.empty()))
         .isInstanceOf(BackstayException.class)
         .hasMessageContaining("another user could replace");
     assertThatThrownBy(
             () -> home(node.directory()).writeRecoveredFilePart(RUN, "metadata1", 0, new byte[1]))
         .hasMessageContaining("another user could replace");
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
-    NodeDirectoryReplacer.requireStoppedNode(node.directory(), _ -> Optional.empty());
+    NodeDirectoryReplacer.resolveForStoppedNode(node.directory(), _ -> Optional.empty());
   }
 
   @Test

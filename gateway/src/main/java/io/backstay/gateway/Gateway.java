@@ -86,7 +86,7 @@ public final class Gateway implements AutoCloseable {
     connection.awaitFirstCatalogView();
     web.start();
     surveyPoller.start();
-    authenticator.startCatalogRetries();
+    authenticator.startResendingToCatalog();
   }
 
   /** Answers a command from the group. The caller has checked the sender's role. */

@@ -104,7 +104,7 @@ public final class LocalGroup implements Closeable {
    * @return the archive to read from; null to choose as a restore does
    * @throws UnreachableException if this host has neither an operator key nor such an archive
    */
-  public String prepareArchiveAccess(String volume, String named)
+  public String selectArchiveAndCredentials(String volume, String named)
       throws BackstayException, IOException, InterruptedException {
     GroupConfigFile file = requireRunning();
     if (file.isFirstHost() || connection().operatorCredentials().exist()) return named;

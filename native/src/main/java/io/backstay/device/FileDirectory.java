@@ -30,9 +30,9 @@ import java.util.Optional;
  */
 public final class FileDirectory implements Directory {
   private final Path path;
-  private final Root root;
+  private final RootIdentity root;
 
-  private FileDirectory(Path path, Root root) {
+  private FileDirectory(Path path, RootIdentity root) {
     this.path = path;
     this.root = root;
   }
@@ -43,9 +43,9 @@ public final class FileDirectory implements Directory {
    *
    * @param key device and inode
    */
-  private record Root(Path path, Object key) {
-    static Root of(Path path) throws IOException {
-      return new Root(path, key(path));
+  private record RootIdentity(Path path, Object key) {
+    static RootIdentity of(Path path) throws IOException {
+      return new RootIdentity(path, key(path));
     }
 
     private static Object key(Path path) throws IOException {
@@ -68,7 +68,7 @@ public final class FileDirectory implements Directory {
       make(absolute);
       LinuxFile.syncDirectory(parent.toString());
     }
-    return new FileDirectory(absolute, Root.of(absolute));
+    return new FileDirectory(absolute, RootIdentity.of(absolute));
   }
 
   /** Opens a directory without creating anything. Empty if it is missing, or is a link. */
@@ -77,7 +77,7 @@ public final class FileDirectory implements Directory {
       BasicFileAttributes found =
           Files.readAttributes(path, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
       if (!found.isDirectory()) return Optional.empty();
-      return Optional.of(new FileDirectory(path, new Root(path, found.fileKey())));
+      return Optional.of(new FileDirectory(path, new RootIdentity(path, found.fileKey())));
     } catch (NoSuchFileException e) {
       return Optional.empty();
     }

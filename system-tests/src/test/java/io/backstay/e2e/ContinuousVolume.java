@@ -63,7 +63,7 @@ final class ContinuousVolume extends WorkloadVolume {
   }
 
   ContinuousWriter<?> writes() {
-    return writer().client();
+    return writer().continuousWriter();
   }
 
   /**

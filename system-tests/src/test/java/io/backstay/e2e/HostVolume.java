@@ -52,8 +52,8 @@ final class HostVolume implements AutoCloseable {
     VolumeWriter writer =
         new VolumeWriter(name, SIZE, new SplittableRandom(name.hashCode()), Env.system());
     writer.addStorage(storage, () -> uri.replace(socket, hosts.pathOn(host, socket).toString()));
-    writer.client().setWriteInterval(BETWEEN_WRITES);
-    writer.client().start();
+    writer.continuousWriter().setWriteInterval(BETWEEN_WRITES);
+    writer.continuousWriter().start();
     for (String archive : archives)
       hosts.succeed("h1", List.of("backstay backup full %s --archive %s".formatted(name, archive)));
     return new HostVolume(hosts, name, List.of(archives), writer);
@@ -67,7 +67,7 @@ final class HostVolume implements AutoCloseable {
   /** Waits until each archive can restore everything written so far. */
   void awaitProtected() throws IOException, InterruptedException {
     Instant now = Env.system().now();
-    writer.client().awaitMoreWrites(1);
+    writer.continuousWriter().awaitMoreWrites(1);
     long end = Env.system().nanoTime() + AWAIT_MAX.toNanos();
     for (String archive : archives) {
       while (points("h1", archive).getLast().time.isBefore(now)) {
@@ -125,7 +125,7 @@ final class HostVolume implements AutoCloseable {
     assertThat(writer.findDifference(last.time, restored(on, points.getLast())))
         .as("%s after the loss, from %s", name, last)
         .isEmpty();
-    return Duration.between(last.time, writer.client().writes().getLast().acknowledged());
+    return Duration.between(last.time, writer.continuousWriter().writes().getLast().acknowledged());
   }
 
   @Override

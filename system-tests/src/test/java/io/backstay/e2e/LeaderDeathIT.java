@@ -47,7 +47,7 @@ class LeaderDeathIT {
           long begun = env.nanoTime();
           hosts.killServerAndKeepDown(leader);
           killed.add(change(servers, begun));
-          hosts.restartKilled();
+          hosts.allowKilledToRestart();
 
           long pid = hosts.serverProcess(hosts.awaitHealthyLeader()).pid();
           change(servers, env.nanoTime());

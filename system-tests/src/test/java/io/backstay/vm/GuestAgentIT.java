@@ -143,7 +143,7 @@ class GuestAgentIT {
       for (int at = 0; at < all.length; at += MIB) device.read(at, ByteBuffer.wrap(all, at, MIB));
       Files.write(copy, all);
     }
-    assertThat(frozen.checkConsistency()).isEqualTo(Consistency.COMPLETE);
+    assertThat(frozen.consistencyAfterRead()).isEqualTo(Consistency.COMPLETE);
     frozen.onPointCommitted();
     assertThat(tools.run("dumpe2fs", "-h", copy.toString())).doesNotContain("needs_recovery");
     assertThat(tools.succeeds("e2fsck", "-fn", copy.toString())).isTrue();
@@ -158,7 +158,7 @@ class GuestAgentIT {
     FrozenDisk frozen = freeze();
     awaitWrites();
     assertThat(Files.readAllLines(tries)).hasSizeGreaterThan(2);
-    assertThat(frozen.checkConsistency()).isEqualTo(Consistency.COMPLETE);
+    assertThat(frozen.consistencyAfterRead()).isEqualTo(Consistency.COMPLETE);
     frozen.onAbandoned();
     Files.delete(refuses);
   }
@@ -191,7 +191,7 @@ class GuestAgentIT {
     Files.createFile(go);
     awaitWrites();
     FrozenDisk next = freeze();
-    assertThat(next.checkConsistency()).isEqualTo(Consistency.COMPLETE);
+    assertThat(next.consistencyAfterRead()).isEqualTo(Consistency.COMPLETE);
     next.onAbandoned();
     assertThat(host.leftoverFiles()).isEmpty();
   }

@@ -221,12 +221,12 @@ class RunningVmDisksIT {
     List<FrozenDisk> off = List.of(freeze(0), freeze(1));
     ChangeStamp earlier = off.getFirst().freezeInfo().orElseThrow().stamp();
     vm.lastConsistentWrite(read(off.getFirst().device()), read(off.getLast().device()));
-    assertThat(off.getFirst().checkConsistency()).isEqualTo(Consistency.CRASH_CONSISTENT);
+    assertThat(off.getFirst().consistencyAfterRead()).isEqualTo(Consistency.CRASH_CONSISTENT);
     assertThat(off.getFirst().changesSince(earlier)).isEmpty();
     off.getFirst().onPointCommitted();
 
     vm.switchOn();
-    assertThatThrownBy(off.getLast()::checkConsistency).hasMessageContaining("started");
+    assertThatThrownBy(off.getLast()::consistencyAfterRead).hasMessageContaining("started");
     FrozenDisk running = freeze(1);
     assertThat(running.freezeInfo()).isNotEqualTo(off.getFirst().freezeInfo());
     assertThat(running.changesSince(earlier)).isEmpty();

@@ -374,7 +374,7 @@ class UnusualVmsIT {
 
     try (LocalGroup local = group.local()) {
       group.withoutRestarts(() ->
-          assertThatThrownBy(() -> local.client().vms().add(addition, killing, _ -> {}))
+          assertThatThrownBy(() -> local.client().vms().addToBackup(addition, killing, _ -> {}))
               .hasMessageContaining("s0 stopped responding"));
     }
 

@@ -129,11 +129,11 @@ public record AccessToken(
    * @throws BackstayException {@code not-authorised} if the token has expired or was revoked
    */
   public void requireValid(RevocationList revoked, Instant now) throws BackstayException {
-    if (revoked.isRevoked(this)) throw accessDenied("the token was revoked", "");
+    if (revoked.isRevoked(this)) throw accessDeniedError("the token was revoked", "");
     if (!expiry().isAfter(now))
-      throw accessDenied("the token has expired", "it expired at " + expiry());
+      throw accessDeniedError("the token has expired", "it expired at " + expiry());
     if (issued.isAfter(now.plus(LINK_VALID_FOR)))
-      throw accessDenied(
+      throw accessDeniedError(
           "the token was issued in the future; check the clocks of both hosts",
           "it was issued at %s, but this server's time is %s".formatted(issued, now));
   }
@@ -144,10 +144,10 @@ public record AccessToken(
   public void requireCoversVolume(Right right, Instant now) throws BackstayException {
     Instant end = until.get(right);
     if (end == null)
-      throw accessDenied(
+      throw accessDeniedError(
           "the token does not include the right '%s'".formatted(right.externalName()), "");
     if (!end.isAfter(now))
-      throw accessDenied(
+      throw accessDeniedError(
           "the right '%s' has expired".formatted(right.externalName()), "it expired at " + end);
   }
 
@@ -156,11 +156,11 @@ public record AccessToken(
    */
   public void requireCoversVolume(String volume) throws BackstayException {
     if (!coversVolume(volume))
-      throw accessDenied("the token does not cover this volume", "it is for " + volumes);
+      throw accessDeniedError("the token does not cover this volume", "it is for " + volumes);
   }
 
   /** A refusal that tells the holder how to get a new token. */
-  public BackstayException accessDenied(String message, String found) {
+  public BackstayException accessDeniedError(String message, String found) {
     return ErrorCode.NOT_AUTHORISED
         .exception(message)
         .attempted("use the token of " + name)

@@ -46,7 +46,7 @@ public record BucketAddress(
   }
 
   /** The name of the S3 bucket. Not for a directory. */
-  public String bucket() {
+  public String s3BucketName() {
     return S3.matcher(url).replaceFirst("$1");
   }
 

@@ -46,7 +46,7 @@ public record BucketSettings(
       throw new IllegalArgumentException("a directory cannot lock its files; omit --lock");
   }
 
-  public boolean isUsedBy(String archive) {
+  public boolean isUsedByArchive(String archive) {
     return !removed && (archives.isEmpty() || archives.contains(archive));
   }
 

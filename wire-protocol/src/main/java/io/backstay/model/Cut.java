@@ -93,17 +93,17 @@ public record Cut(
   }
 
   /** The cut's time with all clock corrections removed. It never decreases from cut to cut. */
-  public Instant toSteadyTime() {
-    return toSteadyTime(time);
+  public Instant removeClockCorrections() {
+    return removeClockCorrections(time);
   }
 
   /** Adjusts a wall-clock time by removing the clock corrections recorded in this cut. */
-  public Instant toSteadyTime(Instant wallTime) {
+  public Instant removeClockCorrections(Instant wallTime) {
     return wallTime.minus(clockSet.orElse(Duration.ZERO));
   }
 
-  /** The reverse of {@link #toSteadyTime(Instant)}. */
-  public Instant toWallTime(Instant steady) {
+  /** The reverse of {@link #removeClockCorrections(Instant)}. */
+  public Instant addClockCorrections(Instant steady) {
     return steady.plus(clockSet.orElse(Duration.ZERO));
   }
 

@@ -85,7 +85,7 @@ public final class Names {
   }
 
   /** Whether {@code vm:NAME} selects the volume of a disk with this target. */
-  public static boolean isVmDiskTarget(String target) {
+  public static boolean isSelectableVmDiskName(String target) {
     return ("-" + target).matches(TARGETS);
   }
 

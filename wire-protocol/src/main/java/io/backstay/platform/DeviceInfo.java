@@ -48,7 +48,7 @@ public record DeviceInfo(String path, Kind kind, long sizeBytes, String identity
     };
   }
 
-  public DeviceInfo empty(boolean isEmpty) {
+  public DeviceInfo withEmpty(boolean isEmpty) {
     return new DeviceInfo(path, kind, sizeBytes, identity, isEmpty);
   }
 

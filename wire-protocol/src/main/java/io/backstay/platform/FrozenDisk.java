@@ -46,7 +46,7 @@ public interface FrozenDisk {
    * @throws IOException if the disk no longer shows the frozen moment, in which case all data that
    *     was read is invalid
    */
-  default Consistency checkConsistency() throws IOException {
+  default Consistency consistencyAfterRead() throws IOException {
     return Consistency.UNKNOWN;
   }
 

@@ -190,7 +190,7 @@ public record DiffSidecar(
   private static boolean precedes(Cut earlier, Cut later) {
     return earlier.session() == later.session()
         && earlier.lsid() <= later.lsid()
-        && !earlier.toSteadyTime().isAfter(later.toSteadyTime());
+        && !earlier.removeClockCorrections().isAfter(later.removeClockCorrections());
   }
 
   /** The part of this wdiff after {@code cut}, which may be any of its cuts except the last. */

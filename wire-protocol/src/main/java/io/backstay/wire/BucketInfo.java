@@ -100,7 +100,7 @@ public record BucketInfo(
    */
   public record Damage(int points, boolean ofNewest, String found) {}
 
-  public Optional<UploadedVolume> findVolumeCopy(String volume) {
+  public Optional<UploadedVolume> findUploadedVolume(String volume) {
     return copies.stream().filter(copy -> copy.volume().equals(volume)).findFirst();
   }
 
@@ -113,7 +113,7 @@ public record BucketInfo(
   public Optional<Instant> newestPointTime(String volume) {
     return Stream.concat(
             Stream.ofNullable(volumes.get(volume)),
-            findVolumeCopy(volume).flatMap(UploadedVolume::newest).map(Point::time).stream())
+            findUploadedVolume(volume).flatMap(UploadedVolume::newest).map(Point::time).stream())
         .max(Comparator.naturalOrder());
   }
 }

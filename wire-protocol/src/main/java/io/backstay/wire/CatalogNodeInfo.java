@@ -98,7 +98,7 @@ public record CatalogNodeInfo(
   }
 
   /** Creates a Raft id. */
-  public static String id(String name, RandomGenerator random) {
+  public static String newRaftId(String name, RandomGenerator random) {
     return name + "@" + HexFormat.of().toHexDigits(random.nextInt());
   }
 

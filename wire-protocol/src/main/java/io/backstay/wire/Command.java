@@ -468,7 +468,7 @@ public sealed interface Command {
       return new ListPoints(volume, gid, 0).upToGid(gid);
     }
 
-    public static ListPoints around(String volume, Instant time) {
+    public static ListPoints aroundTime(String volume, Instant time) {
       return new ListPoints(volume, 0L, null, 0, Filter.ANY, Optional.empty(), Optional.of(time));
     }
 
@@ -476,7 +476,7 @@ public sealed interface Command {
       return new ListPoints(volume, fromGid, gid, newest, only, label, around);
     }
 
-    public ListPoints only(Filter filter) {
+    public ListPoints withFilter(Filter filter) {
       return new ListPoints(volume, fromGid, toGid, newest, filter, label, around);
     }
 

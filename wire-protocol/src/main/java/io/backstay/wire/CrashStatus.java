@@ -32,7 +32,7 @@ public record CrashStatus(
    * @param kind the kind of an operation, such as "restore", or {@link #EXPORT}
    * @param name the name of the export, or the workflow id of the run; empty if there is no run
    */
-  public record ResumedWork(String kind, String volume, String name) {
+  public record ResumableWork(String kind, String volume, String name) {
     public static final String EXPORT = "export";
 
     /** A human-readable description, such as "the restore of vol0". */
@@ -45,5 +45,5 @@ public record CrashStatus(
    * @param deaths consecutive crashes of the server while the work made no progress
    * @param until when the delay ends; the work may then still have to wait for other delayed work
    */
-  public record DelayedWork(ResumedWork work, int deaths, Instant until) {}
+  public record DelayedWork(ResumableWork work, int deaths, Instant until) {}
 }

@@ -32,13 +32,13 @@ public record DiskSpaceInfo(
    */
   public static final long TEMPORAL_BYTES_MIN = 4L << 20;
 
-  /** Upper limit for {@link #requiredFreeBytes}, reached on disks of 50 GiB or more. */
+  /** Upper limit for {@link #headroomBytes}, reached on disks of 50 GiB or more. */
   private static final long FREE_BYTES_MAX = 1L << 30;
 
   private static final int FREE_DIVISOR = 50;
 
   /** Space that images and diffs must leave free on the disk, in addition to the reserve. */
-  public static long requiredFreeBytes(long totalBytes) {
+  public static long headroomBytes(long totalBytes) {
     return Math.min(FREE_BYTES_MAX, totalBytes / FREE_DIVISOR);
   }
 }

@@ -286,11 +286,11 @@ public sealed interface Reply {
       return archive.flatMap(ArchiveVolumeInfo::newest);
     }
 
-    public Optional<DiffChainInfo> chain() {
+    public Optional<DiffChainInfo> diffChainInfo() {
       return archive.flatMap(ArchiveVolumeInfo::chain);
     }
 
-    public Optional<ScrubInfo> scrub() {
+    public Optional<ScrubInfo> scrubInfo() {
       return archive.flatMap(ArchiveVolumeInfo::scrub);
     }
 

@@ -53,7 +53,7 @@ public record TrashEntry(
   }
 
   /** The most recently deleted volume whose name or copy name matches. */
-  public static Optional<TrashEntry> volume(List<TrashEntry> newestFirst, String name) {
+  public static Optional<TrashEntry> findDeletedVolume(List<TrashEntry> newestFirst, String name) {
     return newestFirst.stream()
         .filter(trash -> trash.gid().isEmpty())
         .filter(trash -> trash.copy().equals(name) || trash.volume().equals(name))

@@ -20,7 +20,7 @@ class BucketAddressTest {
     "s3://backups/a/b.c/, a/b.c/"
   })
   void thePrefixIsEmptyOrEndsWithOneSlash(String url, String prefix) {
-    assertThat(BucketAddress.of(url).bucket()).isEqualTo("backups");
+    assertThat(BucketAddress.of(url).s3BucketName()).isEqualTo("backups");
     assertThat(BucketAddress.of(url).prefix()).isEqualTo(prefix);
   }
 

@@ -304,7 +304,7 @@ public final class CopyExaminer {
   private void examineLag(String archive, Reply.VolumeInfo info) {
     Optional<Reply.DiffDeliveryInfo> late = lateDelivery(archive);
     if (deliveries(archive).anyMatch(delivery -> delivery.diffs() > 0)) catchingUp.add(archive);
-    Optional<String> gap = info.chain().flatMap(Reply.DiffChainInfo::missing);
+    Optional<String> gap = info.diffChainInfo().flatMap(Reply.DiffChainInfo::missing);
     Optional<Long> missed = missed(archive);
     if (!record.streamsLogToArchive(archive) || isBackedUpNow()) {
       setCondition(Kind.ARCHIVE, archive, CopyCondition.HEALTHY, "");
@@ -399,7 +399,7 @@ public final class CopyExaminer {
           "%s is missing the changes made after %s, but %s has them"
               .formatted(archive, time(until), ahead.get()));
     Optional<Reply.LogInfo> log = storage().flatMap(Reply.VolumeInfo::log);
-    Optional<Integer> followed = info.chain().flatMap(Reply.DiffChainInfo::session);
+    Optional<Integer> followed = info.diffChainInfo().flatMap(Reply.DiffChainInfo::session);
     if (log.filter(Reply.LogInfo::protectedNow).isPresent()
         && followed.filter(session -> session < log.get().session()).isPresent())
       return Optional.of(
@@ -411,7 +411,7 @@ public final class CopyExaminer {
       return Optional.of(
           "the newest points on %s do not belong to the log on %s"
               .formatted(archive, record.storage()));
-    Optional<Long> has = info.chain().flatMap(Reply.DiffChainInfo::latestGid);
+    Optional<Long> has = info.diffChainInfo().flatMap(Reply.DiffChainInfo::latestGid);
     return log.flatMap(Reply.LogInfo::shipping)
         .filter(shipping -> shipping.unarchivedBytes() == 0 && has.isPresent())
         .flatMap(Reply.ShippingInfo::sent)
@@ -429,11 +429,11 @@ public final class CopyExaminer {
 
   /** Compares gids, not times: a newly filled archive may not know yet that it is up to date. */
   private boolean hasMore(String other, Reply.VolumeInfo info) {
-    Optional<Long> has = info.chain().flatMap(Reply.DiffChainInfo::latestGid);
+    Optional<Long> has = info.diffChainInfo().flatMap(Reply.DiffChainInfo::latestGid);
     Optional<Long> found =
         evidence
             .infoFromServer(other)
-            .flatMap(Reply.VolumeInfo::chain)
+            .flatMap(Reply.VolumeInfo::diffChainInfo)
             .flatMap(Reply.DiffChainInfo::latestGid);
     return has.isEmpty() || found.isEmpty() || found.get() > has.get();
   }

@@ -100,7 +100,7 @@ public final class RunDiagnoser {
     return schedules.stream()
         .filter(schedule -> !schedule.paused())
         .flatMap(schedule ->
-            IneffectiveSchedule.find(schedule, buckets.view(), buckets::mayExist).stream())
+            IneffectiveSchedule.find(schedule, buckets.view(), buckets::bucketMayExist).stream())
         .filter(idle -> !isFilledSoon(idle, schedules))
         .map(idle ->
             new Problem(

@@ -87,7 +87,7 @@ public final class VolumeDiagnoser {
    * copy or a server.
    */
   public List<Problem> problems(OverdueChecker overdueChecker, PlacementPolicy placement) {
-    List<Problem> problems = new ArrayList<>(copyProblems());
+    List<Problem> problems = new ArrayList<>(problemsOfCopies());
     for (Problem problem : serverReportedProblems())
       if (!isTreatedBy(problems, problem)) problems.add(problem);
     LogPipelineDiagnoser path = new LogPipelineDiagnoser(evidence);
@@ -198,7 +198,7 @@ public final class VolumeDiagnoser {
     return evidence
         .infoFromServer(archive)
         .filter(info -> info.findProblem(ReportedProblem.Kind.DAMAGED).isEmpty())
-        .flatMap(Reply.VolumeInfo::scrub)
+        .flatMap(Reply.VolumeInfo::scrubInfo)
         .flatMap(ScrubInfo::damage)
         .map(damage ->
             new Problem(
@@ -226,7 +226,7 @@ public final class VolumeDiagnoser {
   }
 
   /** Problems with copies, in repair order. Copies that need the same steps share one problem. */
-  public List<Problem> copyProblems() {
+  public List<Problem> problemsOfCopies() {
     CopyConditions conditions = result.conditions();
     List<Problem> problems = new ArrayList<>();
     for (VolumeCopy copy : conditions.unhealthyCopies(volumeRecord.primary())) {

@@ -131,7 +131,7 @@ public record VolumeEvidence(
 
   Optional<Long> latestGid(String archive) {
     return infoFromServer(archive)
-        .flatMap(Reply.VolumeInfo::chain)
+        .flatMap(Reply.VolumeInfo::diffChainInfo)
         .flatMap(Reply.DiffChainInfo::latestGid);
   }
 

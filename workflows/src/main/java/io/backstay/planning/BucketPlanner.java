@@ -98,7 +98,7 @@ final class BucketPlanner {
         archive,
         RateParser.parse(input.rateLimit()),
         ActivityRpcClient.existingVolume(choice.replies().get(archive), record.volume()),
-        new ReplicatePlan.Fetch(
+        new ReplicatePlan.BucketDownload(
             new BucketDownloadEstimate(input.archive(), point.storedBytes()),
             point.gid(),
             isSourceLost));

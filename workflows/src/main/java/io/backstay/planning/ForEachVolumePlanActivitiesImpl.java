@@ -86,7 +86,7 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
       } catch (BackstayException e) {
         if (changes.isEmpty()) throw e; // Otherwise, the changes add the first volumes.
       }
-      if (BACKUPS.contains(input.run())) volumes = vms.expandToDisks(volumes);
+      if (BACKUPS.contains(input.run())) volumes = vms.includeVmDisks(volumes);
       Set<String> sourceless = sourceless(view, vms, input.run());
       List<String> detached = volumes.stream().filter(sourceless::contains).toList();
       detached.forEach(volumes::remove);

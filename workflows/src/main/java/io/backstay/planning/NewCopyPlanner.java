@@ -168,6 +168,6 @@ public final class NewCopyPlanner {
 
   /** The worker has checked the policy's delay before it started an automatic run. */
   private static EligibilityCheck permission(GroupState groupState, boolean isAutomatic) {
-    return isAutomatic ? NewCopyPolicy.permitIfMajorityUp(groupState) : EligibilityCheck.ALWAYS;
+    return isAutomatic ? NewCopyPolicy.majorityUpCheck(groupState) : EligibilityCheck.ALWAYS;
   }
 }

@@ -33,7 +33,7 @@ final class UndeletePlanner {
         all.stream().filter(archive -> !replies.containsKey(archive)).toList();
     Optional<VolumeRecord> now = Optional.ofNullable(view.volumes().get(input.volume()));
     Optional<TrashEntry> newest =
-        TrashEntry.volume(TrashEntry.listFromReplies(replies), input.volumeOrCopyName());
+        TrashEntry.findDeletedVolume(TrashEntry.listFromReplies(replies), input.volumeOrCopyName());
     VolumeRecord record;
     if (newest.isPresent()) {
       record = calls.lookUpVolume(newest.get().copy()).withQuarantineName(input.volume());

@@ -37,7 +37,7 @@ public record BucketArchiveSelector(CatalogView view, Map<String, Reply.Volumes>
   }
 
   /** Whether the name is that of a bucket, or an unreachable archive may know it as one. */
-  public boolean mayExist(String name) {
+  public boolean bucketMayExist(String name) {
     return mayBeBucket(view, name)
         && (!archivesUsing(name).isEmpty() || !replies.keySet().containsAll(allArchiveNames(view)));
   }
@@ -78,7 +78,7 @@ public record BucketArchiveSelector(CatalogView view, Map<String, Reply.Volumes>
     Function<String, Instant> uploaded =
         archive ->
             info(archive, bucket)
-                .flatMap(info -> info.findVolumeCopy(record.volume()))
+                .flatMap(info -> info.findUploadedVolume(record.volume()))
                 .flatMap(BucketInfo.UploadedVolume::uploaded)
                 .orElse(Instant.MIN);
     return Stream.concat(

@@ -117,7 +117,7 @@ public record OverdueChecker(
 
   /** Time of the newest state that the archive can restore. */
   public static Optional<Instant> newestRestorableTime(Reply.VolumeInfo info) {
-    return info.chain()
+    return info.diffChainInfo()
         .flatMap(Reply.DiffChainInfo::upToDateAt)
         .or(() -> info.newestPoint().map(Point::unchangedUntil));
   }
@@ -197,7 +197,7 @@ public record OverdueChecker(
             .isEmpty()) return Optional.empty();
     Optional<Instant> last =
         reported.stream()
-            .flatMap(info -> info.findVolumeCopy(record.volume()).stream())
+            .flatMap(info -> info.findUploadedVolume(record.volume()).stream())
             .flatMap(copy ->
                 (VERIFYING.contains(schedule.run()) ? copy.verified() : copy.uploaded()).stream())
             .max(Comparator.naturalOrder());

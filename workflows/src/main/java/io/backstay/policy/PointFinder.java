@@ -72,7 +72,7 @@ public final class PointFinder {
           case Query.Newest _ -> newest;
           case Query.ByGid(long gid) -> newest.upToGid(gid);
           case Query.ByLabel(String label) -> newest.withLabel(label);
-          case Query.ByTime byTime -> ListPoints.around(volume, byTime.time());
+          case Query.ByTime byTime -> ListPoints.aroundTime(volume, byTime.time());
         };
     List<Point> points = new ArrayList<>(archive.fetch(likely));
     // Also fetch the points that a refusal would list.
@@ -82,7 +82,7 @@ public final class PointFinder {
     if (query instanceof Query.ByLabel && points.isEmpty()) {
       points.addAll(
           archive.fetch(
-              new ListPoints(volume, 0, LABELS_SHOWN_MAX).only(ListPoints.Filter.LABELLED)));
+              new ListPoints(volume, 0, LABELS_SHOWN_MAX).withFilter(ListPoints.Filter.LABELLED)));
       if (points.isEmpty()) points.addAll(archive.fetch(newest));
     }
     return choose(volume, points, query);

@@ -89,7 +89,7 @@ public record VmVolumeReconciler(CatalogView view, Map<String, Reply.Vms> replie
   }
 
   /** The selected volumes, and all disks of the VMs whose definition is selected. */
-  public SortedSet<String> expandToDisks(Collection<String> selected) {
+  public SortedSet<String> includeVmDisks(Collection<String> selected) {
     SortedSet<String> all = new TreeSet<>(selected);
     for (VmVolumes vm : VmVolumes.groupByPrefix(view.volumes().values()).values())
       if (all.contains(vm.definition().volume()))

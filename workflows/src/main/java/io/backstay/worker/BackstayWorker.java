@@ -85,7 +85,7 @@ public final class BackstayWorker implements AutoCloseable {
   private final SourceVerifyScheduler sources;
   private final DamageRepairScheduler repairs;
   private final NewCopyScheduler copies;
-  private final PrimaryFailover failover;
+  private final PrimaryArchiveFailover failover;
   private final RunTrackingInterceptor runTracker;
   private final WakeSignal closing;
   private final List<PeriodicTask> tasks = new CopyOnWriteArrayList<>();
@@ -127,9 +127,9 @@ public final class BackstayWorker implements AutoCloseable {
         new NewCopyScheduler(
             servers, TemporalRunClient.forNamespace(namespace, env), registry, env);
     this.failover =
-        new PrimaryFailover(
+        new PrimaryArchiveFailover(
             servers,
-            PrimaryFailover.workflowAccess(TemporalRunClient.forNamespace(namespace, env)),
+            PrimaryArchiveFailover.workflowAccess(TemporalRunClient.forNamespace(namespace, env)),
             env);
     OpenRunReconciler open = new OpenRunReconciler(servers, temporal, settings.namespace(), env);
     this.runTracker = new RunTrackingInterceptor(open, env);
@@ -196,7 +196,9 @@ public final class BackstayWorker implements AutoCloseable {
     tasks.add(runTracker.start());
     schedulePeriodic(NewCopyScheduler.POLL_INTERVAL, "replace missing copies", copies::poll);
     schedulePeriodic(
-        PrimaryFailover.INTERVAL, "redirect backups from unreachable archives", failover::check);
+        PrimaryArchiveFailover.INTERVAL,
+        "redirect backups from unreachable archives",
+        failover::check);
     schedulePeriodic(SCHEDULES_INTERVAL, "synchronize the schedules", this::reconcileSchedules);
     inOwnNamespace(
         "find stuck runs",

@@ -49,7 +49,7 @@ final class DamageRepairScheduler {
     for (Reply.VolumeInfo info : archives.get(archive).volumes()) {
       VolumeRecord record = catalog.volumes().get(info.volume());
       Optional<Instant> found =
-          info.scrub()
+          info.scrubInfo()
               .flatMap(ScrubInfo::damage)
               .map(ScrubInfo.Damage::found)
               .filter(oldest::isBefore);

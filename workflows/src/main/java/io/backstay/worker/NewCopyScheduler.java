@@ -127,9 +127,9 @@ final class NewCopyScheduler {
 
     NewCopyPolicy.GroupState group = planner.collectState(view, up, new Command.ListVolumes());
     NewCopyPolicy.EligibilityCheck unattended =
-        NewCopyPolicy.permitAfterDelay(
+        NewCopyPolicy.downtimeDelayCheck(
                 new CatalogScheduleStore(servers).all(), downtime.downtimes())
-            .and(NewCopyPolicy.permitIfMajorityUp(group))
+            .and(NewCopyPolicy.majorityUpCheck(group))
             .and(backoff);
     Set<String> copying = inFlight.stream().map(ActiveCopy::volume).collect(Collectors.toSet());
     List<Decision> needs =

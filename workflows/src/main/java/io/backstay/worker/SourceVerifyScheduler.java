@@ -43,7 +43,7 @@ final class SourceVerifyScheduler {
   /**
    * @param run a workflow type
    */
-  private record Batch(String run, String archive) {}
+  private record BatchKey(String run, String archive) {}
 
   SourceVerifyScheduler(ServerRpc servers, WorkflowStarter starter) {
     this.servers = servers;
@@ -52,9 +52,9 @@ final class SourceVerifyScheduler {
 
   /** After a reboot, all converted disks are due at once, so they share runs that take turns. */
   void startDue() throws IOException, InterruptedException {
-    Map<Batch, Map<String, Attempt>> due = findDue();
-    for (Map.Entry<Batch, Map<String, Attempt>> entry : due.entrySet()) {
-      Batch batch = entry.getKey();
+    Map<BatchKey, Map<String, Attempt>> due = findDue();
+    for (Map.Entry<BatchKey, Map<String, Attempt>> entry : due.entrySet()) {
+      BatchKey batch = entry.getKey();
       String volumes = String.join(",", entry.getValue().keySet());
       var run =
           new ForEachVolumeWorkflow.Input(
@@ -71,10 +71,10 @@ final class SourceVerifyScheduler {
     }
   }
 
-  private Map<Batch, Map<String, Attempt>> findDue() throws IOException, InterruptedException {
+  private Map<BatchKey, Map<String, Attempt>> findDue() throws IOException, InterruptedException {
     CatalogView catalog = servers.fetchCatalog();
     Map<String, Reply.Volumes> archives = new HashMap<>();
-    Map<Batch, Map<String, Attempt>> due = new HashMap<>();
+    Map<BatchKey, Map<String, Attempt>> due = new HashMap<>();
     for (ServerRecord storage : catalog.servers(Role.STORAGE))
       for (Reply.VolumeInfo source :
           LateVolumeGauge.queryVolumes(servers, storage.name()).volumes()) {
@@ -91,7 +91,7 @@ final class SourceVerifyScheduler {
               .flatMap(copy -> attempt(source, copy))
               .filter(attempt -> !attempt.equals(started.get(List.of(volume, archive))))
               .ifPresent(attempt ->
-                  due.computeIfAbsent(new Batch(attempt.run(), archive), _ -> new TreeMap<>())
+                  due.computeIfAbsent(new BatchKey(attempt.run(), archive), _ -> new TreeMap<>())
                       .put(volume, attempt));
         }
       }

@@ -114,7 +114,7 @@ public record TemporalClientConfig(
    *
    * @param port port on the loopback interface
    */
-  public static NettyServerBuilder mutualTlsServer(int port, TlsIdentity server) {
+  public static NettyServerBuilder mutualTlsServerBuilder(int port, TlsIdentity server) {
     SslContextBuilder builder =
         SslContextBuilder.forServer(new TlsKeyProvider(server)).clientAuth(ClientAuth.REQUIRE);
     return NettyServerBuilder.forAddress(new InetSocketAddress("127.0.0.1", port))

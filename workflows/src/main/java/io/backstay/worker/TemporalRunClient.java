@@ -238,7 +238,7 @@ public final class TemporalRunClient implements AutoCloseable {
   }
 
   /** The run that continues the one with this original id; empty if Temporal has none. */
-  public Optional<RunKey> findContinuation(String workflowId, String originalRunId)
+  public Optional<RunKey> findByOriginalRunId(String workflowId, String originalRunId)
       throws UnreachableException {
     return latest(workflowId, "")
         .filter(run -> run.originalRunId().equals(originalRunId))
@@ -316,7 +316,7 @@ public final class TemporalRunClient implements AutoCloseable {
   /**
    * Takes the operator's task of a group recovery that has just started; empty if it offers none.
    */
-  public Optional<PrivilegedRepairTask> claimOperatorTask(RunKey run) {
+  public Optional<PrivilegedRepairTask> claimPrivilegedRepair(RunKey run) {
     return PrivilegedRepairTask.claim(temporal, namespace, run.workflowId(), env);
   }
 

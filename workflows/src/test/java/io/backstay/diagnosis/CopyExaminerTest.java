@@ -420,7 +420,7 @@ class CopyExaminerTest {
         Optional.empty(),
         Optional.empty());
     assertThat(found()).isEqualTo(Map.of("SOURCE s0 LOST", "backstay restore vol0 --in-place"));
-    assertThat(diagnosis().copyProblems().getFirst().remedy().advice())
+    assertThat(diagnosis().problemsOfCopies().getFirst().remedy().advice())
         .contains("backstay volume accept-loss vol0");
   }
 

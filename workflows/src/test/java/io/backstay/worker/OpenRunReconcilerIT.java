@@ -112,14 +112,14 @@ class OpenRunReconcilerIT {
   void aRunIsRestartedUnderItsOriginalIdEachTimeItIsLost() throws Exception {
     String original = listedWithoutWorker().run().runId();
     emptied.openRuns().reconcile();
-    RunKey second = emptied.runs.findContinuation(BACKUP.workflowId(), original).orElseThrow();
+    RunKey second = emptied.runs.findByOriginalRunId(BACKUP.workflowId(), original).orElseThrow();
     emptied.runs.recordInCatalog(second, group.servers);
     emptied.openRuns().reconcile();
     assertThat(emptied.runs.requireLatestRun(BACKUP.workflowId())).isEqualTo(second);
 
     try (TestGroup third = emptied.inEmptyTemporal()) {
       third.openRuns().reconcile();
-      assertThat(third.runs.findContinuation(BACKUP.workflowId(), original)).isPresent();
+      assertThat(third.runs.findByOriginalRunId(BACKUP.workflowId(), original)).isPresent();
     }
     assertThat(group.servers.openRuns()).extracting(OpenRun::originalRunId).containsOnly(original);
   }

@@ -70,7 +70,7 @@ class RecoverGroupRunsIT {
   /** Starts the run as the command does. */
   private StartResult attend(String... commands) throws Exception {
     StartResult run = group.runs.start(ALL);
-    try (PrivilegedRepairTask task = group.runs.claimOperatorTask(run.run()).orElseThrow()) {
+    try (PrivilegedRepairTask task = group.runs.claimPrivilegedRepair(run.run()).orElseThrow()) {
       task.complete(new RepairResult(List.of(commands), false, List.of()));
     }
     return run;

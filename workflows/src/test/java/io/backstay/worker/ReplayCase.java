@@ -123,7 +123,8 @@ record ReplayCase(String name, List<Scenario> scenarios, Driver play) {
                     "discarded",
                     Remedy.lossless(RemedyKind.HASH_BACKUP)));
     StartResult started = group.startRun(scenario.input());
-    try (PrivilegedRepairTask task = group.runs.claimOperatorTask(started.run()).orElseThrow()) {
+    try (PrivilegedRepairTask task =
+        group.runs.claimPrivilegedRepair(started.run()).orElseThrow()) {
       task.complete(
           new PrivilegedRepairActivities.RepairResult(List.of("backstay up"), false, List.of()));
     }

@@ -173,7 +173,8 @@ final class TestGroup implements AutoCloseable {
 
   /** Waits for the run that continues a lost one. */
   RunOutcome awaitRestarted(StartResult lost) throws UnreachableException {
-    RunKey next = runs.findContinuation(lost.run().workflowId(), lost.run().runId()).orElseThrow();
+    RunKey next =
+        runs.findByOriginalRunId(lost.run().workflowId(), lost.run().runId()).orElseThrow();
     return await(new StartResult(next, lost.mode(), lost.inputHash()));
   }
 

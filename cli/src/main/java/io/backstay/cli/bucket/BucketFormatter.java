@@ -47,7 +47,7 @@ final class BucketFormatter {
                 .formatted(
                     bucket.name(),
                     bucket.address(),
-                    bucket.describeLock(),
+                    bucket.describeObjectLock(),
                     String.join(", ", bucket.archives())),
             "stored: %s needed, %s expired, %s unknown"
                 .formatted(

@@ -90,7 +90,7 @@ final class RecoverySession implements AutoCloseable {
       if (!needsRun()) return Optional.empty();
       run = group.client().runs().start(input);
     }
-    group.client().recoveries().runOperatorSteps(run, this::takeOperatorSteps);
+    group.client().recoveries().runPrivilegedRepair(run, this::takeOperatorSteps);
     return Optional.of(run);
   }
 

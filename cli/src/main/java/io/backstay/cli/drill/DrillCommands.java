@@ -63,7 +63,7 @@ public final class DrillCommands {
   public static CommandLine createCommandLine(CliContext cliContext, CommandRunner commands) {
     CommandLine line =
         new CommandLine(new DrillCommands())
-            .addSubcommand(new Run(commands).bindContext(cliContext))
+            .addSubcommand(new RunFailureDrill(commands).bindContext(cliContext))
             .addSubcommand(new Restore().bindContext(cliContext))
             .addSubcommand(new Report().bindContext(cliContext));
     SimulatedFailureCommands.addTo(line, cliContext);
@@ -85,7 +85,7 @@ public final class DrillCommands {
                 + " It runs about 15 processes, so 'all' does not include it."
       },
       footer = {"  backstay drill run archive-lost", "  backstay drill run all"})
-  static final class Run extends CliCommand {
+  static final class RunFailureDrill extends CliCommand {
     private final CommandRunner commands;
 
     @Spec private CommandSpec spec;
@@ -104,7 +104,7 @@ public final class DrillCommands {
     @Option(names = "--no-cleanup", description = "Keep the group and its directory.")
     private boolean keep;
 
-    Run(CommandRunner commands) {
+    RunFailureDrill(CommandRunner commands) {
       this.commands = commands;
     }
 

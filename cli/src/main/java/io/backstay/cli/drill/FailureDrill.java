@@ -81,7 +81,7 @@ final class FailureDrill {
 
   private Result run(DrillKind kind, String release, WorkloadVolume volume)
       throws IOException, InterruptedException, BackstayException {
-    ContinuousWriter<?> client = volume.writer().client();
+    ContinuousWriter<?> client = volume.writer().continuousWriter();
     Instant startedAt = group.env().now();
     client.start();
     client.awaitMoreWrites(WRITES);
@@ -135,7 +135,7 @@ final class FailureDrill {
     failDisk(archive, 0);
     group.awaitFindings(
         "a missing disk", kinds -> kinds.contains(Problem.Kind.POOL_DISK_MISSING.externalName()));
-    volume.writer().client().awaitMoreWrites(WRITES);
+    volume.writer().continuousWriter().awaitMoreWrites(WRITES);
     long gid = volume.pauseAndSnapshot();
     volume.awaitPoint(archive, gid);
     return gid;
@@ -152,8 +152,8 @@ final class FailureDrill {
       throws IOException, InterruptedException, BackstayException {
     volume.restoreAndCompare(archive, gid);
     onProgress.accept(archive + " restored every byte from its remaining four disks");
-    volume.writer().client().start();
-    volume.writer().client().awaitMoreWrites(WRITES);
+    volume.writer().continuousWriter().start();
+    volume.writer().continuousWriter().awaitMoreWrites(WRITES);
     onProgress.accept("bringing the disks back: $ backstay drill end");
     group.runChecked("drill", "end");
     group.awaitFindings(

@@ -50,7 +50,7 @@ final class LeaderDrill {
 
   private FailureDrill.Result run(ThreeHostGroup hosts, WorkloadVolume volume, String release)
       throws IOException, InterruptedException, BackstayException {
-    ContinuousWriter<?> client = volume.writer().client();
+    ContinuousWriter<?> client = volume.writer().continuousWriter();
     Instant startedAt = group.env().now();
     client.start();
     client.awaitMoreWrites(FailureDrill.WRITES);
@@ -73,7 +73,7 @@ final class LeaderDrill {
 
     onProgress.accept("starting %s again, and waiting for it to catch up".formatted(leader));
     long revived = group.env().nanoTime();
-    hosts.restartKilled();
+    hosts.allowKilledToRestart();
     hosts.awaitHealthyLeader();
     return new FailureDrill.Result(
         KIND,

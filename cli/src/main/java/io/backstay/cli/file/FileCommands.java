@@ -66,7 +66,9 @@ public final class FileCommands {
     LocatedPoint resolvePoint(CliContext cliContext)
         throws BackstayException, IOException, InterruptedException {
       return point.resolvePoint(
-          cliContext, volume, cliContext.localGroup().prepareArchiveAccess(volume, archive.name()));
+          cliContext,
+          volume,
+          cliContext.localGroup().selectArchiveAndCredentials(volume, archive.name()));
     }
   }
 

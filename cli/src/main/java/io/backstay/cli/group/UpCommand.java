@@ -141,7 +141,7 @@ public final class UpCommand extends CliCommand {
             console.options(),
             pool.options());
     GroupConfigFile file = cliContext.localGroup().up(options, replaced, cliContext::printProgress);
-    cliContext.attachments().registerForShutdown();
+    cliContext.attachments().enableUnmountAtShutdown();
     StatusReport report = cliContext.localGroup().client(file).status().report();
     double seconds = (cliContext.env().nanoTime() - startedAt) / 1e9;
     List<String> outdated = RestartServerCommand.outdatedLocalServers(report, file);

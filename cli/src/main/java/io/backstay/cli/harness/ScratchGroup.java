@@ -87,12 +87,12 @@ public class ScratchGroup {
   public JsonNode up(String... more) throws BackstayException {
     String pid = Long.toString(ProcessHandle.current().pid());
     return runChecked(
-        Stream.concat(Stream.of("up", "--while", pid), defaultToNoGateway(more).stream())
+        Stream.concat(Stream.of("up", "--while", pid), optionsWithGatewayOff(more).stream())
             .toArray(String[]::new));
   }
 
   /** Options for {@code up} that save the time of starting a gateway, unless they ask for one. */
-  public static List<String> defaultToNoGateway(String... options) {
+  public static List<String> optionsWithGatewayOff(String... options) {
     List<String> all = new ArrayList<>(List.of(options));
     if (!all.contains("--gateways")) all.addAll(List.of("--gateways", "0"));
     return all;

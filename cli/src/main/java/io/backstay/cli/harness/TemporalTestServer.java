@@ -41,7 +41,7 @@ public final class TemporalTestServer implements Closeable {
       throws IOException {
     TestServicesStarter services = new TestServicesStarter(REAL_TIME, 0);
     int port = Integer.parseInt(address.substring(address.lastIndexOf(':') + 1));
-    NettyServerBuilder builder = TemporalClientConfig.mutualTlsServer(port, identity);
+    NettyServerBuilder builder = TemporalClientConfig.mutualTlsServerBuilder(port, identity);
     GRPCServerHelper.registerServicesAndHealthChecks(services.getServices(), builder);
     return new TemporalTestServer(builder.build().start());
   }

@@ -72,7 +72,9 @@ public final class ThreeHostGroup {
     return host;
   }
 
-  /** Sends SIGKILL to a server on any host, and keeps it down until {@link #restartKilled}. */
+  /**
+   * Sends SIGKILL to a server on any host, and keeps it down until {@link #allowKilledToRestart}.
+   */
   public void killServerAndKeepDown(String server) throws IOException, InterruptedException {
     ScratchGroup host = hostOf(server);
     host.kill(server);
@@ -98,7 +100,7 @@ public final class ThreeHostGroup {
   }
 
   /** Lets the killed servers start again. Does not wait for them. */
-  public void restartKilled() throws IOException {
+  public void allowKilledToRestart() throws IOException {
     for (ScratchGroup host : hosts) host.layout().simulatedFailureStore().clear();
   }
 

@@ -37,7 +37,7 @@ public final class VolumeWriter implements AutoCloseable {
   private final Env env;
   private final RandomGenerator random;
   private final Map<String, StorageConnection> storages = new ConcurrentSkipListMap<>();
-  private final ContinuousWriter<WrittenExtent> client;
+  private final ContinuousWriter<WrittenExtent> continuousWriter;
 
   /**
    * @param sizeBytes size of the volume, which must be empty
@@ -46,7 +46,7 @@ public final class VolumeWriter implements AutoCloseable {
     this.sectors = Math.toIntExact(sizeBytes / SECTOR);
     this.random = random;
     this.env = env;
-    this.client =
+    this.continuousWriter =
         new ContinuousWriter<>("writes to " + volume, env, WRITE_INTERVAL, this::writeRandom);
   }
 
@@ -112,8 +112,8 @@ public final class VolumeWriter implements AutoCloseable {
     }
   }
 
-  public ContinuousWriter<?> client() {
-    return client;
+  public ContinuousWriter<?> continuousWriter() {
+    return continuousWriter;
   }
 
   /**
@@ -122,16 +122,16 @@ public final class VolumeWriter implements AutoCloseable {
    */
   public void addStorage(String storage, UriResolver uriResolver)
       throws IOException, InterruptedException {
-    boolean wasWriting = client.isWriting();
-    client.pause();
-    boolean isFirst = storages.isEmpty() && client.count() == 0;
+    boolean wasWriting = continuousWriter.isWriting();
+    continuousWriter.pause();
+    boolean isFirst = storages.isEmpty() && continuousWriter.count() == 0;
     storages.put(storage, new StorageConnection(uriResolver));
     if (!isFirst) copyTo(storage);
-    if (wasWriting) client.start();
+    if (wasWriting) continuousWriter.start();
   }
 
   private void copyTo(String storage) throws IOException, InterruptedException {
-    long[] seeds = seeds(client.writes());
+    long[] seeds = seeds(continuousWriter.writes());
     byte[] bytes = new byte[COPY_BYTES];
     for (int sector = 0; sector < sectors; ) {
       long offset = (long) sector * SECTOR;
@@ -188,7 +188,7 @@ public final class VolumeWriter implements AutoCloseable {
 
   /** Writes new random bytes at this offset. The client must be paused. */
   public void write(long offset, int bytes) throws IOException, InterruptedException {
-    client.write(_ -> {
+    continuousWriter.write(_ -> {
       WrittenExtent writtenExtent =
           new WrittenExtent(
               Math.toIntExact(offset / SECTOR), bytes / SECTOR, random.nextLong(1, Long.MAX_VALUE));
@@ -231,9 +231,9 @@ public final class VolumeWriter implements AutoCloseable {
    * @return the first difference; empty if there is none
    */
   public Optional<String> findDifference(Instant moment, InputStream image) throws IOException {
-    List<AcknowledgedWrite<WrittenExtent>> writes = client.writes();
-    int answered = client.countAcknowledgedBefore(moment);
-    boolean maybeOneMore = client.countSentUntil(moment) > answered;
+    List<AcknowledgedWrite<WrittenExtent>> writes = continuousWriter.writes();
+    int answered = continuousWriter.countAcknowledgedBefore(moment);
+    boolean maybeOneMore = continuousWriter.countSentUntil(moment) > answered;
     WrittenExtent open = maybeOneMore ? writes.get(answered).content() : new WrittenExtent(0, 0, 0);
     long[] seeds = seeds(writes.subList(0, answered));
     boolean isWithout = true;
@@ -259,7 +259,7 @@ public final class VolumeWriter implements AutoCloseable {
 
   @Override
   public void close() {
-    client.close();
+    continuousWriter.close();
     storages.keySet().forEach(this::removeStorage);
   }
 }

@@ -103,7 +103,7 @@ public class WorkloadVolume implements AutoCloseable {
 
   /** Pauses the client, takes a snapshot, and returns the snapshot's gid. */
   public long pauseAndSnapshot() throws IOException, InterruptedException, BackstayException {
-    writer.client().pause();
+    writer.continuousWriter().pause();
     return group.runChecked("snapshot", "take", name).path("gid").asLong();
   }
 

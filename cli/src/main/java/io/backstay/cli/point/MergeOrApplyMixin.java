@@ -38,7 +38,7 @@ final class MergeOrApplyMixin {
       throws BackstayException, IOException, InterruptedException {
     GroupClient client = cliContext.client();
     RemovalPreview removal =
-        client.points().previewRemoval(input.volume(), archive.name(), work, listFrom);
+        client.points().previewApplyOrMerge(input.volume(), archive.name(), work, listFrom);
     if (dryRun.isSet()) {
       cliContext.output().printObject(removal, new RemovalFormatter(removal)::format);
       return 0;

@@ -170,7 +170,7 @@ public final class RestoreCommand extends SingleVolumeCommand {
       return restoreToFile(
           which,
           Path.of(hostPath.path()),
-          cliContext.localGroup().prepareArchiveAccess(volume, archive.name()));
+          cliContext.localGroup().selectArchiveAndCredentials(volume, archive.name()));
     RestoreWorkflow.Result result;
     try (FileProgressPrinter progress = new FileProgressPrinter(cliContext)) {
       result =

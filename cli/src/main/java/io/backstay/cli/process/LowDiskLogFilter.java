@@ -24,7 +24,7 @@ final class LowDiskLogFilter extends Filter<ILoggingEvent> {
     if (Math.abs(event.getTimeStamp() - lastCheckMillis) >= POLL_INTERVAL_MILLIS) {
       lastCheckMillis = event.getTimeStamp();
       long total = directory.getTotalSpace();
-      long least = Math.min(FREE_BYTES_MIN, DiskSpaceInfo.requiredFreeBytes(total));
+      long least = Math.min(FREE_BYTES_MIN, DiskSpaceInfo.headroomBytes(total));
       // Total and usable space are both 0 if the directory does not exist.
       full = total > 0 && directory.getUsableSpace() < least;
     }

@@ -15,7 +15,7 @@ import io.backstay.device.LinuxDeviceProvider;
 import io.backstay.device.LinuxPoolMounts;
 import io.backstay.device.LinuxSharedMemoryStore;
 import io.backstay.device.ProgramRunner;
-import io.backstay.host.attach.DeviceController;
+import io.backstay.host.attach.AttachmentController;
 import io.backstay.host.failure.FailureInjector;
 import io.backstay.host.failure.SimulatedFailureStore;
 import io.backstay.host.group.CrashLog;
@@ -186,13 +186,13 @@ public final class ServerRunner {
         context(process, directory, vms.devices()),
         LinuxSharedMemoryStore.ofThisHost(),
         endpoint,
-        new DeviceController(Path.of(config.directory()), endpoint, tools(), env),
+        new AttachmentController(Path.of(config.directory()), endpoint, tools(), env),
         vms);
   }
 
   private RoleService archive(ServerProcess process, ServerContext own)
       throws IOException, BackstayException {
-    PooledArchive.Factory archive =
+    PooledArchive.ArchiveServiceFactory archive =
         context ->
             new ArchiveService(
                 context, LinuxSharedMemoryStore.ofThisHost(), endpoint(process), fileHost());

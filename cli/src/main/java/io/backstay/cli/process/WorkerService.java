@@ -2,10 +2,10 @@ package io.backstay.cli.process;
 
 import io.backstay.authority.Signer;
 import io.backstay.client.connection.ClientConnection;
+import io.backstay.client.console.ConsoleRequestHandler;
 import io.backstay.client.console.ConsoleRunStarter;
 import io.backstay.client.console.TemporalLinks;
-import io.backstay.client.console.WorkerRequestHandler;
-import io.backstay.client.status.WorkerSideDiagnoser;
+import io.backstay.client.status.RemoteGroupDiagnoser;
 import io.backstay.model.ActiveTemporalHost;
 import io.backstay.model.AuditEntry;
 import io.backstay.model.BackstayException;
@@ -53,7 +53,7 @@ final class WorkerService implements RoleService {
   private final Env env;
   private Optional<BackstayWorker> worker = Optional.empty();
   private Optional<TemporalRunClient> runs = Optional.empty();
-  private Optional<WorkerRequestHandler> console = Optional.empty();
+  private Optional<ConsoleRequestHandler> console = Optional.empty();
   private volatile TemporalAssignment assignment;
 
   /**
@@ -94,16 +94,16 @@ final class WorkerService implements RoleService {
             BackstayWorker.start(
                 settings,
                 process.serverClient(),
-                new WorkerSideDiagnoser(config.group(), process.serverClient(), env),
+                new RemoteGroupDiagnoser(config.group(), process.serverClient(), env),
                 process.metrics(),
                 env));
     runs =
         Optional.of(
             TemporalRunClient.create(settings.access(), temporal.namespace(), config.group(), env));
-    ClientConnection connection = new WorkerConnection();
+    ClientConnection connection = new WorkerSideConnection();
     console =
         Optional.of(
-            new WorkerRequestHandler(
+            new ConsoleRequestHandler(
                 connection,
                 new ConsoleRunStarter(
                     connection, process.verifier().signatureVerifier(), config.host(), this::log),
@@ -228,7 +228,7 @@ final class WorkerService implements RoleService {
     runs.ifPresent(TemporalRunClient::close);
   }
 
-  private final class WorkerConnection implements ClientConnection {
+  private final class WorkerSideConnection implements ClientConnection {
     @Override
     public String groupId() {
       return config.group();

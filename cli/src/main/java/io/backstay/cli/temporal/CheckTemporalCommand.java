@@ -48,7 +48,7 @@ public final class CheckTemporalCommand extends CliCommand {
         address.isPresent()
             ? options.clientConfig(place, member)
             : member.temporalClientConfig(
-                layout, cliContext.localGroup().connection().withCurrentTemporalAddress(group));
+                layout, cliContext.localGroup().connection().configWithCurrentTemporal(group));
     Result result =
         new Result(
             place.address(),

@@ -60,7 +60,7 @@ public final class RunTemporalCliCommand implements Callable<Integer> {
         OperatorCredentials.ofFirstHostOperator(cliContext.layout())
             .temporalClientConfig(
                 cliContext.layout(),
-                cliContext.localGroup().connection().withCurrentTemporalAddress(group));
+                cliContext.localGroup().connection().configWithCurrentTemporal(group));
     program.environment().put("TEMPORAL_ADDRESS", access.address());
     program.environment().put("TEMPORAL_NAMESPACE", group.temporal().namespace());
     program.environment().putAll(access.cliEnvironment());

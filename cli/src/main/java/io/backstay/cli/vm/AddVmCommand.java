@@ -131,7 +131,7 @@ final class AddVmCommand extends CliCommand {
         cliContext
             .client()
             .vms()
-            .add(
+            .addToBackup(
                 addition,
                 new RunPrinter(cliContext),
                 warning -> cliContext.output().printMessage("warning: " + warning));

@@ -33,7 +33,7 @@ public final class VmCommands {
     return new CommandLine(new VmCommands())
         .addSubcommand(new ListVms().bindContext(cliContext))
         .addSubcommand(new AddVmCommand().bindContext(cliContext))
-        .addSubcommand(new Remove().bindContext(cliContext))
+        .addSubcommand(new ExcludeFromBackup().bindContext(cliContext))
         .addSubcommand(new RestoreVmCommand().bindContext(cliContext));
   }
 
@@ -133,7 +133,7 @@ public final class VmCommands {
       description =
           "Stop backing up a virtual machine, and stop reporting it. Its points are kept; 'vm add' resumes the backups. With --all, VMs that are defined later are no longer added automatically.",
       footer = {"  backstay vm remove scratch-vm", "  backstay vm remove --all --host h2"})
-  static final class Remove extends CliCommand {
+  static final class ExcludeFromBackup extends CliCommand {
 
     @Mixin private SelectionOptions selectionOptions;
 

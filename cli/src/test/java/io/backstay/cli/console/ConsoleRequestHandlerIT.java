@@ -7,9 +7,9 @@ import io.backstay.activity.MemoryServers;
 import io.backstay.authority.Signer;
 import io.backstay.client.connection.ClientConnection;
 import io.backstay.client.console.AccessTokenClient;
+import io.backstay.client.console.ConsoleRequestHandler;
 import io.backstay.client.console.ConsoleRunStarter;
 import io.backstay.client.console.TemporalLinks;
-import io.backstay.client.console.WorkerRequestHandler;
 import io.backstay.fake.SchemaValidator;
 import io.backstay.gateway.GatewayFixture;
 import io.backstay.gateway.GatewayFixture.HttpResult;
@@ -68,7 +68,7 @@ class ConsoleRequestHandlerIT {
   private static final String SECRET = "c2lnbmVkLWJ5LWFuLW9wZXJhdG9y";
 
   private final MemoryServers servers = new MemoryServers(Env.system());
-  private final Map<String, WorkerRequestHandler> workers = new ConcurrentHashMap<>();
+  private final Map<String, ConsoleRequestHandler> workers = new ConcurrentHashMap<>();
   private final List<AuditEntry> log = new CopyOnWriteArrayList<>();
   private final AtomicInteger temporalUses = new AtomicInteger();
   private final TestServicesStarter services = new TestServicesStarter(true, 0);
@@ -107,9 +107,9 @@ class ConsoleRequestHandlerIT {
     services.close();
   }
 
-  private WorkerRequestHandler worker() {
+  private ConsoleRequestHandler worker() {
     ClientConnection connection = new WorkerConnection();
-    return new WorkerRequestHandler(
+    return new ConsoleRequestHandler(
         connection,
         new ConsoleRunStarter(connection, group.authority(), "h1", log::add),
         Optional.of(new TemporalLinks("http://127.0.0.1:233", "default")));
@@ -365,7 +365,7 @@ class ConsoleRequestHandlerIT {
     public Reply call(String server, Command command) throws IOException, InterruptedException {
       if (command instanceof Command.FindRestoreRoot) return new Reply.RestoreRoot("/restores");
       if (!server.startsWith("w")) return servers.call(server, command);
-      WorkerRequestHandler worker = workers.get(server);
+      ConsoleRequestHandler worker = workers.get(server);
       if (worker == null) throw new UnreachableException(server + " is down", null);
       try {
         return command instanceof Command.ForConsole request

@@ -37,7 +37,7 @@ import io.backstay.pki.CertificateFiles;
 import io.backstay.pki.FixedClockEnv;
 import io.backstay.platform.Env;
 import io.backstay.server.CatalogCopy;
-import io.backstay.server.HeartbeatSender;
+import io.backstay.server.CloneHeartbeatSender;
 import io.backstay.server.HelloHandshake;
 import io.backstay.server.OperatorKeyStore;
 import io.backstay.server.RoleService;
@@ -329,13 +329,13 @@ class JoinedHostIT {
       for (Path file : files.filter(Files::isRegularFile).toList())
         Files.copy(file, clone.resolve(file.getFileName()));
     }
-    long later = Long.parseLong(Files.readString(there.resolve(HeartbeatSender.FILE))) + 10;
-    Files.writeString(there.resolve(HeartbeatSender.FILE), Long.toString(later));
+    long later = Long.parseLong(Files.readString(there.resolve(CloneHeartbeatSender.FILE))) + 10;
+    Files.writeString(there.resolve(CloneHeartbeatSender.FILE), Long.toString(later));
     archive
         .serverClient()
         .call(
             "c0",
-            HeartbeatSender.createSealed(
+            CloneHeartbeatSender.createSealed(
                 later, "original", Files.readString(there.resolve("a1.key"))));
     try (ServerProcess copy = open(clone)) {
       assertThatThrownBy(() -> copy.serve(new EmptyArchive()))

@@ -103,8 +103,9 @@ class CrashLoopDiagnoserTest {
         "a0",
         List.of(),
         new CrashStatus.DelayedWork(
-            new CrashStatus.ResumedWork("restore", "vol0", "restore/vol0/x"), 9, NOW),
-        new CrashStatus.DelayedWork(new CrashStatus.ResumedWork("export", "vol0", "old"), 9, NOW));
+            new CrashStatus.ResumableWork("restore", "vol0", "restore/vol0/x"), 9, NOW),
+        new CrashStatus.DelayedWork(
+            new CrashStatus.ResumableWork("export", "vol0", "old"), 9, NOW));
     Problem found = loops(crashes("a0", 9, 60, Cause.SIGNAL)).refine(List.of()).getFirst();
 
     assertThat(found.remedy().manualTask().orElseThrow())

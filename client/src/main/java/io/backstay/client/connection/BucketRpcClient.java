@@ -29,10 +29,10 @@ public final class BucketRpcClient {
   }
 
   /** Whether the name is that of a bucket, as far as the archives can tell. */
-  public boolean mayExist(String name) throws IOException, InterruptedException {
+  public boolean bucketMayExist(String name) throws IOException, InterruptedException {
     // Only the list of buckets is needed, so ask about a volume that is unlikely to exist.
     return BucketArchiveSelector.mayBeBucket(servers.fetchCatalog(), name)
-        && queryBuckets(new Command.ListVolumes(name)).mayExist(name);
+        && queryBuckets(new Command.ListVolumes(name)).bucketMayExist(name);
   }
 
   /**

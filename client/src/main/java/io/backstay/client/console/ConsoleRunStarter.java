@@ -93,7 +93,7 @@ public final class ConsoleRunStarter {
             ? backedUpWith(record, view)
             : List.of(record.volume());
     if (!volumes.stream().allMatch(token::coversVolume))
-      throw token.accessDenied(
+      throw token.accessDeniedError(
           "the token does not cover the whole virtual machine",
           "the disks of a virtual machine are always backed up together");
 

@@ -62,7 +62,7 @@ final class ReplyCache {
     } catch (BackstayException e) {
       return new Reply.Refused(e.error());
     } catch (IOException e) {
-      return new Reply.Refused(WorkerRequestHandler.unreachable(e));
+      return new Reply.Refused(ConsoleRequestHandler.unreachable(e));
     } finally {
       loading.release();
     }

@@ -114,7 +114,8 @@ public final class PointBrowser {
   /** Passes all matching points to the visitor, page by page. Only the first page may be empty. */
   public void forEachPage(ListPoints.Filter which, Consumer<List<Point>> visitor)
       throws BackstayException, IOException, InterruptedException {
-    for (var command = Optional.of(new ListPoints(volume).only(which)); command.isPresent(); ) {
+    for (var command = Optional.of(new ListPoints(volume).withFilter(which));
+        command.isPresent(); ) {
       Reply.Points page = page(command.get());
       if (command.get().fromGid() == 0 || !page.points().isEmpty()) visitor.accept(page.points());
       command = command.get().nextPageRequest(page);
@@ -127,7 +128,7 @@ public final class PointBrowser {
     List<Point> newestFirst = new ArrayList<>();
     for (long upTo = Long.MAX_VALUE; newestFirst.size() < limit; ) {
       int wanted = Math.min(limit - newestFirst.size(), ListPoints.POINTS_MAX);
-      Reply.Points page = page(new ListPoints(volume, 0, wanted).upToGid(upTo).only(which));
+      Reply.Points page = page(new ListPoints(volume, 0, wanted).upToGid(upTo).withFilter(which));
       newestFirst.addAll(page.points().reversed());
       if (!page.more()) break;
       upTo = page.points().getFirst().gid() - 1;

@@ -179,7 +179,7 @@ public final class PointClient {
    * @param work a {@link Work.Apply} or {@link Work.Merge}
    * @param listFrom gid at which the preview rows start
    */
-  public RemovalPreview previewRemoval(String volume, String archive, Work work, long listFrom)
+  public RemovalPreview previewApplyOrMerge(String volume, String archive, Work work, long listFrom)
       throws BackstayException, IOException, InterruptedException {
     return RemovalPreview.query(
         servers,

@@ -55,14 +55,15 @@ public final class RecoveryClient {
    * they are taken beside it, and the run finds their effect in its next diagnosis. If they fail, a
    * run that was started for them is cancelled.
    */
-  public void runOperatorSteps(RunHandle<RecoverGroupWorkflow.Result> run, ServerRepairAction steps)
+  public void runPrivilegedRepair(
+      RunHandle<RecoverGroupWorkflow.Result> run, ServerRepairAction steps)
       throws BackstayException, IOException, InterruptedException {
     if (run.startMode() == StartResult.StartedOrAttached.ATTACHED) {
       steps.run();
       return;
     }
     Optional<PrivilegedRepairTask> task =
-        connection.temporalRunClient().claimOperatorTask(run.key());
+        connection.temporalRunClient().claimPrivilegedRepair(run.key());
     try {
       RepairResult repairs = steps.run();
       task.ifPresent(claimed -> claimed.complete(repairs));
@@ -78,7 +79,7 @@ public final class RecoveryClient {
   private void cancel(RunHandle<?> run, Exception cause) {
     try {
       connection.temporalRunClient().cancel(run.key(), cause.getMessage());
-      run.awaitEnd(Duration.ofSeconds(10));
+      run.endsWithin(Duration.ofSeconds(10));
     } catch (BackstayException | UnreachableException e) {
       cause.addSuppressed(e);
     }
@@ -104,7 +105,7 @@ public final class RecoveryClient {
       RunHandle<?> run, String volume, Consumer<String> steps)
       throws BackstayException, UnreachableException {
     String step = "";
-    while (!run.awaitEnd(Duration.ofSeconds(1))) {
+    while (!run.endsWithin(Duration.ofSeconds(1))) {
       Optional<RecoverWorkflow.ApprovalRequest> question = findPendingApproval(volume);
       if (question.isPresent()) return question;
       String now =

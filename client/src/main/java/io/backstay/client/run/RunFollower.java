@@ -130,7 +130,7 @@ final class RunFollower {
               .stream()
               .filter(run -> run.originalRunId().equals(id))
               .findFirst();
-      Optional<RunKey> next = runs.findContinuation(lost.workflowId(), id);
+      Optional<RunKey> next = runs.findByOriginalRunId(lost.workflowId(), id);
       next.ifPresent(run -> current = new StartResult(run, current.mode(), current.inputHash()));
       if (next.isPresent() || listed.filter(run -> !run.cancelled()).isPresent())
         return Optional.empty();

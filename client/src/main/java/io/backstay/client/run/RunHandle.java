@@ -64,7 +64,7 @@ public final class RunHandle<R> {
   }
 
   /** Whether the run finishes within this time, with any outcome. */
-  public boolean awaitEnd(Duration limit) throws UnreachableException {
+  public boolean endsWithin(Duration limit) throws UnreachableException {
     return connection.temporalRunClient().await(started, limit).isPresent();
   }
 

@@ -58,7 +58,7 @@ record RetentionSurvey(List<ScheduleRecord> schedules, Map<String, Reply.Volumes
           .flatMap(all ->
               all
                   .findBucket(archive)
-                  .flatMap(bucket -> bucket.findVolumeCopy(record.volume()))
+                  .flatMap(bucket -> bucket.findUploadedVolume(record.volume()))
                   .stream())
           .max(Comparator.comparing(copy -> copy.uploaded().orElse(Instant.MIN)))
           .map(BucketInfo.UploadedVolume::retention);

@@ -86,7 +86,7 @@ public final class ScheduleClient {
 
     Optional<String> copy = IneffectiveSchedule.bucketOrArchiveName(record);
     boolean isForBucket =
-        copy.isPresent() && new BucketRpcClient(store.serverRpc()).mayExist(copy.get());
+        copy.isPresent() && new BucketRpcClient(store.serverRpc()).bucketMayExist(copy.get());
     List<IneffectiveSchedule> idle =
         IneffectiveSchedule.find(record, store.serverRpc().fetchCatalog(), _ -> isForBucket);
     for (IneffectiveSchedule idleSchedule : idle)

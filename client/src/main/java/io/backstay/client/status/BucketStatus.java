@@ -154,7 +154,7 @@ public record BucketStatus(
               unknownBytes
                   .map(unknown -> Plan.formatBytes(neededBytes + expiredBytes + unknown))
                   .orElse("not checked yet"),
-              describeLock());
+              describeObjectLock());
     long count =
         volumes.stream()
             .filter(volume -> volume.points() > 0)
@@ -166,11 +166,11 @@ public record BucketStatus(
             name,
             PoolStatus.pluralize(count, "volume"),
             Plan.formatBytes(neededBytes + expiredBytes),
-            describeLock());
+            describeObjectLock());
   }
 
   /** Such as "locked for 30d". */
-  public String describeLock() {
+  public String describeObjectLock() {
     if (!writable) return "read-only";
     return lockSeconds == 0
         ? "not locked"

@@ -210,8 +210,8 @@ final class CrashLoopDiagnoser {
   private String advice(String server) {
     List<String> sentences = new ArrayList<>(List.of(removingCause(server)));
     for (CrashStatus.DelayedWork delayedWork : stability(server).delayed()) {
-      CrashStatus.ResumedWork work = delayedWork.work();
-      if (work.kind().equals(CrashStatus.ResumedWork.EXPORT))
+      CrashStatus.ResumableWork work = delayedWork.work();
+      if (work.kind().equals(CrashStatus.ResumableWork.EXPORT))
         sentences.add(
             "To abandon %s: backstay export close %s %s"
                 .formatted(work.description(), work.volume(), work.name()));

@@ -26,8 +26,8 @@ final class ScrubDiagnoser {
         .forEach((archive, reported) -> {
           List<String> overdue =
               reported.volumes().stream()
-                  .filter(
-                      volume -> volume.scrub().filter(scrub -> scrub.isOverdue(now)).isPresent())
+                  .filter(volume ->
+                      volume.scrubInfo().filter(scrub -> scrub.isOverdue(now)).isPresent())
                   .map(Reply.VolumeInfo::volume)
                   .toList();
           if (!overdue.isEmpty()) problems.add(problem(archive, overdue));

@@ -84,7 +84,7 @@ public record ServerDiskUsage(
   }
 
   private static boolean isFull(long freeBytes, long totalBytes) {
-    return freeBytes <= DiskSpaceInfo.requiredFreeBytes(totalBytes);
+    return freeBytes <= DiskSpaceInfo.headroomBytes(totalBytes);
   }
 
   private static Optional<String> state(DiskSpaceInfo info) {

@@ -119,7 +119,7 @@ record VolumeStatusBuilder(
   private PipelineStatus.ArchiveStage archiveStage(
       String server, List<PipelineStatus.ProxyStage> proxies) {
     Optional<Point> newest = info(server).flatMap(Reply.VolumeInfo::newestPoint);
-    Optional<Reply.DiffChainInfo> chain = info(server).flatMap(Reply.VolumeInfo::chain);
+    Optional<Reply.DiffChainInfo> chain = info(server).flatMap(Reply.VolumeInfo::diffChainInfo);
     Optional<Instant> upToDateAt = info(server).flatMap(OverdueChecker::newestRestorableTime);
     List<PipelineStatus.ArchiveDelivery> waiting =
         proxies.stream()
@@ -151,7 +151,7 @@ record VolumeStatusBuilder(
             .map(info ->
                 CopyRetention.of(
                     record, server, info.retention(), replies.overdueChecker().schedules())),
-        info(server).flatMap(Reply.VolumeInfo::scrub).map(ScrubInfo::unreadSince));
+        info(server).flatMap(Reply.VolumeInfo::scrubInfo).map(ScrubInfo::unreadSince));
   }
 
   private List<String> fedBy(String server) {

@@ -130,7 +130,7 @@ public record AddVmRequest(
   private static void requireCopies(ServerRpc servers, CatalogView view, List<String> copies)
       throws BackstayException, IOException, InterruptedException {
     for (String copy : copies)
-      if (!new BucketRpcClient(servers).mayExist(copy)) requireArchives(view, List.of(copy));
+      if (!new BucketRpcClient(servers).bucketMayExist(copy)) requireArchives(view, List.of(copy));
   }
 
   private static void requireArchives(CatalogView view, List<String> archives)

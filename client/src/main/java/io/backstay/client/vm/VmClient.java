@@ -188,7 +188,8 @@ public final class VmClient {
    * @param warn receives the warnings before the backup begins
    * @throws BackstayException {@code unsupported} if a disk of the one named VM cannot be read
    */
-  public AddVmRequest.Result add(AddVmRequest request, RunAwaiter runAwaiter, Consumer<String> warn)
+  public AddVmRequest.Result addToBackup(
+      AddVmRequest request, RunAwaiter runAwaiter, Consumer<String> warn)
       throws BackstayException, IOException, InterruptedException {
     return request.execute(connection, runAwaiter, warn);
   }

@@ -3,7 +3,7 @@ package io.backstay.client.volume;
 import io.backstay.client.connection.ClientConnection;
 import io.backstay.client.connection.VolumeLookup;
 import io.backstay.client.point.PointBrowser;
-import io.backstay.client.status.WorkerSideDiagnoser;
+import io.backstay.client.status.RemoteGroupDiagnoser;
 import io.backstay.model.BackstayException;
 import io.backstay.model.VolumeRecord;
 import io.backstay.wire.Command;
@@ -35,7 +35,7 @@ public enum BackupNeed {
         || !isLogSent(connection.serverRpc(), record)) return HASH;
     // The storage server alone cannot tell: a proxy may have lost what it had received.
     var diagnoser =
-        new WorkerSideDiagnoser(connection.groupId(), connection.serverRpc(), connection.env());
+        new RemoteGroupDiagnoser(connection.groupId(), connection.serverRpc(), connection.env());
     boolean hasGap =
         diagnoser.diagnose().stream()
             .filter(problem -> problem.subject().volume().equals(Optional.of(volume)))

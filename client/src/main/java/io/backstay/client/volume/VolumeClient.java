@@ -179,7 +179,7 @@ public final class VolumeClient {
     UndeleteWorkflow.Input input = UndeleteWorkflow.Input.of(name);
     // If there is no such volume, the run reports the error.
     Optional<TrashEntry> wanted =
-        TrashEntry.volume(status.reportRequiringVolumeList().deleted(), name);
+        TrashEntry.findDeletedVolume(status.reportRequiringVolumeList().deleted(), name);
     if (wanted.isPresent())
       new GrantIssuer(connection)
           .permitPaths(input.volume(), places(servers, catalogRecord(wanted.get().copy())));

@@ -101,22 +101,22 @@ public final class Authenticator implements AutoCloseable {
     AccessToken accessToken = verified.claims();
     requireValid(accessToken);
     if (accessToken.use() != AccessToken.DeliveryMethod.LINK)
-      throw accessToken.accessDenied("this is a token, not a link", "");
+      throw accessToken.accessDeniedError("this is a token, not a link", "");
     if (env.now().isAfter(accessToken.issued().plus(AccessToken.LINK_VALID_FOR)))
-      throw accessToken.accessDenied(
+      throw accessToken.accessDeniedError(
           "the link has expired", "a link must be opened within 5 minutes");
     Command record = new Command.RegisterToken(verified.signed());
     Optional<ErrorCode> refused =
         addPending(record) ? deliver(record) : Optional.of(ErrorCode.ALREADY_EXISTS);
     if (refused.equals(Optional.of(ErrorCode.ALREADY_EXISTS))) {
       LOG.warn("the link of {} was opened a second time", accessToken.displayName());
-      throw accessToken.accessDenied(
+      throw accessToken.accessDeniedError(
           "the link has already been used",
           "a link works only once. If you did not open it, run: backstay group token revoke "
               + accessToken.id());
     }
     if (refused.equals(Optional.of(ErrorCode.NOT_AUTHORISED)))
-      throw accessToken.accessDenied(
+      throw accessToken.accessDeniedError(
           "the catalog does not accept the token", "it may have been revoked");
     LOG.info("{} signed in", accessToken.displayName());
     TokenCodec.BearerToken token =
@@ -238,7 +238,7 @@ public final class Authenticator implements AutoCloseable {
   }
 
   /** Starts to retry the commands that the catalog has missed. */
-  public void startCatalogRetries() {
+  public void startResendingToCatalog() {
     retries =
         Optional.of(
             new PeriodicTask(env, "store tokens in the catalog", RETRY_INTERVAL, this::retry)

@@ -186,7 +186,7 @@ final class Router extends Handler.Abstract {
       accessToken.requireCoversVolume(route.access().right().get(), context.env().now());
     if (volume.isPresent()) accessToken.requireCoversVolume(volume.get());
     else if (!route.filtersVolumes() && !accessToken.coversAllVolumes())
-      throw accessToken.accessDenied(
+      throw accessToken.accessDeniedError(
           "this requires a token for all volumes", "the token is for " + accessToken.volumes());
   }
 

@@ -92,7 +92,7 @@ public final class AttachmentRegistry {
   }
 
   /** Call after 'up', so that systemd unmounts the volumes before it stops their servers. */
-  public void registerForShutdown() throws IOException, InterruptedException {
+  public void enableUnmountAtShutdown() throws IOException, InterruptedException {
     Optional<SystemdUnitInstaller> units = SystemdUnitInstaller.of(layout, programRunner);
     if (units.isPresent() && hasAttachments()) units.get().activateService();
   }

@@ -157,7 +157,7 @@ public final class BucketAdmin {
         BucketArchiveSelector.allArchiveNames(view).stream()
             .filter(archive ->
                 request.archives().isEmpty()
-                    ? named.map(settings -> settings.isUsedBy(archive)).orElse(true)
+                    ? named.map(settings -> settings.isUsedByArchive(archive)).orElse(true)
                     : request.archives().contains(archive))
             .toList();
     if (archives.isEmpty()) return List.of();
@@ -200,7 +200,9 @@ public final class BucketAdmin {
   private void probe(BucketSettings settings, CatalogView view, boolean isNew)
       throws BackstayException, IOException, InterruptedException {
     List<String> archives =
-        BucketArchiveSelector.allArchiveNames(view).stream().filter(settings::isUsedBy).toList();
+        BucketArchiveSelector.allArchiveNames(view).stream()
+            .filter(settings::isUsedByArchive)
+            .toList();
     for (String archive : archives) {
       try {
         new BucketRpcClient(servers)
@@ -290,7 +292,7 @@ public final class BucketAdmin {
     Map<String, String> missed = new TreeMap<>();
     for (String archive : BucketArchiveSelector.allArchiveNames(servers.fetchCatalog())) {
       List<BucketSettings> own =
-          all.stream().filter(settings -> settings.isUsedBy(archive)).toList();
+          all.stream().filter(settings -> settings.isUsedByArchive(archive)).toList();
       try {
         servers.callExpectingSuccess(
             archive, new BucketCommand.ConfigureBuckets(own, encrypted, kit.digest(key.get())));

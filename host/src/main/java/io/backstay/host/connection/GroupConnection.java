@@ -272,7 +272,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
   public synchronized TemporalRunClient runClient(GroupConfigFile group)
       throws UnreachableException {
     requireKey(group);
-    GroupConfigFile found = withCurrentTemporalAddress(group);
+    GroupConfigFile found = configWithCurrentTemporal(group);
     GroupConfigFile.TemporalEndpoint place = found.temporal();
     if (!runClient.containsKey(place.address())) {
       requireListener(place.address());
@@ -291,7 +291,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
    * The group file with the present address of the group's own Temporal server. The first call asks
    * the catalog; later ones use the newest records that this connection has seen.
    */
-  public synchronized GroupConfigFile withCurrentTemporalAddress(GroupConfigFile group)
+  public synchronized GroupConfigFile configWithCurrentTemporal(GroupConfigFile group)
       throws UnreachableException {
     try {
       boolean isFixed =

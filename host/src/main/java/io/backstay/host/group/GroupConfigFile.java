@@ -136,7 +136,7 @@ public record GroupConfigFile(
     }
 
     /** Describes a second Temporal server that runs alongside this one, without a web UI. */
-    public TemporalEndpoint withAddress(int port) {
+    public TemporalEndpoint secondServerOnPort(int port) {
       return new TemporalEndpoint(LOOPBACK + port, "", namespace, true);
     }
   }

@@ -9,7 +9,7 @@ import io.backstay.model.Role;
 import io.backstay.model.UnsupportedFormatException;
 import io.backstay.platform.Env;
 import io.backstay.server.CatalogCopy;
-import io.backstay.server.HeartbeatSender;
+import io.backstay.server.CloneHeartbeatSender;
 import io.backstay.server.OperatorKeyStore;
 import io.backstay.server.ServerProcess;
 import io.backstay.space.InodeReserve;
@@ -56,8 +56,8 @@ public final class LostDirectoryCheck {
           ServerProcess.TEMPORAL_MEMBERS,
           ServerProcess.ACTIVE_HOST,
           ServerProcess.INVITATION,
-          HeartbeatSender.FILE,
-          HeartbeatSender.COPY);
+          CloneHeartbeatSender.FILE,
+          CloneHeartbeatSender.COPY);
 
   private final String server;
   private final Path directory;
@@ -98,7 +98,7 @@ public final class LostDirectoryCheck {
   public Optional<ErrorInfo> findStartupError() throws IOException {
     Optional<ErrorInfo> unsupported = checkFormat();
     if (unsupported.isPresent()) return unsupported;
-    Path copy = directory.resolve(HeartbeatSender.COPY);
+    Path copy = directory.resolve(CloneHeartbeatSender.COPY);
     if (Files.exists(copy)) return Optional.of(copyError(copy));
     Optional<DirectoryMarker> known = read(outside);
     Optional<DirectoryMarker> found = read(inside);

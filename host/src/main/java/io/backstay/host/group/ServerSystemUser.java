@@ -203,7 +203,7 @@ public final class ServerSystemUser {
    * process's files to that user, because an earlier run, or a root command such as a recovery, may
    * have left files with a different owner.
    */
-  public List<String> prepareStartCommand(ProcessSpec processSpec) throws IOException {
+  public List<String> chownAndBuildCommand(ProcessSpec processSpec) throws IOException {
     String name = processSpec.name();
     boolean isOwned = servers.contains(name);
     if (isOwned && isGateway(name)) {

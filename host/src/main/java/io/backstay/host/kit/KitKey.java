@@ -1,7 +1,7 @@
 package io.backstay.host.kit;
 
 import io.backstay.device.FileDirectory;
-import io.backstay.pki.PassphraseKey;
+import io.backstay.pki.PassphraseKdf;
 import io.backstay.platform.Directory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -48,7 +48,7 @@ public final class KitKey {
   }
 
   static KitKey of(char[] passphrase, byte[] salt) {
-    return new KitKey(salt, PassphraseKey.derive(passphrase, salt, KEY_BYTES));
+    return new KitKey(salt, PassphraseKdf.derive(passphrase, salt, KEY_BYTES));
   }
 
   /** A random key, used until somebody chooses a passphrase. */

@@ -35,8 +35,7 @@ final class DiskSpaceReserve {
   /** Resizes the reserve. Call it several times a second, to react before the disk is full. */
   void resize() {
     try {
-      long least =
-          Math.min(FREE_BYTES_MIN, DiskSpaceInfo.requiredFreeBytes(directory.totalBytes()));
+      long least = Math.min(FREE_BYTES_MIN, DiskSpaceInfo.headroomBytes(directory.totalBytes()));
       while (directory.usableBytes() < least && reserve.releasePiece(0)) {}
       reserve.refill();
     } catch (IOException e) {

@@ -168,7 +168,7 @@ final class ProcessWatchdog {
       startHook.run(backoff.isCrashLooping());
       begun = env.now();
       begunNanos = env.nanoTime();
-      List<String> command = user.prepareStartCommand(spec);
+      List<String> command = user.chownAndBuildCommand(spec);
       // If the process keeps failing to start, systemd may be the cause, so try without a slice.
       // A process that keeps getting killed stays in its slice, so that its limits still apply.
       boolean withoutSlice = backoff.isCrashLooping() && failedToStart;

@@ -108,7 +108,7 @@ final class TemporalDatabaseRecovery {
     Files.createDirectories(trial.temporalDirectory());
     Files.createDirectories(trial.serverConfigFile(ProcessSpec.TEMPORAL).getParent());
     try (PortBlock ports = PortBlock.choose(1, env.random(), PortBlock::isPortFree)) {
-      GroupConfigFile.TemporalEndpoint at = endpoint.withAddress(ports.list().getFirst());
+      GroupConfigFile.TemporalEndpoint at = endpoint.secondServerOnPort(ports.list().getFirst());
       TemporalClientConfig.TlsIdentity identity = TemporalServerSetup.tlsIdentity(layout);
       TemporalServerSetup.configure(
           trial, at, at.address(), identity, trial.temporalDirectory().resolve("members"));

@@ -124,7 +124,7 @@ class BucketFormatIT {
               store, new BucketEncryptionKey(BucketEncryptionKey.generate()), Env.system());
       assertThatThrownBy(() -> new BucketCapabilityProbe(bucket).probeAndWriteMarker(Duration.ZERO))
           .hasMessageContaining("in an older format");
-      assertThatThrownBy(bucket::requireMarker)
+      assertThatThrownBy(bucket::requireMediumId)
           .hasMessageContaining("does not contain this group's copy");
     }
   }

@@ -170,7 +170,7 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolumeMe
   /** Shows the effect of a merge or an apply, without changing anything. */
   Reply.RemovalDecisionList planRemoval(Command.PreviewPointRemoval plan)
       throws BackstayException, IOException {
-    ArchiveVolumeMetadata volume = locks.withRequiredLocks(store.get(plan.volume()));
+    ArchiveVolumeMetadata volume = locks.metadataWithRequiredLocks(store.get(plan.volume()));
     Iterable<PointRemovalDecision> decisions =
         switch (plan.work()) {
           case Work.Merge merge -> mergeWork.previewPointRemovals(volume, merge);
@@ -205,7 +205,7 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolumeMe
           case RETAIN, SET_RETENTION -> true;
           default -> start.work().kind().isDestructive();
         };
-    return boundTask.admit(mayDestroy ? locks.withRequiredLocks(before) : before, start);
+    return boundTask.admit(mayDestroy ? locks.metadataWithRequiredLocks(before) : before, start);
   }
 
   /** A deleted volume can only be read, undeleted or purged. */

@@ -81,7 +81,7 @@ final class PointCommandHandler {
                 false)
             : list.selectPage(restorables.betweenGids(list.fromGid(), list.toGid()), count);
     return new Reply.Points(
-        new RetentionLocker(context, points).annotatePoints(volume, page.points()),
+        new RetentionLocker(context, points).addLockInfoToPoints(volume, page.points()),
         page.more(),
         Optional.of(count));
   }
@@ -90,7 +90,8 @@ final class PointCommandHandler {
     ArchiveVolumeMetadata volume = requireVolume(sum.volume());
     points.checkFilesIfDue(sum.volume());
     return new Reply.PointTimeline(
-        timelines().build(new RetentionLocker(context, points).withRequiredLocks(volume), sum));
+        timelines()
+            .build(new RetentionLocker(context, points).metadataWithRequiredLocks(volume), sum));
   }
 
   Reply.PointCoverageOutlines outline(Command.OutlinePointCoverage outline) {

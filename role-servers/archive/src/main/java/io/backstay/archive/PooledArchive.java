@@ -51,14 +51,14 @@ public final class PooledArchive implements RoleService {
   private static final Duration METRICS_INTERVAL = Duration.ofSeconds(5);
 
   /** Creates the archive once the pool is open. */
-  public interface Factory {
+  public interface ArchiveServiceFactory {
     ArchiveService create(ServerContext context) throws IOException;
   }
 
   private record OpenArchive(ArchiveService archive, Directory root) {}
 
   private final ServerContext context;
-  private final Factory factory;
+  private final ArchiveServiceFactory factory;
   private final Consumer<Optional<BackstayException>> stopProcess;
   private final Pool poolInfo;
   private final PoolCommandHandler commands;
@@ -78,7 +78,7 @@ public final class PooledArchive implements RoleService {
       ServerContext context,
       PoolMounts mounts,
       ErasureCode code,
-      Factory factory,
+      ArchiveServiceFactory factory,
       Consumer<Optional<BackstayException>> stopProcess)
       throws IOException {
     ServerConfig config = context.config();

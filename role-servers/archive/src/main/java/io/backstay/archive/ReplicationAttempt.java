@@ -254,7 +254,9 @@ final class ReplicationAttempt {
   /** Selects the points to send. The diffs between these points are merged. */
   private LongPredicate retainedGids() throws IOException {
     return work.merge()
-        ? owner.mergeWork().retainedGids(owner.locks().withRequiredLocks(owner.store().get(volume)))
+        ? owner
+            .mergeWork()
+            .retainedGids(owner.locks().metadataWithRequiredLocks(owner.store().get(volume)))
         : _ -> true;
   }
 

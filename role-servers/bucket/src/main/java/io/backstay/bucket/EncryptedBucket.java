@@ -99,7 +99,7 @@ public final class EncryptedBucket {
    *
    * @return the id of the {@link BucketIdentityObject#medium medium}
    */
-  public String requireMarker() throws IOException {
+  public String requireMediumId() throws IOException {
     return findMediumId()
         .orElseThrow(() ->
             new BucketException(
@@ -109,7 +109,7 @@ public final class EncryptedBucket {
                         "if it is a directory, mount its disk; for a new disk or an emptied bucket, repeat 'backstay bucket add'")));
   }
 
-  /** Like {@link #requireMarker}, but empty if the marker is missing. */
+  /** Like {@link #requireMediumId}, but empty if the marker is missing. */
   public Optional<String> findMediumId() throws IOException {
     return BucketIdentityObject.list(objectStore).stream()
         .filter(marker -> marker.isSignedBy(key))
@@ -119,7 +119,7 @@ public final class EncryptedBucket {
 
   /** Fails if another disk has been mounted since an operation began. Retrying uses that disk. */
   public void requireSameMedium(String expected) throws IOException {
-    if (requireMarker().equals(expected)) return;
+    if (requireMediumId().equals(expected)) return;
     throw new BucketException(
         ErrorInfo.of(
             ErrorCode.UNREACHABLE, "the bucket's disk was exchanged during the operation"));

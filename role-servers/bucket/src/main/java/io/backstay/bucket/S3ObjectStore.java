@@ -90,7 +90,7 @@ final class S3ObjectStore implements ObjectStore {
   private volatile Optional<Boolean> hasVersions = Optional.empty();
 
   S3ObjectStore(BucketAddress address, BucketCredentials credentials, Env env) {
-    this.bucket = address.bucket();
+    this.bucket = address.s3BucketName();
     this.prefix = address.prefix();
     this.errors = new S3ErrorTranslator(address, credentials);
     this.env = env;

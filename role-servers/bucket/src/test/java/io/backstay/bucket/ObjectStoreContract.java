@@ -96,11 +96,11 @@ abstract class ObjectStoreContract {
     EncryptedBucket second =
         new EncryptedBucket(
             store, new BucketEncryptionKey(BucketEncryptionKey.generate()), Env.system());
-    assertThatThrownBy(first::requireMarker)
+    assertThatThrownBy(first::requireMediumId)
         .hasMessageContaining("does not contain this group's copy");
     new BucketCapabilityProbe(first).probeAndWriteMarker(Duration.ZERO);
     new BucketCapabilityProbe(first).probeAndWriteMarker(Duration.ZERO);
-    first.requireMarker();
+    first.requireMediumId();
     assertThatThrownBy(() -> new BucketCapabilityProbe(second).probeAndWriteMarker(Duration.ZERO))
         .hasMessageContaining("another key");
     assertThat(listed(store, "")).hasSize(1);

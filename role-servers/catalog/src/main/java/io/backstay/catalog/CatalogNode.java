@@ -255,7 +255,7 @@ public final class CatalogNode implements RoleService {
     String cluster = "%s-%d".formatted(state.history().id(), state.revision());
     try {
       files.bootstrap(
-          new RaftFiles.Identity(CatalogNodeInfo.id(name, env.random()), cluster, 0), state);
+          new RaftFiles.Identity(CatalogNodeInfo.newRaftId(name, env.random()), cluster, 0), state);
       FileCatalogStore.deleteFiles(directory);
     } finally {
       reopen();
@@ -312,7 +312,8 @@ public final class CatalogNode implements RoleService {
   /** The id is announced only once it is durable, together with the files that Ratis creates. */
   private void join(String cluster) throws IOException {
     files.quarantine();
-    var identity = new RaftFiles.Identity(CatalogNodeInfo.id(name, env.random()), cluster, 0);
+    var identity =
+        new RaftFiles.Identity(CatalogNodeInfo.newRaftId(name, env.random()), cluster, 0);
     RaftCatalogStore store =
         new RaftCatalogStore(files, identity, peers, this::notLeaderReply, env);
     try {

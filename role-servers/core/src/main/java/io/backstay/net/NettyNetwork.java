@@ -136,7 +136,7 @@ public final class NettyNetwork implements Network, AutoCloseable {
    *
    * @param pages by path, such as "/health"
    */
-  public HttpPageServer serveHttpPages(
+  public HttpPageServer startHttpPageServer(
       String address, Map<String, Supplier<HttpPageServer.Page>> pages) throws IOException {
     HttpPageServer server = new HttpPageServer(pages, env);
     io.netty.channel.Channel bound = bind(address, server.channelInitializer());

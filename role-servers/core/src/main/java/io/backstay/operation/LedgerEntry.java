@@ -137,8 +137,9 @@ public record LedgerEntry(
     };
   }
 
-  CrashStatus.ResumedWork toResumedWork(String volume) {
-    return new CrashStatus.ResumedWork(work.kind().externalName(), volume, requester.workflowId());
+  CrashStatus.ResumableWork toResumedWork(String volume) {
+    return new CrashStatus.ResumableWork(
+        work.kind().externalName(), volume, requester.workflowId());
   }
 
   boolean hasSameWork(Work other) {

@@ -127,7 +127,7 @@ final class OperationRetryLoop<M extends VolumeMetadata<M>> {
   private void awaitTurn(RunningOperation live) throws BackstayException, InterruptedException {
     live.throwIfStopped();
     for (Optional<CrashLoopBreaker.RunDelay> wait;
-        (wait = live.crashTracker().tryBeginAttempt()).isPresent(); ) {
+        (wait = live.crashTracker().beginAttemptOrGetDelay()).isPresent(); ) {
       live.awaitRetry(server + " " + wait.get().reason(), wait.get().duration());
       live.throwIfStopped();
       if (live.crashTracker().currentDelay().isEmpty()) live.stopWaiting();

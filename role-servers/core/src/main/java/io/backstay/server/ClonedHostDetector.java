@@ -18,7 +18,7 @@ import java.util.TreeMap;
  */
 final class ClonedHostDetector {
   /** A server is considered stopped after this long without a heartbeat. */
-  static final Duration SILENCE_MAX = HeartbeatSender.INTERVAL.multipliedBy(5).dividedBy(2);
+  static final Duration SILENCE_MAX = CloneHeartbeatSender.INTERVAL.multipliedBy(5).dividedBy(2);
 
   /** How long 'doctor' keeps reporting a detected clone. */
   static final Duration SHOWN = Duration.ofDays(1);
@@ -79,7 +79,8 @@ final class ClonedHostDetector {
         .found(
             "this copy is older, with %d s less running time"
                 .formatted(
-                    (known.heartbeat().count() - count) * HeartbeatSender.INTERVAL.toSeconds()))
+                    (known.heartbeat().count() - count)
+                        * CloneHeartbeatSender.INTERVAL.toSeconds()))
         .next("run 'backstay doctor' on the group's first host");
   }
 

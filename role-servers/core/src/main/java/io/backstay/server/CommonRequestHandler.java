@@ -56,7 +56,7 @@ public interface CommonRequestHandler {
    *
    * @param address the address of that host
    */
-  default Reply handleHeartbeat(
+  default Reply handleCloneHeartbeat(
       Peer server, Command.CloneDetectionHeartbeat heartbeat, String address) {
     return new Reply.Done();
   }

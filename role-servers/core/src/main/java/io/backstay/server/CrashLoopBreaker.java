@@ -90,7 +90,7 @@ public final class CrashLoopBreaker {
   }
 
   /** Tracks work that starts in this process. */
-  public TrackedWork trackNew(String id, CrashStatus.ResumedWork work, long position) {
+  public TrackedWork trackNew(String id, CrashStatus.ResumableWork work, long position) {
     try (var _ = lock.acquire()) {
       if (records.remove(id) != null) publish(); // left by an earlier run of this operation
       TrackedWork trackedWork = new TrackedWork(id, work, new CrashRecord(1, position), 0);
@@ -104,7 +104,7 @@ public final class CrashLoopBreaker {
    *
    * @param position any durable number that grows when the work makes progress
    */
-  public TrackedWork trackResumed(String id, CrashStatus.ResumedWork work, long position) {
+  public TrackedWork trackResumed(String id, CrashStatus.ResumableWork work, long position) {
     try (var _ = lock.acquire()) {
       CrashRecord record = records.get(id);
       if (record == null) record = new CrashRecord(1, position);
@@ -155,7 +155,7 @@ public final class CrashLoopBreaker {
   /** One operation, or the reopening of one export. */
   public final class TrackedWork {
     private final String id;
-    private final CrashStatus.ResumedWork work;
+    private final CrashStatus.ResumableWork work;
     private CrashRecord record;
 
     /** Number of crashes since the work last made progress, as of process start. */
@@ -165,7 +165,8 @@ public final class CrashLoopBreaker {
     private boolean ended;
     private volatile Optional<CrashStatus.DelayedWork> waiting = Optional.empty();
 
-    private TrackedWork(String id, CrashStatus.ResumedWork work, CrashRecord record, int crashes) {
+    private TrackedWork(
+        String id, CrashStatus.ResumableWork work, CrashRecord record, int crashes) {
       this.id = id;
       this.work = work;
       this.record = record;
@@ -188,7 +189,7 @@ public final class CrashLoopBreaker {
     }
 
     /** Call before each attempt. An empty result means that the attempt may start. */
-    public Optional<RunDelay> tryBeginAttempt() {
+    public Optional<RunDelay> beginAttemptOrGetDelay() {
       try (var _ = lock.acquire()) {
         if (ended) return Optional.empty();
         if (isSuspect()) {
@@ -203,7 +204,7 @@ public final class CrashLoopBreaker {
       }
     }
 
-    /** Like {@link #tryBeginAttempt}, but without side effects. */
+    /** Like {@link #beginAttemptOrGetDelay}, but without side effects. */
     public Optional<RunDelay> currentDelay() {
       try (var _ = lock.acquire()) {
         if (!isSuspect()) return Optional.empty();

@@ -21,7 +21,7 @@ final class HealthEndpoint {
   static HttpPageServer open(
       NettyNetwork network, String address, Supplier<String> metrics, Supplier<ServerPhase> phase)
       throws IOException {
-    return network.serveHttpPages(
+    return network.startHttpPageServer(
         address,
         Map.of(
             "/metrics", () -> new Page(200, TEXT, metrics.get()),

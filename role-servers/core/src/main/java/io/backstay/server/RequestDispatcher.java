@@ -195,7 +195,7 @@ final class RequestDispatcher {
         }
         case Command.CloneDetectionHeartbeat sign -> {
           CommandAuthoriser.requireRole(peer, command);
-          yield self.handleHeartbeat(peer, sign, channel.remoteAddress());
+          yield self.handleCloneHeartbeat(peer, sign, channel.remoteAddress());
         }
         case Command.OfferInvitation(String line) -> {
           CommandAuthoriser.requireRole(peer, command);

@@ -121,7 +121,7 @@ public final class ServerProcess implements AutoCloseable {
   private final DiskUsageMonitor ownDisk;
   private final Optional<DiskUsageMonitor> poolDisks;
   private final ClonedHostDetector hostDetector;
-  private final HeartbeatSender heartbeatSender;
+  private final CloneHeartbeatSender heartbeatSender;
   private final Optional<HttpPageServer> health;
   private final AtomicReference<ServerPhase> phase = new AtomicReference<>(ServerPhase.STARTING);
   private final CountDownLatch stopped = new CountDownLatch(1);
@@ -175,7 +175,7 @@ public final class ServerProcess implements AutoCloseable {
                     this::poolRoot, env, metrics.registry(), Tags.of("store", "pool")));
     this.hostDetector = new ClonedHostDetector(env);
     this.heartbeatSender =
-        new HeartbeatSender(
+        new CloneHeartbeatSender(
             directory,
             Files.readString(Path.of(config.keyFile())),
             this::heartbeatRecipients,
@@ -342,7 +342,7 @@ public final class ServerProcess implements AutoCloseable {
                 env, "follow the catalog", this::refreshInterval, () -> refreshCatalog(taking))
             .start());
     tasks.add(
-        new PeriodicTask(env, "send a heartbeat", HeartbeatSender.INTERVAL, this::heartbeat)
+        new PeriodicTask(env, "send a heartbeat", CloneHeartbeatSender.INTERVAL, this::heartbeat)
             .start());
     LOG.info(
         "{} {} of group {} is listening on {}",
@@ -404,7 +404,7 @@ public final class ServerProcess implements AutoCloseable {
       // need the marker because they might start while the original is down.
       if (config.role() != Role.CATALOG)
         directory.writeAtomically(
-            HeartbeatSender.COPY, e.error().found().getBytes(StandardCharsets.UTF_8));
+            CloneHeartbeatSender.COPY, e.error().found().getBytes(StandardCharsets.UTF_8));
       throw e;
     }
   }
@@ -606,7 +606,7 @@ public final class ServerProcess implements AutoCloseable {
     }
 
     @Override
-    public Reply handleHeartbeat(
+    public Reply handleCloneHeartbeat(
         Peer server, Command.CloneDetectionHeartbeat heartbeat, String address) {
       Reply reply = hostDetector.handleHeartbeat(server.name(), heartbeat, address);
       if (reply instanceof Reply.Done && server.role() == Role.CATALOG)

@@ -98,7 +98,7 @@ public final class DiskUsageMonitor {
       long free = directory.usableBytes();
       long total = directory.totalBytes();
       rate.addSample(total - free, env.nanoTime());
-      long forBulk = Math.max(0, free - DiskSpaceInfo.requiredFreeBytes(total));
+      long forBulk = Math.max(0, free - DiskSpaceInfo.headroomBytes(total));
       Optional<InodeCounts> inodes = directory.inodes();
       inodes.ifPresent(
           counts -> inodeRate.addSample(counts.total() - counts.free(), env.nanoTime()));

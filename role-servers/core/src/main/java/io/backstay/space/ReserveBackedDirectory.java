@@ -170,7 +170,7 @@ public final class ReserveBackedDirectory implements Directory {
   }
 
   private Optional<String> shortage(long bytes) throws IOException {
-    long kept = DiskSpaceInfo.requiredFreeBytes(directory.totalBytes());
+    long kept = DiskSpaceInfo.headroomBytes(directory.totalBytes());
     long free = directory.usableBytes();
     if (free - bytes < kept)
       return Optional.of(

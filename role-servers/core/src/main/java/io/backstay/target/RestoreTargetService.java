@@ -198,7 +198,7 @@ public final class RestoreTargetService {
         devices.openExclusive(request.path(), CacheMode.DIRECT).close();
       boolean empty = isEmpty(info, records.findUnfinished(request.path()));
       requireSpace(request, info, empty);
-      return new Reply.DeviceFound(info.empty(empty), null, Optional.empty());
+      return new Reply.DeviceFound(info.withEmpty(empty), null, Optional.empty());
     } catch (IOException e) {
       throw PathErrors.throwIfPermanent(e, request.description());
     }

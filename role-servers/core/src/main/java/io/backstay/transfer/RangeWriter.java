@@ -34,19 +34,19 @@ public final class RangeWriter {
 
   private final CloseableLock lock = new CloseableLock();
   private final Condition changed = lock.newCondition();
-  private final ArrayDeque<Slot> inFlight = new ArrayDeque<>();
+  private final ArrayDeque<PendingWrite> inFlight = new ArrayDeque<>();
   private long accepted;
   private long completed;
   private long durable;
   private boolean finishing;
   private Optional<Exception> failure = Optional.empty();
 
-  private static final class Slot {
+  private static final class PendingWrite {
     private final long end;
     private boolean written;
     private boolean finished;
 
-    private Slot(long end) {
+    private PendingWrite(long end) {
       this.end = end;
     }
   }
@@ -88,17 +88,17 @@ public final class RangeWriter {
   public void accept(ImageRange range) throws IOException, InterruptedException {
     switch (range) {
       case ImageRange.Zeroes zeroes -> {
-        Slot slot = reserveSlot(zeroes);
-        write(slot, () -> sink.zero(zeroes.offset(), zeroes.lengthBytes()));
+        PendingWrite pendingWrite = reserveSlot(zeroes);
+        write(pendingWrite, () -> sink.zero(zeroes.offset(), zeroes.lengthBytes()));
       }
       case ImageRange.Unchanged unchanged -> {
-        Slot slot = reserveSlot(unchanged);
-        write(slot, () -> sink.keepUnchanged(unchanged.offset(), unchanged.lengthBytes()));
+        PendingWrite pendingWrite = reserveSlot(unchanged);
+        write(pendingWrite, () -> sink.keepUnchanged(unchanged.offset(), unchanged.lengthBytes()));
       }
       case ImageRange.Chunk data -> {
         try {
-          Slot slot = reserveSlot(data);
-          env.startVirtualThread("write", () -> write(slot, data));
+          PendingWrite pendingWrite = reserveSlot(data);
+          env.startVirtualThread("write", () -> write(pendingWrite, data));
         } catch (IOException | InterruptedException | RuntimeException e) {
           data.payload().close();
           throw e;
@@ -107,7 +107,7 @@ public final class RangeWriter {
     }
   }
 
-  private Slot reserveSlot(ImageRange range) throws IOException, InterruptedException {
+  private PendingWrite reserveSlot(ImageRange range) throws IOException, InterruptedException {
     try (var _ = lock.acquire()) {
       if (range.offset() != accepted) {
         throw new IOException(
@@ -115,10 +115,10 @@ public final class RangeWriter {
       }
       while (inFlight.size() >= IN_FLIGHT && failure.isEmpty()) changed.await();
       throwFailure();
-      Slot slot = new Slot(range.end());
-      inFlight.add(slot);
+      PendingWrite pendingWrite = new PendingWrite(range.end());
+      inFlight.add(pendingWrite);
       accepted = range.end();
-      return slot;
+      return pendingWrite;
     }
   }
 
@@ -130,9 +130,9 @@ public final class RangeWriter {
    * Releases the memory before reporting the range as written, so that all buffers have been
    * returned when the writer is closed.
    */
-  private void write(Slot slot, ImageRange.Chunk data) {
+  private void write(PendingWrite pendingWrite, ImageRange.Chunk data) {
     write(
-        slot,
+        pendingWrite,
         () -> {
           try (Payload payload = data.payload()) {
             sink.write(data.chunk(), payload.checksums(), payload.bytes());
@@ -140,23 +140,23 @@ public final class RangeWriter {
         });
   }
 
-  private void write(Slot slot, WriteAction writing) {
+  private void write(PendingWrite pendingWrite, WriteAction writing) {
     try {
       writing.run();
-      completeSlot(slot, Optional.empty());
+      completeSlot(pendingWrite, Optional.empty());
     } catch (IOException | RuntimeException e) {
-      completeSlot(slot, Optional.of(e));
+      completeSlot(pendingWrite, Optional.of(e));
     } catch (Error e) { // out of memory, for example: the waiting thread must get the error
-      completeSlot(slot, Optional.of(new IllegalStateException("cannot write a range", e)));
+      completeSlot(pendingWrite, Optional.of(new IllegalStateException("cannot write a range", e)));
       throw e;
     }
   }
 
-  private void completeSlot(Slot slot, Optional<Exception> failed) {
+  private void completeSlot(PendingWrite pendingWrite, Optional<Exception> failed) {
     boolean enough;
     try (var _ = lock.acquire()) {
-      slot.finished = true;
-      slot.written = failed.isEmpty();
+      pendingWrite.finished = true;
+      pendingWrite.written = failed.isEmpty();
       failure = failure.or(() -> failed);
       while (!inFlight.isEmpty() && inFlight.peek().written) completed = inFlight.poll().end;
       enough = completed - durable >= limits.durableEveryBytes();
@@ -183,7 +183,7 @@ public final class RangeWriter {
    */
   public void close() throws InterruptedException {
     try (var _ = lock.acquire()) {
-      while (inFlight.stream().anyMatch(slot -> !slot.finished)) changed.await();
+      while (inFlight.stream().anyMatch(pendingWrite -> !pendingWrite.finished)) changed.await();
       finishing = true;
     }
     flushNow.signal();

@@ -93,7 +93,7 @@ class UnauthenticatedLimitsTest {
   void unfinishedRequestsDoNotBlockAccessToTheMetrics() throws Exception {
     HttpPageServer.Page page = new HttpPageServer.Page(200, "text/plain", "up 1\n");
     try (HttpPageServer pages =
-        archive.serveHttpPages(TlsGroupFixture.ANY_PORT, Map.of("/up", () -> page))) {
+        archive.startHttpPageServer(TlsGroupFixture.ANY_PORT, Map.of("/up", () -> page))) {
       for (int i = 0; i < HttpPageServer.PENDING_MAX + 10; i++)
         connectRaw(pages.address(), "GET /up HTTP/1.1\r\nX: ");
 
@@ -107,7 +107,7 @@ class UnauthenticatedLimitsTest {
 
   @Test
   void anEndlessRequestIsClosed() throws Exception {
-    try (HttpPageServer pages = archive.serveHttpPages(TlsGroupFixture.ANY_PORT, Map.of())) {
+    try (HttpPageServer pages = archive.startHttpPageServer(TlsGroupFixture.ANY_PORT, Map.of())) {
       assertThat(isClosed(connectRaw(pages.address(), "GET /" + "x".repeat(9000)))).isTrue();
     }
   }

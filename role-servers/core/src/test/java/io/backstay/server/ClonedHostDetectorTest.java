@@ -17,11 +17,12 @@ class ClonedHostDetectorTest {
 
   private void original(long count) throws BackstayException {
     living.checkHeartbeat(
-        "a1", HeartbeatSender.createSealed(count, "original", "key"), "10.0.0.2:1");
+        "a1", CloneHeartbeatSender.createSealed(count, "original", "key"), "10.0.0.2:1");
   }
 
   private void copy(long count) throws BackstayException {
-    living.checkHeartbeat("a1", HeartbeatSender.createSealed(count, "copy", "key"), "10.0.0.7:1");
+    living.checkHeartbeat(
+        "a1", CloneHeartbeatSender.createSealed(count, "copy", "key"), "10.0.0.7:1");
   }
 
   private void isRefused(long count, ErrorCode code) {

@@ -39,20 +39,22 @@ class CrashLoopBreakerTest {
   }
 
   private CrashLoopBreaker.TrackedWork resume(String id, long position) {
-    return guard.trackResumed(id, new CrashStatus.ResumedWork("restore", id, ""), position);
+    return guard.trackResumed(id, new CrashStatus.ResumableWork("restore", id, ""), position);
   }
 
   /** Restarts the server after these operations have crashed it three times in a row. */
   private void dieThreeTimes(String... ids) {
     for (int deaths = 1; deaths < 3; deaths++) {
       restart();
-      for (String id : ids) assertThat(resume(id, 0).tryBeginAttempt()).isEmpty();
+      for (String id : ids) assertThat(resume(id, 0).beginAttemptOrGetDelay()).isEmpty();
     }
     restart();
   }
 
   private static Duration waits(CrashLoopBreaker.TrackedWork work) {
-    return work.tryBeginAttempt().map(CrashLoopBreaker.RunDelay::duration).orElse(Duration.ZERO);
+    return work.beginAttemptOrGetDelay()
+        .map(CrashLoopBreaker.RunDelay::duration)
+        .orElse(Duration.ZERO);
   }
 
   @Test
@@ -62,7 +64,7 @@ class CrashLoopBreakerTest {
       CrashLoopBreaker.TrackedWork work = resume("a", 0);
       assertThat(waits(work)).hasSeconds(seconds);
       passed = passed.plusSeconds(seconds);
-      assertThat(work.tryBeginAttempt()).isEmpty();
+      assertThat(work.beginAttemptOrGetDelay()).isEmpty();
       restart();
     }
     assertThat(IntStream.of(11, 1000).mapToObj(CrashLoopBreaker::delay))
@@ -73,9 +75,9 @@ class CrashLoopBreakerTest {
   void workThatProgressesIsNeverDelayed() {
     for (int life = 1; life < 10; life++) {
       restart();
-      assertThat(resume("recorded", life).tryBeginAttempt()).isEmpty();
+      assertThat(resume("recorded", life).beginAttemptOrGetDelay()).isEmpty();
       CrashLoopBreaker.TrackedWork unrecorded = resume("unrecorded", 0);
-      assertThat(unrecorded.tryBeginAttempt()).isEmpty();
+      assertThat(unrecorded.beginAttemptOrGetDelay()).isEmpty();
       unrecorded.recordResumePosition(life);
     }
   }
@@ -85,12 +87,12 @@ class CrashLoopBreakerTest {
     for (int life = 1; life < 3; life++) {
       restart();
       CrashLoopBreaker.TrackedWork verify = resume("a", 100);
-      assertThat(verify.tryBeginAttempt()).isEmpty();
+      assertThat(verify.beginAttemptOrGetDelay()).isEmpty();
       verify.recordProgress(50);
       verify.recordProgress(100);
     }
     restart();
-    assertThat(resume("a", 100).tryBeginAttempt()).isPresent();
+    assertThat(resume("a", 100).beginAttemptOrGetDelay()).isPresent();
   }
 
   @Test
@@ -120,17 +122,17 @@ class CrashLoopBreakerTest {
     CrashLoopBreaker.TrackedWork d = resume("d", 0);
     passed = passed.plusSeconds(15);
 
-    assertThat(a.tryBeginAttempt()).isEmpty();
-    assertThat(b.tryBeginAttempt().orElseThrow().reason())
+    assertThat(a.beginAttemptOrGetDelay()).isEmpty();
+    assertThat(b.beginAttemptOrGetDelay().orElseThrow().reason())
         .endsWith("the restore of a is tried first");
     a.recordProgress(1);
-    assertThat(b.tryBeginAttempt()).isEmpty();
-    assertThat(c.tryBeginAttempt()).isPresent();
+    assertThat(b.beginAttemptOrGetDelay()).isEmpty();
+    assertThat(c.beginAttemptOrGetDelay()).isPresent();
     b.endAttempt();
-    assertThat(c.tryBeginAttempt()).isEmpty();
-    assertThat(d.tryBeginAttempt()).isPresent();
+    assertThat(c.beginAttemptOrGetDelay()).isEmpty();
+    assertThat(d.beginAttemptOrGetDelay()).isPresent();
     passed = passed.plusMinutes(15);
-    assertThat(d.tryBeginAttempt()).isEmpty();
+    assertThat(d.beginAttemptOrGetDelay()).isEmpty();
   }
 
   @Test
@@ -139,12 +141,12 @@ class CrashLoopBreakerTest {
     CrashLoopBreaker.TrackedWork deadly = resume("deadly", 0);
     CrashLoopBreaker.TrackedWork harmless = resume("harmless", 0);
     passed = passed.plusSeconds(15);
-    assertThat(deadly.tryBeginAttempt()).isEmpty();
-    assertThat(harmless.tryBeginAttempt()).isPresent();
+    assertThat(deadly.beginAttemptOrGetDelay()).isEmpty();
+    assertThat(harmless.beginAttemptOrGetDelay()).isPresent();
     restart();
 
     assertThat(waits(resume("deadly", 0))).hasSeconds(30);
-    assertThat(resume("harmless", 0).tryBeginAttempt()).isEmpty();
+    assertThat(resume("harmless", 0).beginAttemptOrGetDelay()).isEmpty();
   }
 
   @Test
@@ -154,7 +156,7 @@ class CrashLoopBreakerTest {
     for (int stops = 0; stops < 5; stops++) {
       guard.recordCleanShutdown();
       restart();
-      assertThat(resume("a", 0).tryBeginAttempt()).isEmpty();
+      assertThat(resume("a", 0).beginAttemptOrGetDelay()).isEmpty();
     }
   }
 
@@ -174,6 +176,6 @@ class CrashLoopBreakerTest {
     dieThreeTimes("a");
     disk.directory("/state").writeAtomically("resumed-work", new byte[] {1, 2, 3});
     restart();
-    assertThat(resume("a", 0).tryBeginAttempt()).isEmpty();
+    assertThat(resume("a", 0).beginAttemptOrGetDelay()).isEmpty();
   }
 }

@@ -28,7 +28,7 @@ final class DiffPackBuilder implements AutoCloseable {
 
   private final Compression compression;
   private final CodecSet codecs = new CodecSet();
-  private final List<Part> parts = new ArrayList<>(DiffPack.RECORDS_MAX);
+  private final List<RecordInput> parts = new ArrayList<>(DiffPack.RECORDS_MAX);
   private final List<DiffRecord> records = new ArrayList<>(DiffPack.RECORDS_MAX);
   private ByteBuffer pack;
   private ByteBuffer copies = ByteBuffer.allocateDirect(0);
@@ -36,13 +36,13 @@ final class DiffPackBuilder implements AutoCloseable {
   private int rawBytes;
 
   /** A piece of input that becomes one record. */
-  sealed interface Part {
+  sealed interface RecordInput {
     long offsetSectors();
 
     int rawBytes();
 
     /** Data to be compressed. Zero extents have no data. */
-    record Raw(long offsetSectors, int sectors, Kind kind, ByteBuffer data) implements Part {
+    record Raw(long offsetSectors, int sectors, Kind kind, ByteBuffer data) implements RecordInput {
       @Override
       public int rawBytes() {
         return kind == Kind.NORMAL ? sectors * LogLayout.SECTOR_BYTES : 0;
@@ -50,7 +50,7 @@ final class DiffPackBuilder implements AutoCloseable {
     }
 
     /** A record whose stored payload is copied from another wdiff. */
-    record Stored(DiffRecord record, ByteBuffer payload) implements Part {
+    record AlreadyEncoded(DiffRecord record, ByteBuffer payload) implements RecordInput {
       @Override
       public long offsetSectors() {
         return record.offsetSectors();
@@ -91,36 +91,37 @@ final class DiffPackBuilder implements AutoCloseable {
   }
 
   /** Adds the next part to the pack immediately. */
-  void put(Part part) {
-    count(part);
-    encode(part);
+  void put(RecordInput recordInput) {
+    count(recordInput);
+    encode(recordInput);
   }
 
   /** Adds the next part with a copy of its data, which is compressed in {@link #encode()}. */
-  void putCopy(Part part) {
-    count(part);
+  void putCopy(RecordInput recordInput) {
+    count(recordInput);
     parts.add(
-        switch (part) {
-          case Part.Raw raw ->
-              new Part.Raw(raw.offsetSectors, raw.sectors, raw.kind, copied(raw.data));
-          case Part.Stored stored -> new Part.Stored(stored.record, copied(stored.payload));
+        switch (recordInput) {
+          case RecordInput.Raw raw ->
+              new RecordInput.Raw(raw.offsetSectors, raw.sectors, raw.kind, copied(raw.data));
+          case RecordInput.AlreadyEncoded alreadyEncoded ->
+              new RecordInput.AlreadyEncoded(alreadyEncoded.record, copied(alreadyEncoded.payload));
         });
   }
 
   /** Adds the next part without a copy. Its data must not change before {@link #encode()}. */
-  void putNoCopy(Part part) {
-    count(part);
-    parts.add(part);
+  void putNoCopy(RecordInput recordInput) {
+    count(recordInput);
+    parts.add(recordInput);
   }
 
-  private void count(Part part) {
-    if (isEmpty()) firstSector = part.offsetSectors();
-    rawBytes += part.rawBytes();
+  private void count(RecordInput recordInput) {
+    if (isEmpty()) firstSector = recordInput.offsetSectors();
+    rawBytes += recordInput.rawBytes();
   }
 
   /** Compresses all pending parts and builds the header, so that the pack can be written. */
   void encode() {
-    for (Part part : parts) encode(part);
+    for (RecordInput recordInput : parts) encode(recordInput);
     parts.clear();
     new DiffPack(records, bodyBytes()).writeHeader(pack.duplicate().position(0));
     records.clear();
@@ -138,22 +139,22 @@ final class DiffPackBuilder implements AutoCloseable {
     rawBytes = 0;
   }
 
-  private void encode(Part part) {
-    switch (part) {
-      case Part.Raw raw when raw.kind == Kind.NORMAL -> compress(raw);
-      case Part.Raw zeroes ->
+  private void encode(RecordInput recordInput) {
+    switch (recordInput) {
+      case RecordInput.Raw raw when raw.kind == Kind.NORMAL -> compress(raw);
+      case RecordInput.Raw zeroes ->
           records.add(
               DiffRecord.createWithoutPayload(
                   zeroes.offsetSectors, zeroes.sectors, zeroes.kind, bodyBytes()));
-      case Part.Stored stored -> {
-        ensureCapacity(stored.record.dataBytes());
-        records.add(stored.record.withDataOffset(bodyBytes()));
-        pack.put(stored.payload.duplicate());
+      case RecordInput.AlreadyEncoded alreadyEncoded -> {
+        ensureCapacity(alreadyEncoded.record.dataBytes());
+        records.add(alreadyEncoded.record.withDataOffset(bodyBytes()));
+        pack.put(alreadyEncoded.payload.duplicate());
       }
     }
   }
 
-  private void compress(Part.Raw raw) {
+  private void compress(RecordInput.Raw raw) {
     ensureCapacity(CodecSet.maxCompressedBytes(raw.data.remaining()));
     int at = pack.position();
     Compression.Type type = codecs.compress(compression, CodecSet.toDirect(raw.data), pack);

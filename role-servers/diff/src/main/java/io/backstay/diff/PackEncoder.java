@@ -1,6 +1,6 @@
 package io.backstay.diff;
 
-import io.backstay.diff.DiffPackBuilder.Part;
+import io.backstay.diff.DiffPackBuilder.RecordInput;
 import io.backstay.platform.BackgroundTask;
 import io.backstay.platform.Env;
 import java.io.IOException;
@@ -16,10 +16,10 @@ sealed interface PackEncoder extends AutoCloseable {
   }
 
   /** The caller may change the part's data after this returns. */
-  void put(Part part, PackConsumer consumer) throws IOException;
+  void put(RecordInput recordInput, PackConsumer consumer) throws IOException;
 
   /** The part's data must not change before {@link #finish}. */
-  void putNoCopy(Part part, PackConsumer consumer) throws IOException;
+  void putNoCopy(RecordInput recordInput, PackConsumer consumer) throws IOException;
 
   void finish(PackConsumer consumer) throws IOException;
 
@@ -35,15 +35,15 @@ sealed interface PackEncoder extends AutoCloseable {
     }
 
     @Override
-    public void put(Part part, PackConsumer consumer) throws IOException {
-      if (slot.wouldOverflow(part.rawBytes())) finish(consumer);
-      slot.put(part);
+    public void put(RecordInput recordInput, PackConsumer consumer) throws IOException {
+      if (slot.wouldOverflow(recordInput.rawBytes())) finish(consumer);
+      slot.put(recordInput);
       if (slot.isFull()) finish(consumer);
     }
 
     @Override
-    public void putNoCopy(Part part, PackConsumer consumer) throws IOException {
-      put(part, consumer);
+    public void putNoCopy(RecordInput recordInput, PackConsumer consumer) throws IOException {
+      put(recordInput, consumer);
     }
 
     @Override
@@ -80,16 +80,16 @@ sealed interface PackEncoder extends AutoCloseable {
     }
 
     @Override
-    public void put(Part part, PackConsumer consumer) throws IOException {
-      if (filling.wouldOverflow(part.rawBytes())) begin(consumer);
-      filling.putCopy(part);
+    public void put(RecordInput recordInput, PackConsumer consumer) throws IOException {
+      if (filling.wouldOverflow(recordInput.rawBytes())) begin(consumer);
+      filling.putCopy(recordInput);
       if (filling.isFull()) begin(consumer);
     }
 
     @Override
-    public void putNoCopy(Part part, PackConsumer consumer) throws IOException {
-      if (filling.wouldOverflow(part.rawBytes())) begin(consumer);
-      filling.putNoCopy(part);
+    public void putNoCopy(RecordInput recordInput, PackConsumer consumer) throws IOException {
+      if (filling.wouldOverflow(recordInput.rawBytes())) begin(consumer);
+      filling.putNoCopy(recordInput);
       if (filling.isFull()) begin(consumer);
     }
 

@@ -1,6 +1,6 @@
 package io.backstay.diff;
 
-import io.backstay.diff.DiffPackBuilder.Part;
+import io.backstay.diff.DiffPackBuilder.RecordInput;
 import io.backstay.model.Bytes;
 import io.backstay.model.Compression;
 import io.backstay.platform.BlockDevice;
@@ -151,7 +151,7 @@ public final class SortedDiffWriter implements DiffWriter {
   }
 
   private interface PartSink {
-    void put(Part part, PackEncoder.PackConsumer packConsumer) throws IOException;
+    void put(RecordInput recordInput, PackEncoder.PackConsumer packConsumer) throws IOException;
   }
 
   private void add(long offsetSectors, long sectors, Kind kind, ByteBuffer raw, PartSink sink)
@@ -170,7 +170,7 @@ public final class SortedDiffWriter implements DiffWriter {
                   now * LogLayout.SECTOR_BYTES)
               : raw;
       advance(offsetSectors + done, now);
-      sink.put(new Part.Raw(offsetSectors + done, now, kind, data), this::write);
+      sink.put(new RecordInput.Raw(offsetSectors + done, now, kind, data), this::write);
     }
   }
 
@@ -179,7 +179,7 @@ public final class SortedDiffWriter implements DiffWriter {
     if (stored.remaining() != record.dataBytes())
       throw new IllegalArgumentException("%d bytes for %s".formatted(stored.remaining(), record));
     advance(record.offsetSectors(), record.sectors());
-    packing.put(new Part.Stored(record, stored), this::write);
+    packing.put(new RecordInput.AlreadyEncoded(record, stored), this::write);
   }
 
   private void advance(long offsetSectors, int sectors) {

@@ -239,12 +239,12 @@ public final class Pool implements Closeable {
             .next("bring the missing disks back; see: backstay disk status"));
   }
 
-  private interface DiskChange {
+  private interface DiskChangeAction {
     void apply(OpenPool pool, String path) throws BackstayException, IOException;
   }
 
   /** Makes a change at a mount point, which the pool watches from then on if the change is made. */
-  private void change(String path, DiskChange change) throws BackstayException, IOException {
+  private void change(String path, DiskChangeAction change) throws BackstayException, IOException {
     try (var _ = membershipLock.acquire()) {
       OpenPool pool = requireOpen();
       boolean isNew = !mountPoints.paths().contains(path);

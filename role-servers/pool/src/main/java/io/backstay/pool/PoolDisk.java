@@ -34,7 +34,7 @@ final class PoolDisk {
     /** What images and diffs may still use. */
     long freeBulkBytes() {
       if (inodes.filter(counts -> counts.usable() == 0).isPresent()) return 0;
-      return usableBytes - DiskSpaceInfo.requiredFreeBytes(totalBytes);
+      return usableBytes - DiskSpaceInfo.headroomBytes(totalBytes);
     }
   }
 

@@ -43,7 +43,7 @@ final class SpoolDiskUsage {
     try {
       long growth = volumes.stream().mapToLong(VolumeDiffForwarder::growthRate).sum();
       if (growth <= 0) return Optional.empty();
-      long kept = DiskSpaceInfo.requiredFreeBytes(directory.totalBytes());
+      long kept = DiskSpaceInfo.headroomBytes(directory.totalBytes());
       return FillForecast.secondsToFull(directory.usableBytes() - kept, growth);
     } catch (IOException e) {
       return Optional.empty();

@@ -48,7 +48,7 @@ final class SpoolMetrics {
             .baseUnit("seconds")
             .register(registry);
     this.quarantineCount =
-        MultiGauge.builder("backstay.wdiff.put.aside")
+        MultiGauge.builder("backstay.wdiff.quarantined")
             .description("diffs that an archive permanently rejected")
             .register(registry);
     Gauge.builder("backstay.spool.time.to.full", volumes, SpoolMetrics::secondsToFull)

@@ -278,7 +278,7 @@ class ContinuousBackupTest {
     return ((Reply.Volumes) reply)
         .volumes()
         .getFirst()
-        .chain()
+        .diffChainInfo()
         .flatMap(Reply.DiffChainInfo::missing)
         .orElse("");
   }

@@ -71,7 +71,7 @@ class ScrubIT extends ReplicationFixture {
   }
 
   private static Optional<ScrubInfo.Damage> damage(InMemoryGroup.Server archive) throws Exception {
-    return info(archive).scrub().flatMap(ScrubInfo::damage);
+    return info(archive).scrubInfo().flatMap(ScrubInfo::damage);
   }
 
   private static Optional<String> ofNewPoints(InMemoryGroup.Server archive) throws Exception {
@@ -95,11 +95,11 @@ class ScrubIT extends ReplicationFixture {
 
   /** Lets the clock reach the next pass, and waits until that pass is complete. */
   static void awaitPass(JumpingClockEnv time, InMemoryGroup.Server archive) throws Exception {
-    LoggedVolumeFixture.await(() -> info(archive).scrub().isPresent());
-    Instant before = info(archive).scrub().orElseThrow().unreadSince();
+    LoggedVolumeFixture.await(() -> info(archive).scrubInfo().isPresent());
+    Instant before = info(archive).scrubInfo().orElseThrow().unreadSince();
     time.jump(Duration.ofDays(8));
     LoggedVolumeFixture.await(
-        () -> info(archive).scrub().orElseThrow().unreadSince().isAfter(before));
+        () -> info(archive).scrubInfo().orElseThrow().unreadSince().isAfter(before));
   }
 
   @Test
@@ -234,7 +234,7 @@ class ScrubIT extends ReplicationFixture {
           held.release();
           released.acquireUninterruptibly();
         };
-    Instant before = info(group.archive).scrub().orElseThrow().unreadSince();
+    Instant before = info(group.archive).scrubInfo().orElseThrow().unreadSince();
     time.jump(Duration.ofDays(8));
     held.acquire();
 
@@ -246,7 +246,7 @@ class ScrubIT extends ReplicationFixture {
     released.release();
 
     LoggedVolumeFixture.await(
-        () -> info(group.archive).scrub().orElseThrow().unreadSince().isAfter(before));
+        () -> info(group.archive).scrubInfo().orElseThrow().unreadSince().isAfter(before));
     assertThat(info(group.archive).problems()).isEmpty();
     assertThat(damage(group.archive)).isEmpty();
     source.assertRestored(source.newestGid());

@@ -48,12 +48,12 @@ class ScrubRateLimitTest {
   }
 
   private ScrubInfo info() throws Exception {
-    return ScrubIT.info(group.archive).scrub().orElseThrow();
+    return ScrubIT.info(group.archive).scrubInfo().orElseThrow();
   }
 
   @Test
   void aYoungArchiveReadsNothingAndAnOldOneSkipsHoles() throws Exception {
-    LoggedVolumeFixture.await(() -> ScrubIT.info(group.archive).scrub().isPresent());
+    LoggedVolumeFixture.await(() -> ScrubIT.info(group.archive).scrubInfo().isPresent());
     assertThat(info().isOverdue(time.now())).isFalse();
     assertThat(info().isOverdue(time.now().plus(Duration.ofDays(15)))).isTrue();
     assertThat(clock.totalPause()).isZero();
@@ -66,7 +66,7 @@ class ScrubRateLimitTest {
 
   @Test
   void aPassContinuesInTheMiddleOfAnImageAfterARestart() throws Exception {
-    LoggedVolumeFixture.await(() -> ScrubIT.info(group.archive).scrub().isPresent());
+    LoggedVolumeFixture.await(() -> ScrubIT.info(group.archive).scrubInfo().isPresent());
     Instant before = info().unreadSince();
     Semaphore held = new Semaphore(0);
     Semaphore released = new Semaphore(0);

@@ -173,7 +173,7 @@ public final class SimulatedGroup {
       case ARCHIVE -> {
         MemoryEndpoint endpoint = new MemoryEndpoint();
         endpoints.put(serverSpec.name(), endpoint);
-        PooledArchive.Factory archive =
+        PooledArchive.ArchiveServiceFactory archive =
             context ->
                 logged
                     ? new ArchiveService(context, incarnation.mount().sharedMemoryStore(), endpoint)

@@ -102,7 +102,8 @@ public final class SimulatedPool {
   }
 
   /** The role of a new process. */
-  RoleService start(ServerContext context, PooledArchive.Factory archive) throws IOException {
+  RoleService start(ServerContext context, PooledArchive.ArchiveServiceFactory archive)
+      throws IOException {
     Env env = context.env();
     if (!created) create(env);
     PooledArchive pooled =

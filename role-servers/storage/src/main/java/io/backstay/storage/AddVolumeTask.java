@@ -184,7 +184,7 @@ final class AddVolumeTask implements OperationTask<StorageVolumeMetadata, Work.A
     return own.exists(LoggedVolume.STATE_FILE)
         || own.exists(LoggedVolume.STATE_FILE + MirroredFile.COPY)
         || !isNew(record, epoch)
-            && LogDecommissioner.belongsToVolume(logged.files().logContext(record));
+            && LogDecommissioner.isLogOfThisVolume(logged.files().logContext(record));
   }
 
   private boolean isBlank(VolumeRecord record) throws IOException {

@@ -58,7 +58,7 @@ final class LogMetrics {
         info -> info.protectedNow() ? 1 : 0);
     addGauge(
         registry,
-        "given.up",
+        "discarded",
         null,
         "1 if the log was discarded before an archive received it, else 0",
         info -> info.discarded().isPresent() ? 1 : 0);

@@ -97,8 +97,8 @@ final class LoggedVolumeFiles {
   void restartLog(VolumeRecord record) throws IOException {
     WriteLogConfig plan = record.log().orElseThrow();
     ManagedVolumeFiles own = new ManagedVolumeFiles(store.ensureVolumeDirectory(record.volume()));
-    if (plan.path().equals(own.location().log()) && !LogDecommissioner.exists(logContext(record)))
-      own.quarantineLog();
+    if (plan.path().equals(own.location().log())
+        && !LogDecommissioner.hasCompleteLog(logContext(record))) own.quarantineLog();
     createMissing(plan.path(), plan.sizeBytes() / LogLayout.LOG_BLOCK * LogLayout.LOG_BLOCK);
     LogResetter.discardLogAndRestart(logContext(record), record.sizeBytes());
   }

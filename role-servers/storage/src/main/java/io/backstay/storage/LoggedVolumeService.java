@@ -56,7 +56,7 @@ final class LoggedVolumeService {
 
   private final Map<String, String> hideFailures = new ConcurrentHashMap<>();
   private final VolumeErrorTracker errors = new VolumeErrorTracker();
-  private final StorageMaintenance maintenance;
+  private final PeriodicVolumeChecker maintenance;
   private final Map<String, ReentrantLock> locks = new ConcurrentHashMap<>();
 
   LoggedVolumeService(
@@ -73,7 +73,7 @@ final class LoggedVolumeService {
     this.contentIds = new ContentIdStore(store, context.env());
     this.directWrites = new UnloggedWriteDetector(store, context.devices(), context.env());
     this.store = store;
-    this.maintenance = new StorageMaintenance(context, store, this);
+    this.maintenance = new PeriodicVolumeChecker(context, store, this);
     this.paths = new VolumePathRegistry(context, this);
     this.rescuer = new DeletedFileRescuer(context, store, paths);
   }
@@ -260,7 +260,8 @@ final class LoggedVolumeService {
     String name = record.volume();
     ContentId stored = contentIds.loadOrCreate(name);
     if (!attachments.hasSeenLaterLogGeneration(
-        name, stored, LogDecommissioner.generation(files.logContext(record)))) return stored;
+        name, stored, LogDecommissioner.readOpenGeneration(files.logContext(record))))
+      return stored;
     renewContentId(name, "a rollback of the storage server's files");
     return contentIds.loadOrCreate(name);
   }
@@ -329,7 +330,9 @@ final class LoggedVolumeService {
       throws IOException {
     try {
       attachments.onVolumeOpened(
-          record.volume(), contentId, LogDecommissioner.generation(files.logContext(record)));
+          record.volume(),
+          contentId,
+          LogDecommissioner.readOpenGeneration(files.logContext(record)));
       return endpoint.open(volume, Optional.of(contentId));
     } catch (IOException e) {
       try {

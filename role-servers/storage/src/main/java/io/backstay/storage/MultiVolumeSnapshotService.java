@@ -30,12 +30,13 @@ final class MultiVolumeSnapshotService {
   private static final int OPEN_MAX = 1024;
   private static final Duration AWAIT_MAX = Duration.ofSeconds(1);
 
-  private record Key(String attempt, String volume) {}
+  private record ParticipantKey(String attempt, String volume) {}
 
   private final ServerContext context;
   private final VolumeMetadataStore<StorageVolumeMetadata> store;
   private final LoggedVolumeService logged;
-  private final Map<Key, CompletableFuture<SnapshotParticipant>> open = new ConcurrentHashMap<>();
+  private final Map<ParticipantKey, CompletableFuture<SnapshotParticipant>> open =
+      new ConcurrentHashMap<>();
 
   MultiVolumeSnapshotService(
       ServerContext context,
@@ -48,18 +49,18 @@ final class MultiVolumeSnapshotService {
 
   Reply handle(MultiVolumeSnapshotCommand command)
       throws BackstayException, IOException, InterruptedException {
-    List<Key> keys =
+    List<ParticipantKey> keys =
         command.part().volumes().stream()
-            .map(volume -> new Key(command.part().attempt(), volume))
+            .map(volume -> new ParticipantKey(command.part().attempt(), volume))
             .toList();
     return switch (command) {
       case MultiVolumeSnapshotCommand.PrepareSnapshot _ -> {
-        for (Key key : keys) prepare(key);
+        for (ParticipantKey key : keys) prepare(key);
         yield new Reply.Done();
       }
       case MultiVolumeSnapshotCommand.AwaitPrepared _ -> {
         boolean ready = true;
-        for (Key key : keys) ready = ready && awaitReady(key);
+        for (ParticipantKey key : keys) ready = ready && awaitReady(key);
         yield new Reply.MultiVolumeSnapshotReady(ready);
       }
       case MultiVolumeSnapshotCommand.HoldWrites _ -> {
@@ -95,7 +96,7 @@ final class MultiVolumeSnapshotService {
     var _ = ready.thenAccept(SnapshotParticipant::end);
   }
 
-  private void prepare(Key key) throws BackstayException {
+  private void prepare(ParticipantKey key) throws BackstayException {
     if (open.size() >= OPEN_MAX)
       throw ErrorCode.BUSY.exception("too many multi-volume snapshots are in progress");
     CompletableFuture<SnapshotParticipant> ready = new CompletableFuture<>();
@@ -106,7 +107,7 @@ final class MultiVolumeSnapshotService {
           .startPlatformThread(key.volume() + "/multi-volume-snapshot", () -> run(key, ready));
   }
 
-  private void run(Key key, CompletableFuture<SnapshotParticipant> ready) {
+  private void run(ParticipantKey key, CompletableFuture<SnapshotParticipant> ready) {
     try {
       join(key.volume(), ready);
       // The caller learns the reason with its next command.
@@ -130,7 +131,8 @@ final class MultiVolumeSnapshotService {
     }
   }
 
-  private boolean awaitReady(Key key) throws BackstayException, IOException, InterruptedException {
+  private boolean awaitReady(ParticipantKey key)
+      throws BackstayException, IOException, InterruptedException {
     WakeSignal done = context.env().newSignal();
     var _ = find(key).whenComplete((_, _) -> done.signal());
     if (!done.await(AWAIT_MAX)) return false;
@@ -138,13 +140,14 @@ final class MultiVolumeSnapshotService {
     return true;
   }
 
-  private List<SnapshotParticipant> cuts(List<Key> keys) throws BackstayException, IOException {
+  private List<SnapshotParticipant> cuts(List<ParticipantKey> keys)
+      throws BackstayException, IOException {
     List<SnapshotParticipant> cuts = new ArrayList<>();
-    for (Key key : keys) cuts.add(cut(key));
+    for (ParticipantKey key : keys) cuts.add(cut(key));
     return cuts;
   }
 
-  private SnapshotParticipant cut(Key key) throws BackstayException, IOException {
+  private SnapshotParticipant cut(ParticipantKey key) throws BackstayException, IOException {
     CompletableFuture<SnapshotParticipant> ready = find(key);
     if (!ready.isDone())
       throw ErrorCode.WRONG_STATE.exception(key.volume() + " is not ready for the snapshot");
@@ -153,7 +156,7 @@ final class MultiVolumeSnapshotService {
     throw (IOException) ready.exceptionNow();
   }
 
-  private CompletableFuture<SnapshotParticipant> find(Key key) throws BackstayException {
+  private CompletableFuture<SnapshotParticipant> find(ParticipantKey key) throws BackstayException {
     CompletableFuture<SnapshotParticipant> ready = open.get(key);
     if (ready == null) throw SnapshotParticipant.endedError(key.volume());
     return ready;

@@ -260,7 +260,7 @@ final class PlainBackupSender {
     /** Evidence of whether clients wrote during the read. Call after all data has been read. */
     ConsistencyProof consistencyProof() throws BackstayException, IOException {
       if (frozen.isPresent())
-        return switch (frozen.get().checkConsistency()) {
+        return switch (frozen.get().consistencyAfterRead()) {
           case UNKNOWN -> ConsistencyProof.FROZEN;
           case CRASH_CONSISTENT -> ConsistencyProof.CRASH_CONSISTENT;
           case COMPLETE -> ConsistencyProof.CONSISTENT;

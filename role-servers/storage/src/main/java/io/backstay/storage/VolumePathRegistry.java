@@ -260,7 +260,7 @@ final class VolumePathRegistry {
       throw new LogMissingException("the volume's log %s does not exist".formatted(log));
     // A device that contains other data may be the wrong disk, so never create a log on it.
     boolean isForThis = info.empty() || log.equals(logged.managedLocation(record.volume()).log());
-    if (isForThis && !LogDecommissioner.exists(logged.files().logContext(record)))
+    if (isForThis && !LogDecommissioner.hasCompleteLog(logged.files().logContext(record)))
       throw new LogMissingException(
           "%s is damaged: it does not contain a complete log".formatted(log));
   }

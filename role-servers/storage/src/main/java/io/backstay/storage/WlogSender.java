@@ -251,17 +251,17 @@ final class WlogSender implements Runnable {
     long block = LogLayout.LOG_BLOCK;
     long oldest = feed.oldestUnsent().map(Cut::lsid).orElse(durable);
     Optional<Cut> sent = state.lastSentCut();
-    Optional<WlogSenderState.Failure> failure = state.failure();
+    Optional<WlogSenderState.FailureStreak> failure = state.failure();
     return Optional.of(
         new ShippingInfo(
             state.proxy(),
             Math.max(0, durable - sent.map(Cut::lsid).orElse(oldest)) * block,
             Math.max(0, durable - state.lastArchivedCut().map(Cut::lsid).orElse(oldest)) * block,
             sent,
-            failure.map(WlogSenderState.Failure::since),
+            failure.map(WlogSenderState.FailureStreak::since),
             records.shippingSettings().proxies().isEmpty()
                 ? Optional.of("the volume has no proxy configured, so its log is not sent")
-                : failure.map(WlogSenderState.Failure::reason),
+                : failure.map(WlogSenderState.FailureStreak::reason),
             sent.or(feed::oldestUnsent).flatMap(this::firstWriteAfter),
             sent.filter(this::isReleased).or(feed::oldestUnsent).map(Cut::gid)));
   }

@@ -22,10 +22,10 @@ final class WlogSenderState {
   }
 
   /** A series of failed attempts: when it started, and why the last attempt failed. */
-  record Failure(Instant since, String reason) {}
+  record FailureStreak(Instant since, String reason) {}
 
   private LinkState link = new LinkState.Idle();
-  private Optional<Failure> failure = Optional.empty();
+  private Optional<FailureStreak> failure = Optional.empty();
   private Optional<Cut> lastSentCut = Optional.empty();
   private Optional<Cut> lastArchivedCut = Optional.empty();
 
@@ -60,7 +60,7 @@ final class WlogSenderState {
   /** Records a failure. Returns whether it is the first since the last success. */
   synchronized boolean recordFailure(Instant now, String reason) {
     boolean isFirst = failure.isEmpty();
-    failure = Optional.of(new Failure(failure.map(Failure::since).orElse(now), reason));
+    failure = Optional.of(new FailureStreak(failure.map(FailureStreak::since).orElse(now), reason));
     return isFirst;
   }
 
@@ -71,7 +71,7 @@ final class WlogSenderState {
     return wasFailing;
   }
 
-  synchronized Optional<Failure> failure() {
+  synchronized Optional<FailureStreak> failure() {
     return failure;
   }
 

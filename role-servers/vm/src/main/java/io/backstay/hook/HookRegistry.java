@@ -122,7 +122,7 @@ public final class HookRegistry {
    *
    * @throws CannotFreezeException if a before-cut command fails
    */
-  public QuiesceHandle runAroundCut(Predicate<Hook> which) throws IOException {
+  public QuiesceHandle runBeforeCutHooks(Predicate<Hook> which) throws IOException {
     List<CleanupProcess> running = new ArrayList<>();
     QuiesceHandle quiesceHandle =
         () -> running.reversed().forEach(CleanupProcess::triggerCleanupAndWait);

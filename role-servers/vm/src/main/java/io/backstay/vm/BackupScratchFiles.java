@@ -96,7 +96,7 @@ final class BackupScratchFiles {
    */
   BackupScratchFiles(
       Libvirt libvirt,
-      VmSettingsStore.VmSettings settings,
+      VmSettingsStore.SelectionsAndOutcomes settings,
       VirtualMachine vm,
       List<String> targets,
       String owner,

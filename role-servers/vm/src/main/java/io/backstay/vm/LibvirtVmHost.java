@@ -117,7 +117,7 @@ public final class LibvirtVmHost implements VmHost {
             .baseUnit("seconds")
             .register(registry);
     return () -> {
-      VmSettingsStore.VmSettings all = settings.get();
+      VmSettingsStore.SelectionsAndOutcomes all = settings.get();
       List<MultiGauge.Row<?>> failures = new ArrayList<>();
       List<MultiGauge.Row<?>> times = new ArrayList<>();
       for (VmVolumes vmVolumes : VmVolumes.groupByPrefix(own.get()).values()) {

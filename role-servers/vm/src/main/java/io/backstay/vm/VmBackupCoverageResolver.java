@@ -24,7 +24,9 @@ import java.util.stream.Stream;
  * @param self this storage server
  */
 record VmBackupCoverageResolver(
-    String self, List<VmInventory.VmEntry> present, VmSettingsStore.VmSettings settings) {
+    String self,
+    List<VmInventory.VmEntry> present,
+    VmSettingsStore.SelectionsAndOutcomes settings) {
 
   /**
    * @param records all volumes of the group
@@ -33,7 +35,8 @@ record VmBackupCoverageResolver(
     Collection<VmVolumes> known = VmVolumes.groupByPrefix(records).values();
     Set<String> taken = new HashSet<>();
     for (VolumeRecord record : records)
-      if (Names.isVmDiskTarget(record.volume().substring(record.volume().lastIndexOf('-') + 1)))
+      if (Names.isSelectableVmDiskName(
+          record.volume().substring(record.volume().lastIndexOf('-') + 1)))
         taken.add(VmVolumes.prefixOf(record.volume()));
     Map<String, VolumeRecord> byName = new HashMap<>();
     records.forEach(record -> byName.put(record.volume(), record));

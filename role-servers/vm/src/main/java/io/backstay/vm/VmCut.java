@@ -160,7 +160,7 @@ final class VmCut {
     }
 
     @Override
-    public Consistency checkConsistency() throws IOException {
+    public Consistency consistencyAfterRead() throws IOException {
       if (!disks.contains(target)) return Consistency.COMPLETE;
       frozen.requireValid();
       return frozen.consistency();

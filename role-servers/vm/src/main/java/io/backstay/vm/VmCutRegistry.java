@@ -127,7 +127,7 @@ final class VmCutRegistry {
   private VmCut begin(VmDescription described, List<String> together, Set<String> expected)
       throws IOException {
     VirtualMachine vm = described.vm();
-    try (var _ = hooks.runAroundCut(hook -> vm.isRunning() && belongsTo(vm, hook))) {
+    try (var _ = hooks.runBeforeCutHooks(hook -> vm.isRunning() && belongsTo(vm, hook))) {
       return VmCut.capture(libvirt, settings, files, env, owner, described, together, expected);
     }
   }

@@ -153,7 +153,7 @@ final class VmDeviceProvider implements DeviceProvider {
 
   @Override
   public QuiesceHandle quiesce(String volume) throws IOException {
-    return hooks.runAroundCut(
+    return hooks.runBeforeCutHooks(
         hook -> hook.volume().equals(volume) && VmDisk.parsePseudoPath(hook.device()).isEmpty());
   }
 

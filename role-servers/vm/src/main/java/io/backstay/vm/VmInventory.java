@@ -188,7 +188,7 @@ final class VmInventory {
   private static Optional<String> problem(
       VirtualMachine vm, VirtualMachine.Disk disk, Optional<Long> size, int qemuVersion) {
     String named = "disk %s of VM %s".formatted(disk.target(), vm.name());
-    if (!Names.isVmDiskTarget(disk.target()))
+    if (!Names.isSelectableVmDiskName(disk.target()))
       return Optional.of(named + " has a kind of target name that Backstay does not know");
     if (size.filter(bytes -> bytes == 0 || bytes % SECTOR_BYTES != 0).isPresent())
       return Optional.of(

@@ -55,13 +55,13 @@ final class VmSettingsStore {
    * @param rehearsals by the prefix of the VM's volumes
    * @param failures why the last attempt to capture a disk failed, by {@link VmDisk#pseudoPath}
    */
-  record VmSettings(
+  record SelectionsAndOutcomes(
       Map<String, BackupSelection> choices,
       Map<String, VmInfo.ScratchShortage> shortages,
       Map<String, VmInfo.BootRehearsalResult> rehearsals,
       Map<String, String> failures) {
-    VmSettings copy() {
-      return new VmSettings(
+    SelectionsAndOutcomes copy() {
+      return new SelectionsAndOutcomes(
           new TreeMap<>(choices),
           new TreeMap<>(shortages),
           new TreeMap<>(rehearsals),
@@ -86,32 +86,34 @@ final class VmSettingsStore {
 
   private final Path file;
   private final CloseableLock lock = new CloseableLock();
-  private volatile VmSettings vmSettings = new VmSettings(Map.of(), Map.of(), Map.of(), Map.of());
+  private volatile SelectionsAndOutcomes andOutcomes =
+      new SelectionsAndOutcomes(Map.of(), Map.of(), Map.of(), Map.of());
 
   VmSettingsStore(Path directory) {
     this.file = directory.resolve("settings.json");
     try {
       if (Files.exists(file))
-        vmSettings = Cbor.jsonMapper().readValue(file.toFile(), VmSettings.class).copy();
+        andOutcomes =
+            Cbor.jsonMapper().readValue(file.toFile(), SelectionsAndOutcomes.class).copy();
     } catch (IOException | RuntimeException e) {
       LOG.error("{} is unreadable; add the VMs again with 'backstay vm add'", file, e);
     }
   }
 
-  VmSettings get() {
-    return vmSettings;
+  SelectionsAndOutcomes get() {
+    return andOutcomes;
   }
 
   /** The change is durable when this returns. */
-  void update(Consumer<VmSettings> change) throws IOException {
+  void update(Consumer<SelectionsAndOutcomes> change) throws IOException {
     try (var _ = lock.acquire()) {
-      VmSettings next = vmSettings.copy();
+      SelectionsAndOutcomes next = andOutcomes.copy();
       change.accept(next);
-      if (next.equals(vmSettings)) return;
+      if (next.equals(andOutcomes)) return;
       Files.createDirectories(file.getParent());
       AtomicFiles.replace(
           file, Cbor.jsonMapper().writerWithDefaultPrettyPrinter().writeValueAsBytes(next));
-      vmSettings = next;
+      andOutcomes = next;
     }
   }
 }

@@ -33,7 +33,7 @@ class HookRegistryIT {
   void hooksRunBeforeAndAfterTheMoment() throws Exception {
     hooks().set(new Hook("db", "/dev/db", note("lock"), note("unlock")));
     hooks().set(new Hook("other", "/dev/other", note("other"), null));
-    try (var _ = hooks().runAroundCut(hook -> hook.volume().equals("db"))) {
+    try (var _ = hooks().runBeforeCutHooks(hook -> hook.volume().equals("db"))) {
       assertThat(noted()).containsExactly("lock db");
     }
     assertThat(noted()).containsExactly("lock db", "unlock db");
@@ -46,7 +46,7 @@ class HookRegistryIT {
         .set(
             new Hook(
                 "db", "/dev/db", note("lock") + "; echo no such table; exit 3", note("unlock")));
-    assertThatThrownBy(() -> hooks().runAroundCut(_ -> true))
+    assertThatThrownBy(() -> hooks().runBeforeCutHooks(_ -> true))
         .isInstanceOf(CannotFreezeException.class)
         .hasMessageContainingAll("exit code 3", "no such table");
     assertThat(noted()).containsExactly("lock db", "unlock db");
@@ -56,7 +56,7 @@ class HookRegistryIT {
   void nothingRunsWithoutCommands() throws Exception {
     hooks().set(new Hook("db", "/dev/db", note("lock"), null));
     hooks().set(new Hook("db", "/dev/db", null, null));
-    hooks().runAroundCut(_ -> true).close();
+    hooks().runBeforeCutHooks(_ -> true).close();
     assertThat(directory.resolve("noted")).doesNotExist();
   }
 }

@@ -62,11 +62,11 @@ public final class BackupSteps {
             || !hasGrown && !ApplicationFailures.hasCode(e, ErrorCode.NEVER_RESTORABLE)) throw e;
         steps
             .progressLog()
-            .recordCompleted(
+            .recordCompletedStep(
                 hasGrown
                     ? "the volume's file grew during the backup"
                     : "the volume's log was discarded during the backup");
-        steps.progressLog().recordCompleted("pass %d of %d".formatted(count + 1, ATTEMPTS_MAX));
+        steps.progressLog().recordCompletedStep("pass %d of %d".formatted(count + 1, ATTEMPTS_MAX));
       }
     }
   }
@@ -125,7 +125,7 @@ public final class BackupSteps {
               new ReplicateWorkflow.Input(volume, replica, archive, null, null));
       steps
           .progressLog()
-          .recordCompleted(
+          .recordCompletedStep(
               (isStarted
                       ? "started replicating the volume to "
                       : "the volume is already being replicated to ")

@@ -61,7 +61,7 @@ public final class MultiVolumeSnapshotWorkflowImpl implements MultiVolumeSnapsho
       if (attempt.missed().isEmpty()) return attempt.cuts();
       steps
           .progressLog()
-          .recordCompleted("attempt %d failed: %s".formatted(number, attempt.missed().get()));
+          .recordCompletedStep("attempt %d failed: %s".formatted(number, attempt.missed().get()));
       if (number == ATTEMPTS_MAX)
         throw ApplicationFailures.of(
             ErrorInfo.of(

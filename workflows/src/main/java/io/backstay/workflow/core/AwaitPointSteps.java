@@ -33,7 +33,7 @@ public final class AwaitPointSteps {
             PointActivities.class, waiting, points -> points.awaitPoint(point));
     steps
         .progressLog()
-        .recordCompleted(
+        .recordCompletedStep(
             "%s can restore %s at gid %d".formatted(archive, point.volume(), point.gid()));
     return archive;
   }

@@ -118,7 +118,7 @@ public final class ChildRunBatch<R> {
       if (e instanceof CanceledFailure && isCancelled()) throw e;
       recordFailure(volume, e);
     }
-    progressLog.recordCompleted(volume);
+    progressLog.recordCompletedStep(volume);
   }
 
   /**

@@ -69,7 +69,7 @@ public final class RunProgressLog implements RunQueryAndSignals {
     publish();
   }
 
-  public void recordCompleted(String what) {
+  public void recordCompletedStep(String what) {
     done.add(what);
     request = null;
     child = null;
@@ -78,7 +78,7 @@ public final class RunProgressLog implements RunQueryAndSignals {
   }
 
   /** Names the recovery procedure that the following steps belong to. */
-  public void beginProcedure(String name, String reason) {
+  public void beginRecoveryProcedure(String name, String reason) {
     procedure = "%s, because %s".formatted(name, reason);
     publish();
   }

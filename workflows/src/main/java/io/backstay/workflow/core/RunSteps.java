@@ -118,7 +118,7 @@ public final class RunSteps {
       recordRunEnded(); // Revoke any approval that arrives concurrently.
       throw e;
     }
-    progressLog.recordCompleted("approved by an operator");
+    progressLog.recordCompletedStep("approved by an operator");
   }
 
   /** The id of one of this run's operations. It stays the same after a reset. */
@@ -181,7 +181,8 @@ public final class RunSteps {
       if (kind.isDestructive()) recordRunEnded();
       throw e;
     }
-    progressLog.recordCompleted("reserved %s with epoch %d".formatted(held.volume(), held.epoch()));
+    progressLog.recordCompletedStep(
+        "reserved %s with epoch %d".formatted(held.volume(), held.epoch()));
     R result;
     try {
       result = work.apply(held.epoch());
@@ -224,7 +225,7 @@ public final class RunSteps {
     progressLog.beginStep("releasing " + held.volume());
     runUncancellable(
         () -> reservations("release " + held.volume()).release(held.volume(), held.epoch()));
-    progressLog.recordCompleted("released " + held.volume());
+    progressLog.recordCompletedStep("released " + held.volume());
   }
 
   /** Makes a plan in an activity, displays it, and returns it. */
@@ -264,7 +265,7 @@ public final class RunSteps {
       OperationRequest request, String description, Class<T> type) {
     progressLog.beginStep(description, request);
     T result = type.cast(watch(request, description));
-    progressLog.recordCompleted(description);
+    progressLog.recordCompletedStep(description);
     if (CancellationScope.current().isCancelRequested()) throw cancelled(description);
     return result;
   }
@@ -295,7 +296,7 @@ public final class RunSteps {
     progressLog.beginStep("holding " + point);
     callVoidActivity(
         OperationActivities.class, "hold " + point, operations -> operations.takeHold(request));
-    progressLog.recordCompleted("held " + point);
+    progressLog.recordCompletedStep("held " + point);
     R result;
     try {
       result = work.get();
@@ -342,14 +343,14 @@ public final class RunSteps {
    * Like {@link #sendVolumeRecord(String, String, long, SignedContent, String)}, but skips a server
    * that has lost the volume. That server gets the current record when the volume is restored.
    */
-  public void sendVolumeRecordIfKnown(
+  public void sendRecordIfServerHasVolume(
       String server, String step, long epoch, SignedContent record, String what) {
     try {
       sendVolumeRecord(server, step, epoch, record, what);
     } catch (ApplicationFailure e) {
       if (!ApplicationFailures.hasCode(e, ErrorCode.UNKNOWN_VOLUME)) throw e;
       progressLog()
-          .recordCompleted(
+          .recordCompletedStep(
               "%s has lost the volume, and gets its record with the restore".formatted(server));
     }
   }

@@ -54,7 +54,7 @@ public final class RecoverDqliteWorkflowImpl implements RecoverDqliteWorkflow {
   private <R> R step(String description, Function<DqliteRecoveryActivities, R> activity) {
     steps.progressLog().beginStep(description);
     R result = steps.callWithHeartbeats(DqliteRecoveryActivities.class, description, activity);
-    steps.progressLog().recordCompleted(description);
+    steps.progressLog().recordCompletedStep(description);
     return result;
   }
 

@@ -35,7 +35,7 @@ public final class ChangePrimaryWorkflowImpl implements ChangePrimaryWorkflow {
         RunControlActivities.class,
         "terminate " + backup,
         control -> control.terminate(backup, reason));
-    steps.progressLog().recordCompleted("terminated %s: %s".formatted(backup, reason));
+    steps.progressLog().recordCompletedStep("terminated %s: %s".formatted(backup, reason));
   }
 
   private Result changePrimary(Input input, long epoch) {
@@ -44,7 +44,7 @@ public final class ChangePrimaryWorkflowImpl implements ChangePrimaryWorkflow {
             PlacementPlanActivities.class, planner -> planner.planChangePrimary(input));
     SignedContent signed = steps.writeVolumeRecord(epoch, plan.record());
     for (String server : plan.record().archiveAndStorage(input.to()))
-      steps.sendVolumeRecordIfKnown(
+      steps.sendRecordIfServerHasVolume(
           server,
           "primary/" + server,
           epoch,

@@ -31,7 +31,7 @@ final class DrainSteps {
     RunInput<?> run = run(plan, input);
     String id = input.workflowId() + "/" + run.operationKind().externalName();
     ChildRunner.run(steps.progressLog(), id, run, Object.class);
-    steps.progressLog().recordCompleted(plan.description());
+    steps.progressLog().recordCompletedStep(plan.description());
   }
 
   /**
@@ -66,7 +66,7 @@ final class DrainSteps {
       RunSteps steps, DrainPlan plan, long epoch, SignedContent signed, String step) {
     VolumeRecord record = plan.record();
     for (String server : record.archiveAndStorage(record.primary()).reversed())
-      steps.sendVolumeRecordIfKnown(
+      steps.sendRecordIfServerHasVolume(
           server,
           step + "/" + server,
           epoch,

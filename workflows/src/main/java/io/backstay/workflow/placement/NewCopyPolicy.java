@@ -130,7 +130,7 @@ public final class NewCopyPolicy {
   }
 
   /** If most archives seem to be down, the worker itself may be the one that is cut off. */
-  public static EligibilityCheck permitIfMajorityUp(GroupState groupState) {
+  public static EligibilityCheck majorityUpCheck(GroupState groupState) {
     int all = groupState.view().servers(Role.ARCHIVE).size();
     int unreachable = all - groupState.copies().size();
     if (unreachable * 2 <= all) return EligibilityCheck.ALWAYS;
@@ -147,7 +147,7 @@ public final class NewCopyPolicy {
    *
    * @param silent how long each unreachable server has not answered
    */
-  public static EligibilityCheck permitAfterDelay(
+  public static EligibilityCheck downtimeDelayCheck(
       List<ScheduleRecord> schedules, Map<String, Duration> silent) {
     List<ScheduleRecord> asking =
         schedules.stream()

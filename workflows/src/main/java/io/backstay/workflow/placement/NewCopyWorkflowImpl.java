@@ -54,7 +54,7 @@ public final class NewCopyWorkflowImpl implements NewCopyWorkflow {
         RunControlActivities.class,
         "terminate " + backup,
         control -> control.terminate(backup, reason));
-    steps.progressLog().recordCompleted("terminated %s: %s".formatted(backup, reason));
+    steps.progressLog().recordCompletedStep("terminated %s: %s".formatted(backup, reason));
   }
 
   /** Replans after reserving, in case the record has changed. */

@@ -37,7 +37,7 @@ public record DamageRepairPlan(
             .find(record.volume())
             .filter(_ -> record.allArchives().contains(archive));
     Optional<ScrubInfo.Damage> damage =
-        copy.flatMap(Reply.VolumeInfo::scrub).flatMap(ScrubInfo::damage);
+        copy.flatMap(Reply.VolumeInfo::scrubInfo).flatMap(ScrubInfo::damage);
     if (damage.isEmpty()) return new DamageRepairPlan(false, false, false, List.of(), false);
     Reply.VolumeInfo info = copy.get();
     boolean isHealing =

@@ -94,7 +94,9 @@ final class GroupRecoverySteps {
           e.getCause() instanceof TimeoutFailure timeout
               && timeout.getTimeoutType() == TimeoutType.TIMEOUT_TYPE_SCHEDULE_TO_START;
       if (wasUnclaimed)
-        steps.progressLog().recordCompleted("no command is attached, so no server was restarted");
+        steps
+            .progressLog()
+            .recordCompletedStep("no command is attached, so no server was restarted");
       else
         warnings.add(
             "the command was interrupted, so any servers that it restarted are not listed");
@@ -234,6 +236,6 @@ final class GroupRecoverySteps {
 
   private void record(String step) {
     completed.add(step);
-    steps.progressLog().recordCompleted(step);
+    steps.progressLog().recordCompletedStep(step);
   }
 }

@@ -64,7 +64,7 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
     List<String> down = plan.unreachable().names();
     steps
         .progressLog()
-        .beginProcedure(ProcedureKind.SERVER_DOWN.title(), plan.unreachable().reason());
+        .beginRecoveryProcedure(ProcedureKind.SERVER_DOWN.title(), plan.unreachable().reason());
     steps
         .progressLog()
         .beginStep(
@@ -76,7 +76,9 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
 
   /** The same sections, after the restart: transfers that have failed are retried at once. */
   private void serverRestarted(GroupRecoveryPlan plan) {
-    steps.progressLog().beginProcedure(ProcedureKind.SERVER_DOWN.title(), plan.stalled().reason());
+    steps
+        .progressLog()
+        .beginRecoveryProcedure(ProcedureKind.SERVER_DOWN.title(), plan.stalled().reason());
     resumed.addAll(plan.stalled().names());
     group.resumeTransfers();
     group.diagnoseUntil(now -> now.stalled().names().isEmpty(), TRANSFER_WAIT);
@@ -89,7 +91,7 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
   private void proxyDataLost() {
     steps
         .progressLog()
-        .beginProcedure(ProcedureKind.PROXY_DATA_LOST.title(), "a proxy was replaced");
+        .beginRecoveryProcedure(ProcedureKind.PROXY_DATA_LOST.title(), "a proxy was replaced");
     steps.progressLog().beginStep("waiting to see which changes are missing");
     group.diagnoseUntil(now -> !now.volumes().names().isEmpty(), TRANSFER_WAIT);
   }
@@ -99,7 +101,7 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
    * the new disk. This can take hours, so it continues beside the other procedures.
    */
   private void failedDisk(DiskRepair repair) {
-    steps.progressLog().beginProcedure(ProcedureKind.FAILED_DISK.title(), repair.reason());
+    steps.progressLog().beginRecoveryProcedure(ProcedureKind.FAILED_DISK.title(), repair.reason());
     repair.newDisks().forEach(group::startInBackground);
     if (repair.isRebuilding()) group.rebuildPool(repair.archive());
     repair.heals().forEach(group::startInBackground);
@@ -108,7 +110,7 @@ public final class RecoverGroupWorkflowImpl implements RecoverGroupWorkflow {
   private void recoverVolumes(GroupRecoveryPlan plan) {
     List<String> volumes =
         plan.volumes().names().stream().filter(name -> !recovered.contains(name)).toList();
-    steps.progressLog().beginProcedure("recover each volume", plan.volumes().reason());
+    steps.progressLog().beginRecoveryProcedure("recover each volume", plan.volumes().reason());
     group.awaitBucketListings();
     if (group.recover(volumes)) recovered.addAll(volumes);
     group.diagnose();

@@ -81,7 +81,7 @@ final class RecoverySteps {
     hasTakenStep = false;
     procedure = plan.procedure();
     if (procedure != ProcedureKind.NONE)
-      steps.progressLog().beginProcedure(procedure.title(), plan.cause().description());
+      steps.progressLog().beginRecoveryProcedure(procedure.title(), plan.cause().description());
     return procedure;
   }
 
@@ -144,7 +144,7 @@ final class RecoverySteps {
     steps.progressLog().beginStep(sending);
     steps.callVoidActivity(
         PointActivities.class, sending, points -> points.retryTransfers(plan.record()));
-    steps.progressLog().recordCompleted(sending);
+    steps.progressLog().recordCompletedStep(sending);
     await();
   }
 
@@ -182,7 +182,7 @@ final class RecoverySteps {
     } catch (TemporalFailure e) {
       // The archive now knows about the damage, so the next diagnosis chooses another remedy.
       if (ApplicationFailures.hasCode(e, ErrorCode.CORRUPT)) {
-        steps.progressLog().recordCompleted("found damaged data: " + plan.description());
+        steps.progressLog().recordCompletedStep("found damaged data: " + plan.description());
         if (!(run instanceof RestoreSourceWorkflow.Input restore)) return true;
         heal(restore.archive(), e);
         return false;
@@ -192,7 +192,7 @@ final class RecoverySteps {
       await();
       return false;
     }
-    steps.progressLog().recordCompleted(procedure.title() + ": " + plan.description());
+    steps.progressLog().recordCompletedStep(procedure.title() + ": " + plan.description());
     return true;
   }
 
@@ -202,7 +202,9 @@ final class RecoverySteps {
       return runChild();
     } catch (ApplicationFailure e) {
       if (!ApplicationFailures.hasCode(e, ErrorCode.NOT_AUTHORISED)) throw e;
-      steps.progressLog().recordCompleted("the approval was not valid: " + e.getOriginalMessage());
+      steps
+          .progressLog()
+          .recordCompletedStep("the approval was not valid: " + e.getOriginalMessage());
       return false;
     }
   }
@@ -218,7 +220,7 @@ final class RecoverySteps {
     try {
       ChildRunner.run(
           steps.progressLog(), input.workflowId() + "/heal", heal, HealWorkflow.Result.class);
-      steps.progressLog().recordCompleted(heal.summary());
+      steps.progressLog().recordCompletedStep(heal.summary());
     } catch (TemporalFailure e) {
       // Other points may remain damaged even though the newest one is now intact.
       boolean isPartly =

@@ -33,7 +33,7 @@ public final class RepairDamageWorkflowImpl implements RepairDamageWorkflow {
     input = steps.beginRun(given);
     steps
         .progressLog()
-        .beginProcedure(
+        .beginRecoveryProcedure(
             ProcedureKind.DAMAGED_DATA.title(),
             "a scrub found damage on %s at %s".formatted(input.archive(), input.found()));
     for (int day = 1; ; day++) {
@@ -84,7 +84,7 @@ public final class RepairDamageWorkflowImpl implements RepairDamageWorkflow {
       if (CancellationScope.current().isCancelRequested()) throw e;
       tried.add("%s failed: %s".formatted(run.summary(), ChildRunBatch.failureReason(e)));
     }
-    steps.progressLog().recordCompleted(tried.getLast());
+    steps.progressLog().recordCompletedStep(tried.getLast());
     examine();
   }
 

@@ -37,14 +37,14 @@ public record ReplicatePlan(
     boolean existsAtDestination,
     Boolean isRefill,
     @JsonInclude(JsonInclude.Include.NON_NULL) Boolean isUpload,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Fetch> forBucketDownload)
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<BucketDownload> forBucketDownload)
     implements Plan {
   /**
    * The point to download.
    *
    * @param isSourceLost whether the storage server is unreachable or no longer knows the volume
    */
-  public record Fetch(BucketDownloadEstimate bucket, long gid, boolean isSourceLost) {}
+  public record BucketDownload(BucketDownloadEstimate bucket, long gid, boolean isSourceLost) {}
 
   /** The archive uploads to the bucket. The volume's record does not list buckets. */
   public static ReplicatePlan forBucketUpload(
@@ -73,7 +73,7 @@ public record ReplicatePlan(
       String archive,
       long bytesPerSecondMax,
       Optional<Reply.VolumeInfo> info,
-      Fetch fetch) {
+      BucketDownload bucketDownload) {
     VolumeRecord next =
         record.allArchives().contains(archive) ? record : record.withReplica(archive);
     boolean existsAtDestination =
@@ -90,12 +90,12 @@ public record ReplicatePlan(
         existsAtDestination,
         isRefill,
         null,
-        Optional.of(fetch));
+        Optional.of(bucketDownload));
   }
 
   /** The copy that the points come from: the bucket, or else the archive. */
   public String source() {
-    return forBucketDownload.map(fetch -> fetch.bucket().name()).orElse(archive);
+    return forBucketDownload.map(bucketDownload -> bucketDownload.bucket().name()).orElse(archive);
   }
 
   /**
@@ -105,7 +105,7 @@ public record ReplicatePlan(
    */
   public List<String> serversNeedingRecord() {
     return Boolean.TRUE.equals(isRefill)
-            || forBucketDownload.filter(Fetch::isSourceLost).isPresent()
+            || forBucketDownload.filter(BucketDownload::isSourceLost).isPresent()
         ? List.of(archive)
         : record.archiveAndStorage(archive);
   }

@@ -26,7 +26,7 @@ public final class RestoreSourceWorkflowImpl implements RestoreSourceWorkflow {
         DetachedRunStarter.start(new HashBackupWorkflow.Input(input.volume(), null, null));
     steps
         .progressLog()
-        .recordCompleted(
+        .recordCompletedStep(
             begun ? "started a backup of the volume" : "the volume is already being backed up");
     steps.progressLog().finish();
     return result;

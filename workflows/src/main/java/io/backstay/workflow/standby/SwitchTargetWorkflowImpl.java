@@ -73,7 +73,7 @@ public final class SwitchTargetWorkflowImpl implements SwitchTargetWorkflow {
     ComparisonResult found =
         steps.callWithHeartbeats(
             StandbyComparisonActivities.class, comparing, storages -> storages.compare(pair));
-    steps.progressLog().recordCompleted(comparing);
+    steps.progressLog().recordCompletedStep(comparing);
     if (found.ranges() > 0)
       throw ApplicationFailures.of(
           SwitchTargetPlan.dataMismatchError(plan, found.ranges(), found.firstOffset()));

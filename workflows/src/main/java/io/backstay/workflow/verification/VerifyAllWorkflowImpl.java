@@ -101,7 +101,7 @@ public final class VerifyAllWorkflowImpl implements VerifyAllWorkflow {
     } catch (ApplicationFailure e) {
       steps
           .progressLog()
-          .recordCompleted("%s: %s".formatted(description, ChildRunBatch.failureReason(e)));
+          .recordCompletedStep("%s: %s".formatted(description, ChildRunBatch.failureReason(e)));
     }
     ScrubRequest request = new ScrubRequest(Scope.NOTHING);
     return execute(copy, "left/" + from, request, "checking " + copy, WorkResult.Scrubbed.class)

@@ -58,7 +58,7 @@ final class VmRestoreSteps {
               VmRestoreActivities.class,
               description,
               vms -> vms.prepareVm(steps.originalRunId(), request, signed));
-      steps.progressLog().recordCompleted("chose the moment " + preview.time());
+      steps.progressLog().recordCompletedStep("chose the moment " + preview.time());
       return work.apply(preview);
     } catch (TemporalFailure e) {
       String cleaning = "cleaning up on " + plan.host();

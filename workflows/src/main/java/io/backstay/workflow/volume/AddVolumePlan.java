@@ -52,7 +52,7 @@ public record AddVolumePlan(Head head, VolumeRecord record, List<String> servers
       Optional<String> host,
       Optional<String> device,
       Optional<Long> sizeBytes,
-      Optional<LogRequest> log,
+      Optional<WriteLogSpec> log,
       Optional<String> storage,
       List<String> archives,
       Optional<Integer> copies,
@@ -62,7 +62,7 @@ public record AddVolumePlan(Head head, VolumeRecord record, List<String> servers
    * @param path empty for a log file that the storage server creates
    * @param shipping an empty proxy list means all proxies of the group
    */
-  public record LogRequest(
+  public record WriteLogSpec(
       Optional<String> path,
       Optional<Long> sizeBytes,
       Optional<Long> tailBytes,

@@ -168,11 +168,11 @@ public interface AddVolumeWorkflow {
     public AddVolumePlan.Request toRequest() {
       Optional<HostPath> place =
           Optional.ofNullable(device).map(text -> HostPath.parse("device", text));
-      Optional<AddVolumePlan.LogRequest> wantedLog =
+      Optional<AddVolumePlan.WriteLogSpec> wantedLog =
           kind == VolumeKind.PLAIN
               ? Optional.empty()
               : Optional.of(
-                  new AddVolumePlan.LogRequest(
+                  new AddVolumePlan.WriteLogSpec(
                       Optional.ofNullable(log),
                       Optional.ofNullable(logBytes),
                       Optional.ofNullable(tailBytes),

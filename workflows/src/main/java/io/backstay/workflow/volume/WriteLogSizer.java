@@ -39,7 +39,7 @@ final class WriteLogSizer {
    *
    * @throws BackstayException {@code bad-input}
    */
-  static WriteLogConfig plan(AddVolumePlan.LogRequest wanted, DeviceInfo found, long volumeBytes)
+  static WriteLogConfig plan(AddVolumePlan.WriteLogSpec wanted, DeviceInfo found, long volumeBytes)
       throws BackstayException {
     long eighth = volumeBytes / 8 / MIB * MIB;
     long tail = wanted.tailBytes().orElse(Math.clamp(eighth, TAIL_BYTES_MIN, TAIL_BYTES));

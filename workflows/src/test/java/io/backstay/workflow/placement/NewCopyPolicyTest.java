@@ -203,7 +203,7 @@ class NewCopyPolicyTest {
     volume("v", kind, layout);
     GroupState groupState = infoWithout(down);
 
-    assertThat(decided(groupState, NewCopyPolicy.permitIfMajorityUp(groupState)))
+    assertThat(decided(groupState, NewCopyPolicy.majorityUpCheck(groupState)))
         .as(situation)
         .isEqualTo(Stream.ofNullable(expected).toList());
   }
@@ -239,7 +239,7 @@ class NewCopyPolicyTest {
 
     GroupState groupState = infoWithout(String.join(" ", silent.keySet()));
 
-    assertThat(decided(groupState, NewCopyPolicy.permitAfterDelay(List.of(policy), silent)))
+    assertThat(decided(groupState, NewCopyPolicy.downtimeDelayCheck(List.of(policy), silent)))
         .containsExactly(expected);
   }
 

@@ -82,7 +82,7 @@ class AddVolumePlanTest {
       VolumeKind kind,
       String host,
       String storage,
-      Optional<AddVolumePlan.LogRequest> log,
+      Optional<AddVolumePlan.WriteLogSpec> log,
       String... archives) {
     return new AddVolumePlan.Request(
         "vol0",
@@ -146,10 +146,10 @@ class AddVolumePlanTest {
         Set.of(knowing));
   }
 
-  private static Optional<AddVolumePlan.LogRequest> log(
+  private static Optional<AddVolumePlan.WriteLogSpec> log(
       Integer cutSeconds, ShippingSettings shipping) {
     return Optional.of(
-        new AddVolumePlan.LogRequest(
+        new AddVolumePlan.WriteLogSpec(
             Optional.empty(),
             Optional.empty(),
             Optional.empty(),
@@ -240,8 +240,8 @@ class AddVolumePlanTest {
 
   @Test
   void aLogThatIsTooSmallIsRefusedWithTheMinimumSize() {
-    AddVolumePlan.LogRequest wanted =
-        new AddVolumePlan.LogRequest(
+    AddVolumePlan.WriteLogSpec wanted =
+        new AddVolumePlan.WriteLogSpec(
             Optional.empty(),
             Optional.of(100L << 20),
             Optional.empty(),
@@ -256,7 +256,7 @@ class AddVolumePlanTest {
 
   @Test
   void aSmallVolumeTakesLittleMemoryAndDisk() throws Exception {
-    AddVolumePlan.LogRequest wanted = log(null, ShippingSettings.NONE).orElseThrow();
+    AddVolumePlan.WriteLogSpec wanted = log(null, ShippingSettings.NONE).orElseThrow();
     WriteLogConfig small = WriteLogSizer.plan(wanted, DeviceInfo.absent("/log"), 16L << 20);
     WriteLogConfig large = WriteLogSizer.plan(wanted, DeviceInfo.absent("/log"), 10L << 30);
     assertThat(List.of(small.tailBytes() >> 20, small.sizeBytes() >> 20)).containsExactly(8L, 128L);

@@ -128,7 +128,7 @@ final class AttachedBucket {
 
   /** Checks the bucket's marker. From then on, all series use the medium that it names. */
   void verifyMarker() throws IOException {
-    recordMedium(bucket().requireMarker());
+    recordMedium(bucket().requireMediumId());
   }
 
   private void recordMedium(String found) throws IOException {

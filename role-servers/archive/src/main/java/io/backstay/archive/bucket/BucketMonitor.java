@@ -213,7 +213,7 @@ final class BucketMonitor {
   /** If one lock cannot be extended, the others still are, and the error is thrown afterwards. */
   private void maintain() throws BackstayException, IOException, InterruptedException {
     ObjectLockPolicy locks = attached.beginWriting();
-    List<Step> steps = new ArrayList<>();
+    List<MaintenanceAction> steps = new ArrayList<>();
     steps.add(() -> {
       attached.uploadKitAndCatalog(locks).verifyAndDeleteOldCopies(attached.bucket());
       attached.uploadKitAndCatalog(locks);
@@ -221,9 +221,9 @@ final class BucketMonitor {
     volumes().forEach(record -> steps.add(() -> maintain(record, locks)));
     steps.add(() -> attached.bucket().tryDeleteAllVersions(EncryptedBucket.PROBES));
     List<BucketException> failures = new ArrayList<>();
-    for (Step step : steps)
+    for (MaintenanceAction maintenanceAction : steps)
       try {
-        step.run();
+        maintenanceAction.run();
       } catch (BucketException e) {
         if (e.isTemporary()) throw e;
         failures.add(e);
@@ -231,7 +231,7 @@ final class BucketMonitor {
     if (!failures.isEmpty()) throw failures.getFirst();
   }
 
-  private interface Step {
+  private interface MaintenanceAction {
     void run() throws BackstayException, IOException, InterruptedException;
   }
 

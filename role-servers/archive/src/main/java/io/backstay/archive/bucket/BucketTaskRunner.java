@@ -129,7 +129,7 @@ public final class BucketTaskRunner implements OperationTask<ArchiveVolumeMetada
       try (SeriesMetadataStore.Writer writer = awaitSeriesLock(operation, series)) {
         bucket.uploadKitAndCatalog(locks);
         TransferListener transfer = new UploadListener(operation, series, buckets, work.bucket());
-        SeriesUploader.Listener listener =
+        SeriesUploader.UploadStartListener listener =
             (record, offset) -> {
               operation.throwIfStopped();
               operation.setStep(

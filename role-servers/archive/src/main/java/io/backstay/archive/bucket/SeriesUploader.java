@@ -48,7 +48,7 @@ final class SeriesUploader {
   private final SeriesObjectMaintainer objects;
   private final UploadSource local;
   private final PieceUploader pieces;
-  private final Listener listener;
+  private final UploadStartListener listener;
   private final String archive;
 
   /**
@@ -59,7 +59,7 @@ final class SeriesUploader {
       SeriesObjectMaintainer objects,
       UploadSource local,
       PieceUploader pieces,
-      Listener listener,
+      UploadStartListener listener,
       String archive) {
     this.writer = writer;
     this.objects = objects;
@@ -70,7 +70,7 @@ final class SeriesUploader {
   }
 
   /** Hears of each upload before it starts or resumes. */
-  interface Listener {
+  interface UploadStartListener {
     void onUploadStart(PointRecord record, long offset) throws BackstayException;
   }
 

@@ -128,7 +128,8 @@ final class DiffBlockReader implements Closeable {
   }
 
   /** Passes a block to the reader. A block that is not cached is read and verified first. */
-  private void useBlock(int rank, long position, SharedCache.Reader<ByteBuffer> reader)
+  private void useBlock(
+      int rank, long position, SharedCache.ValueConsumer<ByteBuffer> valueConsumer)
       throws IOException {
     int number = (int) (position / Payload.CHECKSUM_BLOCK);
     ChecksummedDiff checksummedDiff = source(rank);
@@ -138,7 +139,7 @@ final class DiffBlockReader implements Closeable {
     if (continues && number > 1)
       chainCache.blocks.markForEviction(cacheKey(new BlockId(rank, number - 2)));
     chainCache.blocks.withValue(
-        cacheKey(new BlockId(rank, number)), () -> load(rank, number), reader);
+        cacheKey(new BlockId(rank, number)), () -> load(rank, number), valueConsumer);
   }
 
   private OwnedKey<BlockId> cacheKey(BlockId blockId) {

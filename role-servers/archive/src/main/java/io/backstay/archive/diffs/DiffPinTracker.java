@@ -13,31 +13,31 @@ import java.util.stream.Stream;
  * closes. Not thread-safe.
  */
 final class DiffPinTracker {
-  private final List<Reader> readers = new ArrayList<>();
+  private final List<PinnedChain> readers = new ArrayList<>();
 
-  static final class Reader {
+  static final class PinnedChain {
     private final DiffList chain;
 
     /** The part of the chain that has since been removed from the set. */
     private DiffList pendingDelete = DiffList.NONE;
 
-    private Reader(DiffList chain) {
+    private PinnedChain(DiffList chain) {
       this.chain = chain;
     }
   }
 
-  Reader add(DiffList chain) {
-    Reader reader = new Reader(chain);
-    readers.add(reader);
-    return reader;
+  PinnedChain add(DiffList chain) {
+    PinnedChain pinnedChain = new PinnedChain(chain);
+    readers.add(pinnedChain);
+    return pinnedChain;
   }
 
   /** Unregisters a reader, and returns the removed diffs that now have no readers. */
-  DiffList release(Reader reader) {
-    if (!readers.remove(reader)) return DiffList.NONE;
+  DiffList release(PinnedChain pinnedChain) {
+    if (!readers.remove(pinnedChain)) return DiffList.NONE;
     return readers.isEmpty()
-        ? reader.pendingDelete
-        : reader.pendingDelete.filter(storedDiff -> !isPendingDelete(storedDiff));
+        ? pinnedChain.pendingDelete
+        : pinnedChain.pendingDelete.filter(storedDiff -> !isPendingDelete(storedDiff));
   }
 
   /**
@@ -52,13 +52,13 @@ final class DiffPinTracker {
     Set<String> names = Set.copyOf(unread.keySet());
     long from = removed.stream().mapToLong(StoredDiff::fromGid).min().orElse(0);
     long to = removed.stream().mapToLong(StoredDiff::toGid).max().orElse(0);
-    for (Reader reader : readers) {
+    for (PinnedChain pinnedChain : readers) {
       DiffList diffs =
-          reader
+          pinnedChain
               .chain
               .withinGidRange(from, to)
               .filter(storedDiff -> names.contains(storedDiff.sidecarName()));
-      reader.pendingDelete = reader.pendingDelete.concat(diffs);
+      pinnedChain.pendingDelete = pinnedChain.pendingDelete.concat(diffs);
       diffs.forEach(storedDiff -> unread.remove(storedDiff.sidecarName()));
     }
     return List.copyOf(unread.values());
@@ -68,17 +68,18 @@ final class DiffPinTracker {
   boolean isPendingDelete(Diff diff) {
     long gid = diff.to().begin();
     return readers.stream()
-        .flatMap(reader -> reader.pendingDelete.endingBetween(gid - 1, gid).stream())
+        .flatMap(pinnedChain -> pinnedChain.pendingDelete.endingBetween(gid - 1, gid).stream())
         .anyMatch(storedDiff -> storedDiff.diff().formatGids().equals(diff.formatGids()));
   }
 
   private boolean isPendingDelete(StoredDiff storedDiff) {
     return readers.stream()
-        .anyMatch(reader -> reader.pendingDelete.findWithSameFiles(storedDiff).isPresent());
+        .anyMatch(
+            pinnedChain -> pinnedChain.pendingDelete.findWithSameFiles(storedDiff).isPresent());
   }
 
   /** The spans whose segments must stay readable. */
   Stream<DiffListSpan> pinnedSpans() {
-    return readers.stream().flatMap(reader -> reader.chain.spans().stream());
+    return readers.stream().flatMap(pinnedChain -> pinnedChain.chain.spans().stream());
   }
 }

@@ -65,7 +65,7 @@ public final class DiffStore {
   private final CloseableLock changeLock = new CloseableLock();
   private final CloseableLock pinLock = new CloseableLock();
   private final DiffPinTracker pins = new DiffPinTracker();
-  private final OfferedDiffClassifier matcher;
+  private final OfferedDiffClassifier offerClassifier;
 
   private DiffStore(Directory directory, Optional<Directory> cache, ChainReadCache memory)
       throws IOException {
@@ -77,7 +77,8 @@ public final class DiffStore {
     this.segments = new DiffListSegmentStore(directory, index, memory);
     this.indexes = new ExtentIndexStore(index, scratch, this::temporaryName, memory);
     this.diffs = new DiffSet(segments::create);
-    this.matcher = new OfferedDiffClassifier(directory, diffs, applied, memory, this::isIntact);
+    this.offerClassifier =
+        new OfferedDiffClassifier(directory, diffs, applied, memory, this::isIntact);
     this.diffTracker = new FailedDiffRenameTracker(directory);
   }
 
@@ -123,7 +124,7 @@ public final class DiffStore {
   }
 
   private DiffSetLoader loader() {
-    return new DiffSetLoader(directory, diffs, unreadable, matcher);
+    return new DiffSetLoader(directory, diffs, unreadable, offerClassifier);
   }
 
   /** Deletes leftover diffs that a completed merge has already replaced. */
@@ -135,7 +136,8 @@ public final class DiffStore {
         if (within.size() < 2 || !isIntact(merged)) continue;
         for (DiffListSpan candidates : within.spans()) {
           List<StoredDiff> parts = new ArrayList<>();
-          for (StoredDiff part : candidates) if (matcher.replaces(merged, part)) parts.add(part);
+          for (StoredDiff part : candidates)
+            if (offerClassifier.replaces(merged, part)) parts.add(part);
           remove(DiffList.of(parts), merged.toString());
         }
       }
@@ -271,8 +273,7 @@ public final class DiffStore {
 
   /** Whether a cache file fits. Unlike {@link Directory#requireSpace}, this deletes nothing. */
   static boolean hasSpaceForCacheFile(Directory directory, long bytes) throws IOException {
-    return directory.usableBytes() - bytes
-        > DiskSpaceInfo.requiredFreeBytes(directory.totalBytes());
+    return directory.usableBytes() - bytes > DiskSpaceInfo.headroomBytes(directory.totalBytes());
   }
 
   /** Increases whenever diffs leave the set, which may make indexes obsolete. */
@@ -337,8 +338,8 @@ public final class DiffStore {
   }
 
   /** Recognises diffs and cuts that are already stored. */
-  public OfferedDiffClassifier matcher() {
-    return matcher;
+  public OfferedDiffClassifier offerClassifier() {
+    return offerClassifier;
   }
 
   // ---- adding
@@ -381,7 +382,7 @@ public final class DiffStore {
     try (var _ = changeLock.acquire()) {
       Optional<StoredDiff> known = diffs.find(stored);
       if (known.isPresent()
-          && matcher.compare(known.get(), sidecar).orElse(null)
+          && offerClassifier.compare(known.get(), sidecar).orElse(null)
               instanceof DiffOfferVerdict.AlreadyStored) return known.get();
       requireFree(stored);
       directory.writeAtomically(sidecar.fileName(), sidecar.encodeFile());
@@ -570,10 +571,10 @@ public final class DiffStore {
 
   /** Protects the files of some diffs from deletion until the pin is closed. */
   public final class Pin implements Closeable {
-    private final DiffPinTracker.Reader reader;
+    private final DiffPinTracker.PinnedChain pinnedChain;
 
-    private Pin(DiffPinTracker.Reader reader) {
-      this.reader = reader;
+    private Pin(DiffPinTracker.PinnedChain pinnedChain) {
+      this.pinnedChain = pinnedChain;
     }
 
     /** Opens a diff for reading, even if it was renamed after being pinned. */
@@ -614,7 +615,7 @@ public final class DiffStore {
     public void close() throws IOException {
       DiffList unread;
       try (var _ = pinLock.acquire()) {
-        unread = pins.release(reader);
+        unread = pins.release(pinnedChain);
       }
       for (DiffListSpan span : unread.spans()) delete(span, Pin::nameVariants);
     }

@@ -142,11 +142,13 @@ public final class OfferedDiffClassifier {
     // In the same log, a later gid never has an earlier time.
     for (Cut image : images) {
       boolean later = image.session() == cut.session() && image.gid() > cut.gid();
-      if (differs(image, cut) || later && cut.toSteadyTime().isAfter(image.toSteadyTime()))
+      if (differs(image, cut)
+          || later && cut.removeClockCorrections().isAfter(image.removeClockCorrections()))
         return true;
     }
     for (DiffListSpan later : diffs.touching(cut.session(), cut.gid() + 1, Long.MAX_VALUE).spans())
-      if (cut.toSteadyTime().isAfter(later.getFirst().end().toSteadyTime())) return true;
+      if (cut.removeClockCorrections().isAfter(later.getFirst().end().removeClockCorrections()))
+        return true;
     for (StoredDiff stored : diffs.touching(cut.session(), cut.gid(), cut.gid()))
       if (contradicts(stored, cut)) return true;
     OptionalLong mark = applied.markOf(cut.session(), cut.gid());

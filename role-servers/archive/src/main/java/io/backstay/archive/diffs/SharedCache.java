@@ -28,8 +28,8 @@ final class SharedCache<K, V> {
   }
 
   /** A callback that may use a value only for the duration of the call. */
-  interface Reader<V> {
-    void read(V value);
+  interface ValueConsumer<V> {
+    void accept(V value);
   }
 
   interface Weigher<V> {
@@ -79,10 +79,10 @@ final class SharedCache<K, V> {
   }
 
   /** Like {@link #get}, for reusable memory: the value is valid only during the callback. */
-  void withValue(K key, Loader<V> loader, Reader<V> reader) throws IOException {
+  void withValue(K key, Loader<V> loader, ValueConsumer<V> valueConsumer) throws IOException {
     Slot<V> slot = acquire(key, loader);
     try {
-      reader.read(await(slot.future));
+      valueConsumer.accept(await(slot.future));
     } finally {
       release(slot);
     }

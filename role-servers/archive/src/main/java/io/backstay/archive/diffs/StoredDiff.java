@@ -22,8 +22,8 @@ import java.util.zip.CRC32C;
  * @param diff gids and flags from its file name
  * @param cuts number of cuts after {@code begin}; more than one for merged diffs
  * @param packs number of packs in the wdiff
- * @param quietUntil the steady-clock time ({@link Cut#toSteadyTime}) up to which nothing was
- *     written after {@code begin}; empty if unknown
+ * @param quietUntil the steady-clock time ({@link Cut#removeClockCorrections}) up to which nothing
+ *     was written after {@code begin}; empty if unknown
  * @param sharesTime whether {@code begin} and the next cut have the same time despite writes
  *     between them. After a crash, several cuts get the restart time, but that time is correct only
  *     for the newest cut
@@ -75,8 +75,10 @@ public record StoredDiff(
     Optional<Instant> until = Optional.empty();
     for (Cut cut : sidecar.cuts()) {
       if (cut.lsid() > sidecar.begin().lsid())
-        return cut.firstWrite().isPresent() ? cut.firstWrite().map(cut::toSteadyTime) : until;
-      until = Optional.of(cut.toSteadyTime());
+        return cut.firstWrite().isPresent()
+            ? cut.firstWrite().map(cut::removeClockCorrections)
+            : until;
+      until = Optional.of(cut.removeClockCorrections());
     }
     return until;
   }

@@ -12,13 +12,13 @@ final class ChangeMapCache {
   /** 4 MiB, enough to track changes in 126 GiB. */
   static final int PAGES_MAX = 1024;
 
-  private record Key(ChangeMap map, int number) {}
+  private record PageKey(ChangeMap map, int number) {}
 
   private final int pagesMax;
   private final CloseableLock lock = new CloseableLock();
 
   /** The most recently used page is at the end. */
-  private final LinkedHashMap<Key, long[]> pages = new LinkedHashMap<>(64, 0.75f, true);
+  private final LinkedHashMap<PageKey, long[]> pages = new LinkedHashMap<>(64, 0.75f, true);
 
   ChangeMapCache(int pagesMax) {
     this.pagesMax = pagesMax;
@@ -26,13 +26,13 @@ final class ChangeMapCache {
 
   Optional<long[]> get(ChangeMap map, int number) {
     try (var _ = lock.acquire()) {
-      return Optional.ofNullable(pages.get(new Key(map, number)));
+      return Optional.ofNullable(pages.get(new PageKey(map, number)));
     }
   }
 
   void put(ChangeMap map, int number, long[] page) {
     try (var _ = lock.acquire()) {
-      pages.put(new Key(map, number), page);
+      pages.put(new PageKey(map, number), page);
       if (pages.size() > pagesMax) pages.pollFirstEntry();
     }
   }

@@ -39,9 +39,9 @@ final class PageCache {
   /** Number of pages to read ahead (1 MiB). */
   static final int READ_AHEAD = 16;
 
-  private record Key(CachedPointReader point, long number) {
-    Key plus(long pages) {
-      return new Key(point, number + pages);
+  private record PageKey(CachedPointReader point, long number) {
+    PageKey plus(long pages) {
+      return new PageKey(point, number + pages);
     }
   }
 
@@ -67,10 +67,10 @@ final class PageCache {
 
   private final int frames;
   private final CloseableLock lock = new CloseableLock();
-  private final Map<Key, PendingPage> loading = new HashMap<>();
+  private final Map<PageKey, PendingPage> loading = new HashMap<>();
 
   /** The most recently used page is at the end. */
-  private final Map<Key, Page> pages = new LinkedHashMap<>(64, 0.75f, true);
+  private final Map<PageKey, Page> pages = new LinkedHashMap<>(64, 0.75f, true);
 
   private final ArrayDeque<ByteBuffer> idleFrames = new ArrayDeque<>();
   private boolean reserved;
@@ -98,14 +98,14 @@ final class PageCache {
         int from = (int) (at % PAGE_BYTES);
         int length = (int) Math.min(PAGE_BYTES - from, end - at);
         ByteBuffer piece = into.slice(into.position() + (int) (at - offset), length);
-        request(new Key(point, at / PAGE_BYTES), from, piece, gather);
+        request(new PageKey(point, at / PAGE_BYTES), from, piece, gather);
         at += length;
       }
     }
     return gather.result();
   }
 
-  private void request(Key key, int from, ByteBuffer into, SplitRequestCollector gather) {
+  private void request(PageKey key, int from, ByteBuffer into, SplitRequestCollector gather) {
     Page page = pages.get(key);
     if (page != null) {
       into.put(0, page.bytes, from, into.remaining());
@@ -120,28 +120,28 @@ final class PageCache {
     if (isSequential) readAhead(key);
   }
 
-  private boolean isCached(Key key) {
+  private boolean isCached(PageKey key) {
     return pages.containsKey(key) || loading.containsKey(key);
   }
 
-  private PendingPage fetch(Key key) {
+  private PendingPage fetch(PageKey key) {
     PendingPage fetched = new PendingPage(new ArrayList<>(2));
     loading.put(key, fetched);
     key.point.executor().submit(() -> fill(key, fetched));
     return fetched;
   }
 
-  private void readAhead(Key key) {
+  private void readAhead(PageKey key) {
     if (key.point.executor().isBusy()) return;
     for (int i = 1; i <= READ_AHEAD; i++) {
-      Key next = key.plus(i);
+      PageKey next = key.plus(i);
       if (next.number * PAGE_BYTES >= key.point.sizeBytes()) return;
       if (!isCached(next)) fetch(next);
     }
   }
 
   /** Runs on one of the point's reader threads. */
-  private void fill(Key key, PendingPage fetched) {
+  private void fill(PageKey key, PendingPage fetched) {
     ByteBuffer frame = frame();
     int error = read(key, frame);
     List<Waiter> waiters;
@@ -159,7 +159,7 @@ final class PageCache {
     for (Waiter waiter : waiters) waiter.callback.complete(error);
   }
 
-  private static int read(Key key, ByteBuffer frame) {
+  private static int read(PageKey key, ByteBuffer frame) {
     long offset = key.number * PAGE_BYTES;
     frame.clear().limit((int) Math.min(PAGE_BYTES, key.point.sizeBytes() - offset));
     try {

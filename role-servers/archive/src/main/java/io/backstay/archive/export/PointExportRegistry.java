@@ -170,7 +170,8 @@ public final class PointExportRegistry {
   /** Backs off if the archive keeps crashing while opening this export. */
   private void scheduleReopen(ExportEntry entry) {
     var work =
-        new CrashStatus.ResumedWork(CrashStatus.ResumedWork.EXPORT, entry.volume(), entry.name());
+        new CrashStatus.ResumableWork(
+            CrashStatus.ResumableWork.EXPORT, entry.volume(), entry.name());
     CrashLoopBreaker.TrackedWork opening = crashes.trackResumed(entry.holder(), work, 0);
     reopening.put(entry.name(), opening);
     env.startVirtualThread(
@@ -178,7 +179,8 @@ public final class PointExportRegistry {
         () -> {
           try {
             for (Optional<CrashLoopBreaker.RunDelay> wait;
-                (wait = opening.tryBeginAttempt()).isPresent(); ) env.sleep(wait.get().duration());
+                (wait = opening.beginAttemptOrGetDelay()).isPresent(); )
+              env.sleep(wait.get().duration());
             reopen(entry);
           } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

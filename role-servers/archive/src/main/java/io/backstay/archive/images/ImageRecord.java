@@ -23,11 +23,11 @@ public record ImageRecord(
     long serial,
     String operation,
     Point point,
-    ImageReadInterval base,
+    ImageCutInterval base,
     Optional<ApplyProgress> applying,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> rewrittenSince,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> sourceRead) {
-  public ImageRecord(long serial, String operation, Point point, ImageReadInterval base) {
+  public ImageRecord(long serial, String operation, Point point, ImageCutInterval base) {
     this(serial, operation, point, base, Optional.empty(), Optional.empty(), Optional.empty());
   }
 

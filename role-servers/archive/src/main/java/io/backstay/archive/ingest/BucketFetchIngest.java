@@ -1,8 +1,8 @@
 package io.backstay.archive.ingest;
 
 import io.backstay.archive.images.ArchiveVolumeMetadata;
+import io.backstay.archive.images.ImageCutInterval;
 import io.backstay.archive.images.ImageFiles;
-import io.backstay.archive.images.ImageReadInterval;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.PartialImage;
 import io.backstay.archive.images.SidecarWriter;
@@ -104,7 +104,7 @@ public final class BucketFetchIngest implements TransferListener {
     Point point = PointBuilder.builder(request.point).storedBytes(storedBytes).build();
     ImageRecord complete =
         new ImageRecord(
-            partial.serial(), operation.operationId(), point, ImageReadInterval.of(request.origin));
+            partial.serial(), operation.operationId(), point, ImageCutInterval.of(request.origin));
     Hold hold =
         new Hold(
             Hold.holdIdForFetchedPoint(point.gid()),

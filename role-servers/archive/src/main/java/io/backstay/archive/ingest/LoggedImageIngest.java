@@ -1,7 +1,7 @@
 package io.backstay.archive.ingest;
 
 import io.backstay.archive.images.ArchiveVolumeMetadata;
-import io.backstay.archive.images.ImageReadInterval;
+import io.backstay.archive.images.ImageCutInterval;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.PartialImage;
 import io.backstay.archive.points.ArchiveContext;
@@ -43,7 +43,7 @@ class LoggedImageIngest extends ImageIngest {
   @Override
   final Function<ArchiveVolumeMetadata, ImageRecord> complete(
       PartialImage partial, long storedBytes, Message.ImageEnd end) throws IOException {
-    ImageReadInterval base = cutRange(partial.origin().orElseThrow(), end);
+    ImageCutInterval base = cutRange(partial.origin().orElseThrow(), end);
     ImageRecord image =
         new ImageRecord(
             partial.serial(),
@@ -54,7 +54,7 @@ class LoggedImageIngest extends ImageIngest {
   }
 
   Point point(
-      ImageReadInterval base, long sizeBytes, long storedBytes, Point.ConsistencyProof proof) {
+      ImageCutInterval base, long sizeBytes, long storedBytes, Point.ConsistencyProof proof) {
     return new Point(
         base.end().gid(),
         base.end().time(),
@@ -65,13 +65,13 @@ class LoggedImageIngest extends ImageIngest {
         proof);
   }
 
-  private static ImageReadInterval cutRange(Message.LogOrigin origin, Message.ImageEnd end)
+  private static ImageCutInterval cutRange(Message.LogOrigin origin, Message.ImageEnd end)
       throws IOException {
     Cut last =
         end.end().orElseThrow(() -> new IOException("the image of a logged volume has no end cut"));
     if (last.session() != origin.session().number() || last.gid() < origin.begin().gid())
       throw new IOException(
           "an image that begins at %s cannot end at %s".formatted(origin.begin(), last));
-    return new ImageReadInterval(origin.session(), origin.begin(), last);
+    return new ImageCutInterval(origin.session(), origin.begin(), last);
   }
 }

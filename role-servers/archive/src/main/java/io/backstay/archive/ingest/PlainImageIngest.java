@@ -1,8 +1,8 @@
 package io.backstay.archive.ingest;
 
 import io.backstay.archive.images.ArchiveVolumeMetadata;
+import io.backstay.archive.images.ImageCutInterval;
 import io.backstay.archive.images.ImageFiles;
-import io.backstay.archive.images.ImageReadInterval;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.PartialImage;
 import io.backstay.archive.images.PlainVolumeCutFactory;
@@ -63,7 +63,7 @@ final class PlainImageIngest extends ImageIngest {
           partial.serial(),
           open.operation(),
           point,
-          ImageReadInterval.of(PlainVolumeCutFactory.forPlainVolumePoint(point)),
+          ImageCutInterval.of(PlainVolumeCutFactory.forPlainVolumePoint(point)),
           Optional.empty(),
           rewrittenSince,
           Optional.empty());

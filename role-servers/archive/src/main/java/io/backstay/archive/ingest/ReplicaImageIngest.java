@@ -1,6 +1,6 @@
 package io.backstay.archive.ingest;
 
-import io.backstay.archive.images.ImageReadInterval;
+import io.backstay.archive.images.ImageCutInterval;
 import io.backstay.archive.images.PartialImage;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.model.Point;
@@ -26,7 +26,7 @@ final class ReplicaImageIngest extends LoggedImageIngest {
 
   @Override
   Point point(
-      ImageReadInterval base, long sizeBytes, long storedBytes, Point.ConsistencyProof proof) {
+      ImageCutInterval base, long sizeBytes, long storedBytes, Point.ConsistencyProof proof) {
     return new Point(
         point.gid(),
         point.time(),

@@ -299,7 +299,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   }
 
   private DiffOfferVerdict match(String volume, DiffSidecar offered) throws IOException {
-    return diffStore(volume).matcher().checkPresence(offered, images(volume));
+    return diffStore(volume).offerClassifier().checkPresence(offered, images(volume));
   }
 
   /** The cuts at which the volume's images begin. */
@@ -347,7 +347,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
 
   @Override
   public boolean isLogDiverged(String volume, Cut cut) throws IOException {
-    return diffStore(volume).matcher().isLogDiverged(cut, images(volume));
+    return diffStore(volume).offerClassifier().isLogDiverged(cut, images(volume));
   }
 
   @Override
@@ -376,7 +376,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
 
       @Override
       public void commit() throws IOException {
-        DiffSidecar rest = diffs.matcher().unstoredRemainder(offered, images(volume));
+        DiffSidecar rest = diffs.offerClassifier().unstoredRemainder(offered, images(volume));
         // If the diff begins at a snapshot that a user asked for, merges must keep that point. This
         // does not apply to hash backups.
         diffs.commitDraft(draft, rest, !rest.compared() && !rest.begin().explicit());

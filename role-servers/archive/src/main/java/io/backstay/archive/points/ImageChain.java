@@ -110,7 +110,8 @@ public record ImageChain(ImageRecord image, DiffList branch, DiffList diffs) {
       Cut cut = leading.map(StoredDiff::end).orElse(image.base().end());
       if (position < to - 1) until = quietAfter(cut, next.orElseThrow(), until);
       Point point = leading.isEmpty() ? image.point() : point(leading.get(), next);
-      points.add(timed(point, until.map(cut::toWallTime), timeRange(point, position, next)));
+      points.add(
+          timed(point, until.map(cut::addClockCorrections), timeRange(point, position, next)));
       next = leading;
     }
     return points.reversed();
@@ -168,7 +169,7 @@ public record ImageChain(ImageRecord image, DiffList branch, DiffList diffs) {
     return orElse(
         quiet
             .filter(report -> report.session() == last.session() && report.gid() == last.gid())
-            .map(report -> last.toSteadyTime(report.at())),
+            .map(report -> last.removeClockCorrections(report.at())),
         until);
   }
 

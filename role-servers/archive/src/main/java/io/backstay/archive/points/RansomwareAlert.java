@@ -104,7 +104,7 @@ public record RansomwareAlert(Instant since, Instant until, long bytes) {
   private static DiffList suspicious(long usedBytes, DiffList diffs) {
     List<DiffListSpan> spans =
         diffs.filterSpansByFirstDiff(diff -> !diff.diff().compared()).spans().stream()
-            .sorted(Comparator.comparing(span -> span.getFirst().end().toSteadyTime()))
+            .sorted(Comparator.comparing(span -> span.getFirst().end().removeClockCorrections()))
             .toList();
     List<DiffListSpan> found = new ArrayList<>();
     int first = 0;
@@ -112,8 +112,8 @@ public record RansomwareAlert(Instant since, Instant until, long bytes) {
     long bytes = 0;
     for (int last = 0; last < spans.size(); last++) {
       bytes += spans.get(last).incompressibleBytes();
-      Instant since = spans.get(last).getFirst().end().toSteadyTime().minus(WINDOW);
-      while (spans.get(first).getLast().end().toSteadyTime().isBefore(since))
+      Instant since = spans.get(last).getFirst().end().removeClockCorrections().minus(WINDOW);
+      while (spans.get(first).getLast().end().removeClockCorrections().isBefore(since))
         bytes -= spans.get(first++).incompressibleBytes();
       if (bytes <= usedBytes / 2) continue;
       found.addAll(spans.subList(Math.max(first, taken), last + 1));
@@ -131,7 +131,11 @@ public record RansomwareAlert(Instant since, Instant until, long bytes) {
       bytes += last.fileBytes();
       StoredDiff oldest = diffs.get(first);
       while (suddenBytes(oldest) == 0
-          || oldest.begin().toSteadyTime().plus(WINDOW).isBefore(last.end().toSteadyTime())) {
+          || oldest
+              .begin()
+              .removeClockCorrections()
+              .plus(WINDOW)
+              .isBefore(last.end().removeClockCorrections())) {
         bytes -= suddenBytes(oldest);
         oldest = diffs.get(++first);
       }
@@ -146,7 +150,10 @@ public record RansomwareAlert(Instant since, Instant until, long bytes) {
   }
 
   private static boolean isWithin(Duration time, StoredDiff diff) {
-    return !diff.begin().toSteadyTime().plus(time).isBefore(diff.end().toSteadyTime());
+    return !diff.begin()
+        .removeClockCorrections()
+        .plus(time)
+        .isBefore(diff.end().removeClockCorrections());
   }
 
   // ---- full backups of plain volumes

@@ -8,9 +8,9 @@ import io.backstay.archive.diffs.StoredDiff;
 import io.backstay.archive.images.ApplyProgress;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.CorruptImageException;
+import io.backstay.archive.images.ImageCutInterval;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageNoteFile;
-import io.backstay.archive.images.ImageReadInterval;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.BranchResolver;
@@ -258,7 +258,7 @@ public final class ApplyWork implements OperationTask<ArchiveVolumeMetadata, Wor
             applying.sizeBytes(),
             storedBytes,
             last.proof()),
-        new ImageReadInterval(last.session(), applying.to(), applying.to()),
+        new ImageCutInterval(last.session(), applying.to(), applying.to()),
         Optional.empty(),
         Optional.empty(),
         Optional.of(lastBackup));

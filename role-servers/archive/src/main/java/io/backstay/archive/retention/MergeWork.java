@@ -76,7 +76,7 @@ public final class MergeWork implements OperationTask<ArchiveVolumeMetadata, Wor
             .restorablePoints(volume)
             .betweenGids(merge.fromGid() + 1, merge.toGid() - 1),
         point ->
-            RetentionLocker.annotateDecision(
+            RetentionLocker.addLockInfoToDecision(
                 volume,
                 PointRemovalDecision.of(
                     point,

@@ -87,7 +87,7 @@ public final class RetainWork implements OperationTask<ArchiveVolumeMetadata, Wo
       Optional<RetentionPolicy> policy,
       List<FormerPolicy> former)
       throws IOException {
-    ArchiveVolumeMetadata volume = locks.withRequiredLocks(before);
+    ArchiveVolumeMetadata volume = locks.metadataWithRequiredLocks(before);
     Function<Point, PointRemovalDecision> wanted =
         policyDecider(volume, restorables.points(), policy, former);
     Optional<RansomwareAlert> rewrite = points.findRansomwareAlert(volume);
@@ -102,7 +102,7 @@ public final class RetainWork implements OperationTask<ArchiveVolumeMetadata, Wo
             decision.isRetained() || !junctions.contains(decision.gid())
                 ? decision
                 : junction(decision))
-        .andThen(decision -> RetentionLocker.annotateDecision(volume, decision));
+        .andThen(decision -> RetentionLocker.addLockInfoToDecision(volume, decision));
   }
 
   /** What the policies alone decide, regardless of whether the points can actually be removed. */
@@ -117,13 +117,13 @@ public final class RetainWork implements OperationTask<ArchiveVolumeMetadata, Wo
         policy.map(retentionPolicy -> new RetentionEvaluator(retentionPolicy, seen, held));
     List<Function<Point, Optional<String>>> others = new ArrayList<>();
     for (FormerPolicy formerPolicy : former) others.add(formerPolicy.keepReasons(seen, held));
-    for (ArchiveVolumeMetadata disk : VmBackupRetention.siblingDisks(volume, store.all())) {
+    for (ArchiveVolumeMetadata disk : VmDiskRetentionAligner.siblingDisks(volume, store.all())) {
       Optional<RetentionPolicy> retentionPolicy = disk.retention().or(() -> policy);
       List<RetentionPolicy> all = new ArrayList<>(retentionPolicy.stream().toList());
       formerPolicies(disk).forEach(formerPolicy -> formerPolicy.policy().ifPresent(all::add));
       for (RetentionPolicy candidate : all)
         others.add(
-            VmBackupRetention.keepReasons(
+            VmDiskRetentionAligner.keepReasons(
                 disk.volume(),
                 RetentionEvaluator.decide(
                     candidate, points.restorablePoints(disk).points(), validator.heldError(disk))));

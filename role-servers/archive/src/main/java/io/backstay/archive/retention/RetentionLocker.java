@@ -28,7 +28,8 @@ public final class RetentionLocker {
    * Adds the locks that the current policy requires. Call this in the transaction that destroys
    * points, so that a new point cannot be removed before it is locked.
    */
-  public ArchiveVolumeMetadata withRequiredLocks(ArchiveVolumeMetadata before) throws IOException {
+  public ArchiveVolumeMetadata metadataWithRequiredLocks(ArchiveVolumeMetadata before)
+      throws IOException {
     Instant now = context.holdClock().now();
     ArchiveVolumeMetadata locked =
         before.withoutHoldsMatching(
@@ -46,10 +47,10 @@ public final class RetentionLocker {
   }
 
   /** Adds lock information to points, for listings. */
-  public List<Point> annotatePoints(ArchiveVolumeMetadata volume, List<Point> some)
+  public List<Point> addLockInfoToPoints(ArchiveVolumeMetadata volume, List<Point> some)
       throws IOException {
     List<Hold> locks =
-        withRequiredLocks(volume).holds().stream().filter(Hold::isRetentionLock).toList();
+        metadataWithRequiredLocks(volume).holds().stream().filter(Hold::isRetentionLock).toList();
     return some.stream()
         .map(point ->
             locks.stream()
@@ -61,7 +62,7 @@ public final class RetentionLocker {
   }
 
   /** Adds the lock's expiry time to the reason why a point is kept. */
-  public static PointRemovalDecision annotateDecision(
+  public static PointRemovalDecision addLockInfoToDecision(
       ArchiveVolumeMetadata volume, PointRemovalDecision decision) {
     if (!decision.reasons().contains(RetentionEvaluator.HELD)) return decision;
     return volume.holds().stream()

@@ -159,7 +159,7 @@ class DiffStoreIT extends DiffStoreFixture {
       if (operation.startsWith("rename to 2026")) disk.failNextFlush(VOLUME + "/diffs");
     });
     assertThatThrownBy(() -> add(store, 5, 6)).isInstanceOf(IOException.class);
-    assertThat(store.matcher().checkPresence(sidecar(5, 6), List.of()))
+    assertThat(store.offerClassifier().checkPresence(sidecar(5, 6), List.of()))
         .isInstanceOf(DiffOfferVerdict.Wanted.class);
     disk.beforeEachOperation(operation -> {});
     add(store, 5, 6);

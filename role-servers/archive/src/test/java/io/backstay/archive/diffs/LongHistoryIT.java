@@ -257,11 +257,11 @@ class LongHistoryIT {
   void aLostDiffIsNeverAcknowledgedAndIsReported() throws IOException {
     DiffSidecar lost = open().readSidecar(store.all().get(1500));
     DiffSidecar alsoLost = store.readSidecar(store.all().get(500));
-    assertThat(store.matcher().checkPresence(lost, List.of()))
+    assertThat(store.offerClassifier().checkPresence(lost, List.of()))
         .isInstanceOf(DiffOfferVerdict.AlreadyStored.class);
     files().delete(lost.toDiff(true).fileName());
     files().delete(alsoLost.toDiff(true).fileName());
-    assertThat(store.matcher().checkPresence(lost, List.of()))
+    assertThat(store.offerClassifier().checkPresence(lost, List.of()))
         .isInstanceOf(DiffOfferVerdict.Wanted.class);
     store.excludeMissing();
     assertThat(store.excludedDiffs()).hasSize(2);

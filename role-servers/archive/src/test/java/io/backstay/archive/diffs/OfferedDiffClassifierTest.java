@@ -58,13 +58,13 @@ class OfferedDiffClassifierTest extends DiffStoreFixture {
   @Test
   void aStoredDiffIsRecognisedAndAContradictingOneConflicts() throws IOException {
     add(store, 5, 6);
-    assertThat(store.matcher().checkPresence(sidecar(5, 6), List.of()))
+    assertThat(store.offerClassifier().checkPresence(sidecar(5, 6), List.of()))
         .isInstanceOf(DiffOfferVerdict.AlreadyStored.class);
-    assertThat(store.matcher().checkPresence(sidecar(6, 7), List.of()))
+    assertThat(store.offerClassifier().checkPresence(sidecar(6, 7), List.of()))
         .isInstanceOf(DiffOfferVerdict.Wanted.class);
-    assertThat(store.matcher().checkPresence(other(5, 6, 50, 61), List.of()))
+    assertThat(store.offerClassifier().checkPresence(other(5, 6, 50, 61), List.of()))
         .isInstanceOf(DiffOfferVerdict.Conflict.class);
-    assertThat(store.matcher().checkPresence(other(6, 7, 61, 70), List.of()))
+    assertThat(store.offerClassifier().checkPresence(other(6, 7, 61, 70), List.of()))
         .isInstanceOf(DiffOfferVerdict.Conflict.class);
   }
 
@@ -74,14 +74,14 @@ class OfferedDiffClassifierTest extends DiffStoreFixture {
   @Test
   void cutsWithDifferentTimesDifferEvenAtTheSameLogPosition() throws IOException {
     add(store, 5, 6);
-    assertThat(store.matcher().checkPresence(later(5, 6), List.of()))
+    assertThat(store.offerClassifier().checkPresence(later(5, 6), List.of()))
         .isInstanceOf(DiffOfferVerdict.Conflict.class);
-    assertThat(store.matcher().checkPresence(later(6, 7), List.of()))
+    assertThat(store.offerClassifier().checkPresence(later(6, 7), List.of()))
         .isInstanceOf(DiffOfferVerdict.Wanted.class);
     store.deleteUpTo(6, "image |6|");
-    assertThat(store.matcher().checkPresence(later(5, 6), List.of(cut(6))))
+    assertThat(store.offerClassifier().checkPresence(later(5, 6), List.of(cut(6))))
         .isInstanceOf(DiffOfferVerdict.Conflict.class);
-    assertThat(store.matcher().checkPresence(later(2, 3), List.of(cut(6))))
+    assertThat(store.offerClassifier().checkPresence(later(2, 3), List.of(cut(6))))
         .as("of which nothing is known but that the image is older")
         .isInstanceOf(DiffOfferVerdict.Conflict.class);
   }
@@ -105,9 +105,9 @@ class OfferedDiffClassifierTest extends DiffStoreFixture {
       store.commitDraft(draft, sidecar(cut(5), List.of(here), content(5, 6)), true);
     }
     DiffSidecar asked = sidecar(cut(5), List.of(offered), content(5, 6));
-    DiffOfferVerdict before = store.matcher().checkPresence(asked, List.of());
+    DiffOfferVerdict before = store.offerClassifier().checkPresence(asked, List.of());
     store.deleteUpTo(6, "image |6|");
-    assertThat(store.matcher().checkPresence(asked, List.of(here))).hasSameClassAs(before);
+    assertThat(store.offerClassifier().checkPresence(asked, List.of(here))).hasSameClassAs(before);
     return before;
   }
 
@@ -131,18 +131,18 @@ class OfferedDiffClassifierTest extends DiffStoreFixture {
   @Test
   void aCutCannotBeNewerThanTheCutsAfterIt() throws IOException {
     add(store, 8, 9);
-    assertThat(store.matcher().isLogDiverged(cut(6), List.of())).isFalse();
-    assertThat(store.matcher().isLogDiverged(later(5, 6).endCut(), List.of())).isTrue();
+    assertThat(store.offerClassifier().isLogDiverged(cut(6), List.of())).isFalse();
+    assertThat(store.offerClassifier().isLogDiverged(later(5, 6).endCut(), List.of())).isTrue();
   }
 
   @Test
   void aPartOfAMergedDiffCountsAsStored() throws IOException {
     add(store, 5, 9);
-    assertThat(store.matcher().checkPresence(sidecar(6, 8), List.of()))
+    assertThat(store.offerClassifier().checkPresence(sidecar(6, 8), List.of()))
         .isInstanceOf(DiffOfferVerdict.AlreadyStored.class);
-    assertThat(store.matcher().checkPresence(sidecar(8, 10), List.of()))
+    assertThat(store.offerClassifier().checkPresence(sidecar(8, 10), List.of()))
         .isInstanceOf(DiffOfferVerdict.Wanted.class);
-    assertThat(store.matcher().checkPresence(other(6, 8, 60, 81), List.of()))
+    assertThat(store.offerClassifier().checkPresence(other(6, 8, 60, 81), List.of()))
         .isInstanceOf(DiffOfferVerdict.Conflict.class);
   }
 
@@ -151,13 +151,13 @@ class OfferedDiffClassifierTest extends DiffStoreFixture {
   void aMergedDiffContinuesFromTheLastStoredPoint() throws IOException {
     add(store, 5, 6);
     add(store, 6, 8);
-    DiffSidecar rest = store.matcher().unstoredRemainder(sidecar(5, 10), List.of());
+    DiffSidecar rest = store.offerClassifier().unstoredRemainder(sidecar(5, 10), List.of());
     assertThat(rest.begin()).isEqualTo(cut(8));
     assertThat(rest.cuts()).containsExactly(cut(9), cut(10));
-    assertThat(store.matcher().unstoredRemainder(sidecar(5, 10), List.of(cut(9))).begin())
+    assertThat(store.offerClassifier().unstoredRemainder(sidecar(5, 10), List.of(cut(9))).begin())
         .isEqualTo(cut(9));
     add(store, rest, content(5, 10));
-    assertThat(store.matcher().checkPresence(sidecar(5, 10), List.of()))
+    assertThat(store.offerClassifier().checkPresence(sidecar(5, 10), List.of()))
         .isInstanceOf(DiffOfferVerdict.AlreadyStored.class);
   }
 
@@ -168,11 +168,11 @@ class OfferedDiffClassifierTest extends DiffStoreFixture {
     assertThat(store.deleteUpTo(9, "image |9|")).isEqualTo(2);
     crashAndReopen();
     assertThat(files().list()).containsExactly("applied-cuts");
-    assertThat(store.matcher().checkPresence(sidecar(7, 8), List.of(cut(9))))
+    assertThat(store.offerClassifier().checkPresence(sidecar(7, 8), List.of(cut(9))))
         .isInstanceOf(DiffOfferVerdict.AlreadyStored.class);
-    assertThat(store.matcher().checkPresence(other(7, 8, 70, 81), List.of(cut(9))))
+    assertThat(store.offerClassifier().checkPresence(other(7, 8, 70, 81), List.of(cut(9))))
         .isInstanceOf(DiffOfferVerdict.Conflict.class);
-    assertThat(store.matcher().checkPresence(sidecar(9, 10), List.of(cut(9))))
+    assertThat(store.offerClassifier().checkPresence(sidecar(9, 10), List.of(cut(9))))
         .isInstanceOf(DiffOfferVerdict.Wanted.class);
   }
 
@@ -185,27 +185,27 @@ class OfferedDiffClassifierTest extends DiffStoreFixture {
     }
     add(crashAndReopen(), 6, 7);
     store.deleteUpTo(7, "image |7|");
-    assertThat(store.matcher().checkPresence(other(6, 7, 60, 71), List.of(cut(7))))
+    assertThat(store.offerClassifier().checkPresence(other(6, 7, 60, 71), List.of(cut(7))))
         .isInstanceOf(DiffOfferVerdict.Conflict.class);
   }
 
   @Test
   void aCutMadeByARolledBackStorageIsContradicted() throws IOException {
     Cut again = later(5, 6).endCut();
-    assertThat(store.matcher().isLogDiverged(again, List.of())).isFalse();
-    assertThat(store.matcher().isLogDiverged(again, List.of(cut(6)))).isTrue();
-    assertThat(store.matcher().isLogDiverged(again, List.of(cut(9))))
+    assertThat(store.offerClassifier().isLogDiverged(again, List.of())).isFalse();
+    assertThat(store.offerClassifier().isLogDiverged(again, List.of(cut(6)))).isTrue();
+    assertThat(store.offerClassifier().isLogDiverged(again, List.of(cut(9))))
         .as("of an older image")
         .isTrue();
     assertThat(
             store
-                .matcher()
+                .offerClassifier()
                 .checkPresence(sidecar(again, List.of(cut(7)), content(6, 7)), List.of(cut(6))))
         .isInstanceOf(DiffOfferVerdict.Conflict.class);
     add(store, 5, 6);
-    assertThat(store.matcher().isLogDiverged(cut(6), List.of(cut(6)))).isFalse();
-    assertThat(store.matcher().isLogDiverged(again, List.of())).isTrue();
+    assertThat(store.offerClassifier().isLogDiverged(cut(6), List.of(cut(6)))).isFalse();
+    assertThat(store.offerClassifier().isLogDiverged(again, List.of())).isTrue();
     store.deleteUpTo(6, "image |6|");
-    assertThat(store.matcher().isLogDiverged(again, List.of())).isTrue();
+    assertThat(store.offerClassifier().isLogDiverged(again, List.of())).isTrue();
   }
 }

@@ -3,7 +3,7 @@ package io.backstay.archive.points;
 import io.backstay.archive.diffs.DiffGenerator;
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
-import io.backstay.archive.images.ImageReadInterval;
+import io.backstay.archive.images.ImageCutInterval;
 import io.backstay.chain.Snap;
 import io.backstay.diff.DiffDraft;
 import io.backstay.diff.SortedDiffWriter;
@@ -261,7 +261,7 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
     TestImages.add(
         store,
         volume,
-        new ImageReadInterval(session(begin), cut(begin), cut(end)),
+        new ImageCutInterval(session(begin), cut(begin), cut(end)),
         sizeBytes,
         offset -> state.bytes(offset, MIB));
   }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.archive.diffs.DiffList;
 import io.backstay.archive.diffs.StoredDiff;
-import io.backstay.archive.images.ImageReadInterval;
+import io.backstay.archive.images.ImageCutInterval;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.model.Cut;
 import io.backstay.model.Point;
@@ -34,7 +34,7 @@ class BranchResolverTest {
             Point.ConsistencyProof.FROZEN,
             false,
             Optional.empty());
-    return new ImageRecord(1, "run", point, new ImageReadInterval(TestDiffs.SESSION, first, first));
+    return new ImageRecord(1, "run", point, new ImageCutInterval(TestDiffs.SESSION, first, first));
   }
 
   private static List<Long> gids(List<DiffList> branches) {

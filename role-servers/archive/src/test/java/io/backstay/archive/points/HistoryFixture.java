@@ -4,7 +4,7 @@ import io.backstay.archive.ArchiveOperations;
 import io.backstay.archive.bucket.BucketRegistry;
 import io.backstay.archive.diffs.DiffGenerator;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
-import io.backstay.archive.images.ImageReadInterval;
+import io.backstay.archive.images.ImageCutInterval;
 import io.backstay.archive.images.PointImage;
 import io.backstay.archive.ingest.ImageIngestService;
 import io.backstay.archive.repair.MetadataRebuilder;
@@ -301,7 +301,7 @@ final class HistoryFixture {
       TestImages.add(
           store,
           VOLUME,
-          new ImageReadInterval(history.session(), history.cut(begin), history.cut(end)),
+          new ImageCutInterval(history.session(), history.cut(begin), history.cut(end)),
           content.length,
           at -> Arrays.copyOfRange(content, (int) at, (int) Math.min(at + MIB, content.length)));
     } catch (InterruptedException e) {

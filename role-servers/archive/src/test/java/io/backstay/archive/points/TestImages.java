@@ -1,8 +1,8 @@
 package io.backstay.archive.points;
 
 import io.backstay.archive.images.ArchiveVolumeMetadata;
+import io.backstay.archive.images.ImageCutInterval;
 import io.backstay.archive.images.ImageFiles;
-import io.backstay.archive.images.ImageReadInterval;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.PartialImage;
 import io.backstay.archive.ingest.ImageSink;
@@ -29,7 +29,7 @@ final class TestImages {
   static void add(
       VolumeMetadataStore<ArchiveVolumeMetadata> store,
       String volume,
-      ImageReadInterval cuts,
+      ImageCutInterval cuts,
       long sizeBytes,
       LongFunction<byte[]> ranges)
       throws IOException, InterruptedException {

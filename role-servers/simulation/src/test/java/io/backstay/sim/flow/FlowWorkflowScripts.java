@@ -337,7 +337,7 @@ final class FlowWorkflowScripts {
       throws IOException, BackstayException, InterruptedException {
     return steps.query(archive, new Command.ListVolumes(), Reply.Volumes.class).volumes().stream()
         .filter(info -> info.volume().equals(volume))
-        .flatMap(info -> info.chain().stream())
+        .flatMap(info -> info.diffChainInfo().stream())
         .flatMap(chain -> chain.missing().stream())
         .findFirst();
   }

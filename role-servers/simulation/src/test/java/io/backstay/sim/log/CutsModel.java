@@ -189,7 +189,8 @@ final class CutsModel {
       if (cut.session() != now.session().number())
         throw new InvariantViolation("M2", "%s in %s".formatted(cut, now.session()));
       if (last != null
-          && (cut.lsid() < last.lsid() || cut.toSteadyTime().isBefore(last.toSteadyTime())))
+          && (cut.lsid() < last.lsid()
+              || cut.removeClockCorrections().isBefore(last.removeClockCorrections())))
         throw new InvariantViolation("M4", "%s after %s".formatted(cut, last));
       boolean next = last == null || cut.gid() == last.gid() + 1;
       if (!next && now.isRetainingLog())

@@ -75,7 +75,7 @@ public final class CutFeed {
     if (tail.position().latest() != cut.lsid()) return Optional.empty();
     PackBoundary packBoundary = tail.markBoundary();
     return packBoundary.lsid() == cut.lsid()
-        ? Optional.of(cut.toWallTime(packBoundary.time()))
+        ? Optional.of(cut.addClockCorrections(packBoundary.time()))
         : Optional.empty();
   }
 }

@@ -245,7 +245,10 @@ final class CutStore {
                 session.number(),
                 cut.lsid,
                 last.gid() + 1,
-                toWallTime(cut.time.isBefore(last.toSteadyTime()) ? last.toSteadyTime() : cut.time),
+                toWallTime(
+                    cut.time.isBefore(last.removeClockCorrections())
+                        ? last.removeClockCorrections()
+                        : cut.time),
                 cut.firstWrite.map(this::toWallTime),
                 cut.explicit,
                 cut.label,
@@ -288,7 +291,11 @@ final class CutStore {
                       next.number(),
                       next.firstLsid(),
                       gid,
-                      toWallTime(newest.map(Cut::toSteadyTime).filter(time::isBefore).orElse(time)),
+                      toWallTime(
+                          newest
+                              .map(Cut::removeClockCorrections)
+                              .filter(time::isBefore)
+                              .orElse(time)),
                       Optional.empty(),
                       false,
                       Optional.empty(),

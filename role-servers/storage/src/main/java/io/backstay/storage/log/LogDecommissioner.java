@@ -42,19 +42,19 @@ public final class LogDecommissioner {
   }
 
   /** A number that increases when a stopped volume is opened; 0 if it has never been served. */
-  public static long generation(LogContext context) throws IOException {
+  public static long readOpenGeneration(LogContext context) throws IOException {
     return LogOpener.stateFile(context).load().map(SavedTailState::generation).orElse(0L);
   }
 
   /** Whether the log device contains this volume's log, even if other files are lost. */
-  public static boolean belongsToVolume(LogContext context) throws IOException {
+  public static boolean isLogOfThisVolume(LogContext context) throws IOException {
     return readSuperSector(context)
         .filter(sector -> sector.name().equals(LogDevice.truncateVolumeName(context.volume())))
         .isPresent();
   }
 
   /** Whether the log device exists and holds a complete log. Individual packs may be damaged. */
-  public static boolean exists(LogContext context) throws IOException {
+  public static boolean hasCompleteLog(LogContext context) throws IOException {
     return readSuperSector(context).isPresent();
   }
 

@@ -365,7 +365,7 @@ final class LogOpener {
     String name = "%s-%s".formatted(context.volume(), sector.uuid());
     SharedMemory shared = context.memories().createSegment(name, TailMemory.sizeBytes(blocks));
     TailMemory memory = TailMemory.create(shared, blocks, sector.uuid(), end, sector.ringBlocks());
-    long generation = LogDecommissioner.generation(context) + 1;
+    long generation = LogDecommissioner.readOpenGeneration(context) + 1;
     SavedTailState state =
         new SavedTailState(
             name,

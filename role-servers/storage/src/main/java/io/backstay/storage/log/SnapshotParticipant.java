@@ -41,7 +41,7 @@ public final class SnapshotParticipant {
    */
   private static final Duration READY_MAX = Duration.ofMinutes(15);
 
-  private enum Step {
+  private enum WriteHoldPhase {
     READY,
     HELD,
     RELEASED,
@@ -58,7 +58,7 @@ public final class SnapshotParticipant {
   private final PendingCut.Trigger.Requested point = new PendingCut.Trigger.Requested();
   private final PendingCut.Trigger.Requested snapshotTrigger = new PendingCut.Trigger.Requested();
 
-  private Step step = Step.READY;
+  private WriteHoldPhase holdPhase = WriteHoldPhase.READY;
   private long deadlineNanos;
   private volatile Instant heldSince = Instant.MAX;
 
@@ -80,17 +80,17 @@ public final class SnapshotParticipant {
   public void extendDeadline() throws BackstayException {
     try (var _ = lock.acquire()) {
       if (clock.nanoTime() - readyNanos > READY_MAX.toNanos()) end();
-      requireStep(Step.READY);
-      transitionTo(Step.READY, MultiVolumeSnapshotCommand.IDLE_TIMEOUT);
+      requireStep(WriteHoldPhase.READY);
+      transitionTo(WriteHoldPhase.READY, MultiVolumeSnapshotCommand.IDLE_TIMEOUT);
     }
   }
 
   /** Holds new writes, and returns the wall-clock time since which they are held. */
   public Instant holdWrites() throws BackstayException, IOException {
     try (var _ = lock.acquire()) {
-      requireStep(Step.READY);
+      requireStep(WriteHoldPhase.READY);
       cutScheduler.holdWritesAndPlaceCuts(List.of(point, snapshotTrigger));
-      transitionTo(Step.HELD, HOLD_MAX);
+      transitionTo(WriteHoldPhase.HELD, HOLD_MAX);
       heldSince = clock.now();
       return heldSince.plus(clock.adjustment());
     }
@@ -110,9 +110,9 @@ public final class SnapshotParticipant {
     if (!behind.isNegative()) clock.sleep(behind.plusNanos(1));
     try (var _ = lock.acquire()) {
       if (steady.isBefore(heldSince)) end();
-      requireStep(Step.HELD);
+      requireStep(WriteHoldPhase.HELD);
       tail.resumeWrites();
-      transitionTo(Step.RELEASED, MultiVolumeSnapshotCommand.IDLE_TIMEOUT);
+      transitionTo(WriteHoldPhase.RELEASED, MultiVolumeSnapshotCommand.IDLE_TIMEOUT);
       point
           .request()
           .complete(
@@ -130,7 +130,7 @@ public final class SnapshotParticipant {
   /** Has the snapshot recorded. It has the position and the time of the point. */
   public void requestSnapshot(Optional<String> label) throws BackstayException {
     try (var _ = lock.acquire()) {
-      requireStep(Step.RELEASED);
+      requireStep(WriteHoldPhase.RELEASED);
       Optional<Instant> common = point.request().resultNow().time();
       snapshotTrigger
           .request()
@@ -152,8 +152,8 @@ public final class SnapshotParticipant {
   /** Releases whatever is still held. Idempotent. */
   public void end() {
     try (var _ = lock.acquire()) {
-      if (step == Step.HELD) tail.resumeWrites();
-      transitionTo(Step.ENDED, Duration.ZERO);
+      if (holdPhase == WriteHoldPhase.HELD) tail.resumeWrites();
+      transitionTo(WriteHoldPhase.ENDED, Duration.ZERO);
       point.request().complete(PendingCut.Request.ORDINARY);
       snapshotTrigger.request().complete(PendingCut.Request.ORDINARY);
     }
@@ -173,21 +173,21 @@ public final class SnapshotParticipant {
   private Duration remaining() {
     try (var _ = lock.acquire()) {
       Duration left = Duration.ofNanos(deadlineNanos - clock.nanoTime());
-      if (left.isPositive() || step == Step.ENDED) return left;
-      LOG.warn("volume {}: a multi-volume snapshot timed out in step {}", volume, step);
+      if (left.isPositive() || holdPhase == WriteHoldPhase.ENDED) return left;
+      LOG.warn("volume {}: a multi-volume snapshot timed out in step {}", volume, holdPhase);
       end();
       return left;
     }
   }
 
-  private void transitionTo(Step next, Duration limit) {
-    step = next;
+  private void transitionTo(WriteHoldPhase next, Duration limit) {
+    holdPhase = next;
     deadlineNanos = clock.nanoTime() + limit.toNanos();
     changed.signal();
   }
 
-  private void requireStep(Step expected) throws BackstayException {
-    if (step != expected) throw endedError(volume);
+  private void requireStep(WriteHoldPhase expected) throws BackstayException {
+    if (holdPhase != expected) throw endedError(volume);
   }
 
   /** The refusal of a step that arrives too late. */

@@ -48,7 +48,7 @@ final class SteadyClock extends ForwardingEnv {
     Duration adjustment = newest.flatMap(Cut::clockSet).orElse(Duration.ZERO);
     Instant begin =
         origin.orElseGet(() ->
-            afterRestart(env.now(), adjustment, newest.map(Cut::toSteadyTime))
+            afterRestart(env.now(), adjustment, newest.map(Cut::removeClockCorrections))
                 .minusNanos(env.nanoTime()));
     SteadyClock clock = new SteadyClock(volume, env, begin, adjustment);
     clock.detectAdjustment();

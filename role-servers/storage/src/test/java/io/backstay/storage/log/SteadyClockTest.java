@@ -163,7 +163,7 @@ class SteadyClockTest {
             Optional.empty(), Optional.of(HOUR.negated()), Optional.of(HOUR.negated()));
     assertThat(behind.time()).isEqualTo(NOON.plusSeconds(20).minus(HOUR));
     assertThat(List.of(right, behind, later))
-        .extracting(Cut::toSteadyTime)
+        .extracting(Cut::removeClockCorrections)
         .containsExactly(NOON.plusSeconds(10), NOON.plusSeconds(20), NOON.plusSeconds(30));
     disk.powerLoss(new Random(1));
   }

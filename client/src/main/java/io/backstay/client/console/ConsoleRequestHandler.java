@@ -23,7 +23,7 @@ import java.util.Optional;
 import java.util.SequencedMap;
 
 /** A worker's answers to the gateways. {@link WorkerClient} is the other end. */
-public final class WorkerRequestHandler {
+public final class ConsoleRequestHandler {
   private static final Duration RUNS_TTL = Duration.ofSeconds(2);
 
   /** Longer, because each schedule costs several calls to Temporal. */
@@ -39,7 +39,7 @@ public final class WorkerRequestHandler {
   /** By operation, for the runs that were shown last. */
   private final SequencedMap<String, ThroughputMeter> meters = new LinkedHashMap<>();
 
-  public WorkerRequestHandler(
+  public ConsoleRequestHandler(
       ClientConnection connection, ConsoleRunStarter starter, Optional<TemporalLinks> links) {
     this.connection = connection;
     this.starter = starter;

@@ -19,7 +19,7 @@ import java.util.regex.Pattern;
  * A command issued by a person or a script. Commands that can change the group are logged, whether
  * or not they succeed.
  */
-public final class CommandInvocation {
+public final class AuditedInvocation {
   /** Commands that are read-only or that work on files outside the group. */
   private static final Set<String> READ_ONLY_COMMANDS =
       Set.of("status", "check", "doctor", "log", "tool", "manual", "file", "demo");
@@ -48,13 +48,13 @@ public final class CommandInvocation {
    * @param line the command line without secrets
    * @param arguments the arguments as typed
    */
-  public CommandInvocation(CliContext cliContext, String line, List<String> arguments) {
+  public AuditedInvocation(CliContext cliContext, String line, List<String> arguments) {
     this.cliContext = cliContext;
     this.line = line;
     this.arguments = arguments;
   }
 
-  public int run(IntSupplier command) {
+  public int runAndAudit(IntSupplier command) {
     if (!isMutating()) return command.getAsInt();
     Instant startedAt = cliContext.env().now();
     int exit;

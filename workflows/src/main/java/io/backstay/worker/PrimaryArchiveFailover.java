@@ -35,7 +35,7 @@ import org.slf4j.LoggerFactory;
  * <p>A volume is left alone until it needs a backup, because the other copy may be behind, and
  * restores use the primary by default. For one thread.
  */
-final class PrimaryFailover {
+final class PrimaryArchiveFailover {
   static final Duration INTERVAL = Duration.ofSeconds(10);
 
   /** Long enough for a restart of the archive. */
@@ -44,7 +44,7 @@ final class PrimaryFailover {
   /** Limits the runs for a volume whose change is refused. */
   static final Duration RETRY_AFTER = Duration.ofMinutes(1);
 
-  private static final Logger LOG = LoggerFactory.getLogger(PrimaryFailover.class);
+  private static final Logger LOG = LoggerFactory.getLogger(PrimaryArchiveFailover.class);
 
   /** What this task needs from Temporal. */
   interface WorkflowAccess {
@@ -63,7 +63,7 @@ final class PrimaryFailover {
   /** When the last change of each volume was started. */
   private final Map<String, Long> startedNanos = new HashMap<>();
 
-  PrimaryFailover(ServerRpc servers, WorkflowAccess workflows, Env env) {
+  PrimaryArchiveFailover(ServerRpc servers, WorkflowAccess workflows, Env env) {
     this.servers = servers;
     this.workflows = workflows;
     this.env = env;

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Rule N7: who did what, and when. */
-class CommandInvocationTest {
+class AuditedInvocationTest {
   @TempDir private Path directory;
   private GroupLayout layout;
 
@@ -53,8 +53,8 @@ class CommandInvocationTest {
             Map.of("BACKSTAY_DIR", directory.toString(), "SUDO_USER", "alice"),
             Env.system());
     assertThat(
-            new CommandInvocation(cliContext, "backstay " + line, List.of(line.split(" ")))
-                .run(() -> exit))
+            new AuditedInvocation(cliContext, "backstay " + line, List.of(line.split(" ")))
+                .runAndAudit(() -> exit))
         .isEqualTo(exit);
     return new FileAuditLog(layout).newest(10);
   }

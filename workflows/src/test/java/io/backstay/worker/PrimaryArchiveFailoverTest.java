@@ -14,11 +14,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Rule R6: backups continue while the primary archive is down. */
-class PrimaryFailoverTest {
+class PrimaryArchiveFailoverTest {
   private final TestGroup group = TestGroup.start();
   private final ManualEnv clock = new ManualEnv(Instant.EPOCH, 1);
-  private final PrimaryFailover failover =
-      new PrimaryFailover(group.servers, PrimaryFailover.workflowAccess(group.runs), clock);
+  private final PrimaryArchiveFailover failover =
+      new PrimaryArchiveFailover(
+          group.servers, PrimaryArchiveFailover.workflowAccess(group.runs), clock);
   private final HashBackupWorkflow.Input backup = new HashBackupWorkflow.Input("vol0", null, null);
 
   @BeforeEach
@@ -50,7 +51,7 @@ class PrimaryFailoverTest {
     StartResult waiting = group.runs.start(backup);
     group.until(() -> !group.servers.reservations().isEmpty());
 
-    checkAfter(PrimaryFailover.FAILOVER_AFTER.minusSeconds(1));
+    checkAfter(PrimaryArchiveFailover.FAILOVER_AFTER.minusSeconds(1));
     assertThat(
             group.runs.findLatestEntry(
                 new ChangePrimaryWorkflow.Input("vol0", "a1", true).workflowId()))
@@ -67,12 +68,12 @@ class PrimaryFailoverTest {
   void theFormerPrimaryTakesOverAgainOnceItHasTheNewestPoint() throws Exception {
     group.runs.start(backup);
     group.until(() -> !group.servers.reservations().isEmpty());
-    checkAfter(PrimaryFailover.FAILOVER_AFTER);
+    checkAfter(PrimaryArchiveFailover.FAILOVER_AFTER);
     group.awaitOutcome(new ChangePrimaryWorkflow.Input("vol0", "a1", true).workflowId());
     assertThat(group.awaitOutcome(backup.workflowId())).isInstanceOf(RunOutcome.Completed.class);
     group.servers.restart("a0");
     assertThat(group.awaitOutcome("replicate/vol0/a0")).isInstanceOf(RunOutcome.Completed.class);
-    checkAfter(PrimaryFailover.RETRY_AFTER.plusSeconds(1));
+    checkAfter(PrimaryArchiveFailover.RETRY_AFTER.plusSeconds(1));
 
     group.until(() -> record().primary().equals("a0"));
     assertThat(record().preferredPrimary()).isEmpty();

@@ -20,13 +20,13 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Rules N6, U9: a compromised server cannot stop another one. */
 @Timeout(60)
-class HeartbeatSenderTest {
+class CloneHeartbeatSenderTest {
   private static final String KEY = "key";
 
   @TempDir private Path directory;
 
   private void send(Function<CloneDetectionHeartbeat, Reply> witness) throws Exception {
-    new HeartbeatSender(
+    new CloneHeartbeatSender(
             FileDirectory.openOrCreate(directory),
             KEY,
             () -> List.of(new ServerRecord("p1", Role.PROXY, "h2", "h2:1", "")),
@@ -46,10 +46,10 @@ class HeartbeatSenderTest {
               lie, new CloneDetectionHeartbeat(own.count(), "other", own.seal())));
       send(own ->
           new Reply.DuplicateServer(
-              lie, HeartbeatSender.createSealed(own.count() + 1, "other", "his")));
+              lie, CloneHeartbeatSender.createSealed(own.count() + 1, "other", "his")));
       send(own ->
           new Reply.DuplicateServer(
-              lie, HeartbeatSender.createSealed(own.count() - 1, "earlier", KEY)));
+              lie, CloneHeartbeatSender.createSealed(own.count() - 1, "earlier", KEY)));
     }
   }
 
@@ -59,7 +59,7 @@ class HeartbeatSenderTest {
     assertThatThrownBy(() ->
             send(own ->
                 new Reply.DuplicateServer(
-                    truth, HeartbeatSender.createSealed(own.count(), "original", KEY))))
+                    truth, CloneHeartbeatSender.createSealed(own.count(), "original", KEY))))
         .isInstanceOf(BackstayException.class);
   }
 }

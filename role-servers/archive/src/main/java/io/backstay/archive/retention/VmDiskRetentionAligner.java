@@ -16,8 +16,8 @@ import java.util.function.Function;
  * Ensures that a VM's backup moment is kept for all of its disks or for none. Otherwise, each disk
  * could have points although the VM as a whole could not be restored.
  */
-final class VmBackupRetention {
-  private VmBackupRetention() {}
+final class VmDiskRetentionAligner {
+  private VmDiskRetentionAligner() {}
 
   static List<ArchiveVolumeMetadata> siblingDisks(
       ArchiveVolumeMetadata volume, List<ArchiveVolumeMetadata> all) {

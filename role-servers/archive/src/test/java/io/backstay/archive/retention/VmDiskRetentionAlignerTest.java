@@ -20,7 +20,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** Rule V1. */
-class VmBackupRetentionTest {
+class VmDiskRetentionAlignerTest {
   private static final RetentionPolicy HOURLY =
       new RetentionPolicy(0, Duration.ZERO, 24, 0, 0, 0, 0, ZoneOffset.UTC);
 
@@ -45,7 +45,7 @@ class VmBackupRetentionTest {
   private static List<Long> staying(List<Point> points, List<Point> ofOtherDisk) {
     RetentionEvaluator retention = new RetentionEvaluator(HOURLY, points, _ -> false);
     var together =
-        VmBackupRetention.keepReasons(
+        VmDiskRetentionAligner.keepReasons(
             "other", RetentionEvaluator.decide(HOURLY, ofOtherDisk, _ -> false));
     return points.stream()
         .filter(point -> retention.decide(point).isRetained() || together.apply(point).isPresent())
@@ -85,7 +85,7 @@ class VmBackupRetentionTest {
     ArchiveVolumeMetadata foreign = volume("db-vda", "disk of VM 2: vda");
     ArchiveVolumeMetadata plain = volume("vol0", "serial 7");
     List<ArchiveVolumeMetadata> all = List.of(disk, other, foreign, plain);
-    assertThat(VmBackupRetention.siblingDisks(disk, all)).containsExactly(other);
-    assertThat(VmBackupRetention.siblingDisks(plain, all)).isEmpty();
+    assertThat(VmDiskRetentionAligner.siblingDisks(disk, all)).containsExactly(other);
+    assertThat(VmDiskRetentionAligner.siblingDisks(plain, all)).isEmpty();
   }
 }

@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Map;
 
 /** Diagnoses the group from its servers' responses alone, without inspecting any host. */
-public final class WorkerSideDiagnoser implements GroupDiagnoser {
+public final class RemoteGroupDiagnoser implements GroupDiagnoser {
   private final String group;
   private final ServerRpc servers;
   private final Env env;
@@ -21,7 +21,7 @@ public final class WorkerSideDiagnoser implements GroupDiagnoser {
   /**
    * @param group the id of the group
    */
-  public WorkerSideDiagnoser(String group, ServerRpc servers, Env env) {
+  public RemoteGroupDiagnoser(String group, ServerRpc servers, Env env) {
     this.group = group;
     this.servers = servers;
     this.env = env;

@@ -14,8 +14,8 @@ import org.slf4j.LoggerFactory;
  * Checks every few seconds whether a failed device has recovered, whether the catalog has a newer
  * record of a volume, and whether deleted data must be purged to free space.
  */
-final class StorageMaintenance {
-  private static final Logger LOG = LoggerFactory.getLogger(StorageMaintenance.class);
+final class PeriodicVolumeChecker {
+  private static final Logger LOG = LoggerFactory.getLogger(PeriodicVolumeChecker.class);
   private static final Duration INTERVAL = Duration.ofSeconds(10);
 
   private final ServerContext context;
@@ -24,7 +24,7 @@ final class StorageMaintenance {
   private final DataFilePurger purger;
   private final PeriodicTask task;
 
-  StorageMaintenance(
+  PeriodicVolumeChecker(
       ServerContext context,
       VolumeMetadataStore<StorageVolumeMetadata> store,
       LoggedVolumeService logged) {

@@ -7,12 +7,12 @@ import org.bouncycastle.crypto.params.Argon2Parameters;
  * Derives a key from a passphrase, using Argon2id with the parameters that RFC 9106 recommends for
  * 64 MiB of memory. Each guess needs that much memory, so GPUs give an attacker little advantage.
  */
-public final class PassphraseKey {
+public final class PassphraseKdf {
   private static final int PASSES = 3;
   private static final int LANES = 4;
   private static final int MEMORY_KIB = 64 << 10;
 
-  private PassphraseKey() {}
+  private PassphraseKdf() {}
 
   public static byte[] derive(char[] passphrase, byte[] salt, int bytes) {
     Argon2BytesGenerator generator = new Argon2BytesGenerator();

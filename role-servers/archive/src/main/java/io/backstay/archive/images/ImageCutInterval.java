@@ -13,15 +13,15 @@ import io.backstay.wire.Message;
  * @param end the image contains no writes after this cut; equal to {@code begin} if the image is
  *     clean, as it always is for a plain volume
  */
-public record ImageReadInterval(LogSession session, Cut begin, Cut end) {
-  public ImageReadInterval {
+public record ImageCutInterval(LogSession session, Cut begin, Cut end) {
+  public ImageCutInterval {
     if (begin.gid() > end.gid())
       throw new IllegalArgumentException(
           "an image cannot span from %s to %s".formatted(begin, end));
   }
 
-  public static ImageReadInterval of(Message.LogOrigin point) {
-    return new ImageReadInterval(point.session(), point.begin(), point.begin());
+  public static ImageCutInterval of(Message.LogOrigin point) {
+    return new ImageCutInterval(point.session(), point.begin(), point.begin());
   }
 
   public Snap snap() {

@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
  * <p>A refusal is valid only if it includes a heartbeat that another process sealed with this
  * server's key. Otherwise, one compromised server could stop all the others.
  */
-public final class HeartbeatSender {
+public final class CloneHeartbeatSender {
   /** Stores the number of the last heartbeat. */
   public static final String FILE = "signs-of-life";
 
@@ -41,7 +41,7 @@ public final class HeartbeatSender {
   private static final Duration REPLY_TIMEOUT = Duration.ofSeconds(2);
 
   private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
-  private static final Logger LOG = LoggerFactory.getLogger(HeartbeatSender.class);
+  private static final Logger LOG = LoggerFactory.getLogger(CloneHeartbeatSender.class);
 
   private final Directory directory;
   private final Supplier<List<ServerRecord>> recipients;
@@ -59,7 +59,7 @@ public final class HeartbeatSender {
    * @param key this server's secret; a clone would have the same secret
    * @param recipients the heartbeat recipients
    */
-  HeartbeatSender(
+  CloneHeartbeatSender(
       Directory directory,
       String key,
       Supplier<List<ServerRecord>> recipients,

@@ -34,8 +34,8 @@ import org.slf4j.LoggerFactory;
  * <p>The server itself never opens a device or a file on it. If it were killed during such a call,
  * it could not exit until its successor had answered the request.
  */
-public final class DeviceController implements DeviceAttacher {
-  private static final Logger LOG = LoggerFactory.getLogger(DeviceController.class);
+public final class AttachmentController implements DeviceAttacher {
+  private static final Logger LOG = LoggerFactory.getLogger(AttachmentController.class);
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
   private final AttachmentStore store;
@@ -50,7 +50,7 @@ public final class DeviceController implements DeviceAttacher {
   /**
    * @param server the storage server's directory
    */
-  public DeviceController(
+  public AttachmentController(
       Path server, UnixSocketPublisher endpoint, ProgramRunner programRunner, Env env) {
     this.store = new AttachmentStore(server);
     this.devices = new DeviceRegistry(store.ownerId(), programRunner);
