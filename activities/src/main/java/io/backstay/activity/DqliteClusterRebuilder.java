@@ -84,7 +84,7 @@ final class DqliteClusterRebuilder {
           new DqliteDirectorySwap.Node(
               server, directoryInfo.path(), address, directoryInfo.state()));
     }
-    RaftPosition end = ClusterRebuilder.endPosition(recoverableState);
+    RaftPosition end = ClusterRebuilder.rebuiltLogEnd(recoverableState);
     return new DqliteRecoveryActivities.PreparedRecovery(
         new DqliteDirectorySwap(
             clusterSpec.cluster(), clusterSpec.run(), end.term(), end.index(), exchanged),

@@ -37,12 +37,12 @@ public final class ClusterRebuilder {
 
   private final RecoverableState recoverableState;
   private final ClusterConfiguration configuration;
-  private final RaftPosition endPosition;
+  private final RaftPosition rebuiltLogEnd;
 
   private ClusterRebuilder(RecoverableState recoverableState, ClusterConfiguration configuration) {
     this.recoverableState = recoverableState;
     this.configuration = configuration;
-    this.endPosition =
+    this.rebuiltLogEnd =
         new RaftPosition(
             recoverableState.highestTerm() + TERMS_AHEAD,
             recoverableState.endPosition().index() + 1);
@@ -95,8 +95,8 @@ public final class ClusterRebuilder {
   }
 
   /** The end position of the log that every node receives. */
-  public static RaftPosition endPosition(RecoverableState recoverableState) {
-    return new ClusterRebuilder(recoverableState, recoverableState.configuration()).endPosition;
+  public static RaftPosition rebuiltLogEnd(RecoverableState recoverableState) {
+    return new ClusterRebuilder(recoverableState, recoverableState.configuration()).rebuiltLogEnd;
   }
 
   private List<String> write(ClusterMember member, Optional<NodeDirectoryCopy> own, Path directory)
@@ -111,7 +111,7 @@ public final class ClusterRebuilder {
     write(
         directory,
         DqliteFile.METADATA.getFirst(),
-        RaftMetadata.atTerm(endPosition.term()).encode());
+        RaftMetadata.atTerm(rebuiltLogEnd.term()).encode());
     write(directory, DqliteFile.CLUSTER, bytes(MembersYaml.formatList(configuration.members())));
     write(directory, DqliteFile.INFO, bytes(MembersYaml.formatMember(member)));
     List<String> others =
@@ -151,8 +151,8 @@ public final class ClusterRebuilder {
     if (next > first) close(directory, first, next - 1, segment);
     RaftSegmentBuilder members =
         new RaftSegmentBuilder()
-            .add(endPosition.term(), DqliteLogEntry.MEMBERS, configuration.encode());
-    close(directory, endPosition.index(), endPosition.index(), members);
+            .add(rebuiltLogEnd.term(), DqliteLogEntry.MEMBERS, configuration.encode());
+    close(directory, rebuiltLogEnd.index(), rebuiltLogEnd.index(), members);
   }
 
   private static void close(Path directory, long first, long last, RaftSegmentBuilder segment)
@@ -183,8 +183,8 @@ public final class ClusterRebuilder {
   private void verifyWritten(Path directory) throws IOException {
     NodeDirectoryCopy read = NodeDirectoryReader.read(directory);
     if (!read.damages().isEmpty()
-        || !read.endPosition().equals(endPosition)
-        || read.term() != endPosition.term())
+        || !read.endPosition().equals(rebuiltLogEnd)
+        || read.term() != rebuiltLogEnd.term())
       throw new DamagedFileException(
           "%s was read back and differs from what was written: %s, %s"
               .formatted(directory, read.endPosition(), read.damages()));

@@ -59,7 +59,7 @@ class ClusterRebuilderTest {
             .closedSegment(1, 9, 2)
             .closedSegment(10, 500, 30)
             .term(31);
-    assertThat(ClusterRebuilder.endPosition(newest(one)).isNewerThan(lost.read().endPosition()))
+    assertThat(ClusterRebuilder.rebuiltLogEnd(newest(one)).isNewerThan(lost.read().endPosition()))
         .isTrue();
   }
 

@@ -47,7 +47,7 @@ class NodeDirectoryReplacerTest {
         home(node.directory()).writeRecoveredFilePart(RUN, name, at, part);
       }
     }
-    return ClusterRebuilder.endPosition(recoverableState);
+    return ClusterRebuilder.rebuiltLogEnd(recoverableState);
   }
 
   /** After a crash, each step may be repeated. */

@@ -37,7 +37,7 @@ public record BucketAddress(
   }
 
   /** The address of a directory, or of a bucket at AWS in the default region. */
-  public static BucketAddress of(String url) {
+  public static BucketAddress withDefaultEndpoint(String url) {
     return new BucketAddress(url, Optional.empty(), Optional.empty(), Optional.empty());
   }
 

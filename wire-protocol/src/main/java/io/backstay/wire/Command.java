@@ -434,14 +434,14 @@ public sealed interface Command {
       Long fromGid,
       Long toGid,
       Integer newest,
-      Filter only,
+      PointKindFilter only,
       Optional<String> label,
       Optional<Instant> around)
       implements BetweenServers {
     /** Maximum number of commands in one reply. */
     public static final int POINTS_MAX = 2000;
 
-    public enum Filter {
+    public enum PointKindFilter {
       ANY,
       /** Points that a user requested. */
       EXPLICIT,
@@ -453,14 +453,14 @@ public sealed interface Command {
     }
 
     public ListPoints(String volume, long fromGid, int newest) {
-      this(volume, fromGid, null, newest, Filter.ANY, Optional.empty(), Optional.empty());
+      this(volume, fromGid, null, newest, PointKindFilter.ANY, Optional.empty(), Optional.empty());
     }
 
     public ListPoints {
       fromGid = Objects.requireNonNullElse(fromGid, 0L);
       toGid = Objects.requireNonNullElse(toGid, Long.MAX_VALUE);
       newest = Objects.requireNonNullElse(newest, 0);
-      only = Objects.requireNonNullElse(only, Filter.ANY);
+      only = Objects.requireNonNullElse(only, PointKindFilter.ANY);
     }
 
     /** Asks for the point with this gid. */
@@ -469,14 +469,15 @@ public sealed interface Command {
     }
 
     public static ListPoints aroundTime(String volume, Instant time) {
-      return new ListPoints(volume, 0L, null, 0, Filter.ANY, Optional.empty(), Optional.of(time));
+      return new ListPoints(
+          volume, 0L, null, 0, PointKindFilter.ANY, Optional.empty(), Optional.of(time));
     }
 
     public ListPoints upToGid(long gid) {
       return new ListPoints(volume, fromGid, gid, newest, only, label, around);
     }
 
-    public ListPoints withFilter(Filter filter) {
+    public ListPoints withFilter(PointKindFilter filter) {
       return new ListPoints(volume, fromGid, toGid, newest, filter, label, around);
     }
 

@@ -15,13 +15,13 @@ public sealed interface ImageSource {
   record Plain(Optional<Instant> moment) implements ImageSource {}
 
   /** A logged volume, read by its storage server while clients are writing. */
-  record Logged(Message.LogOrigin origin) implements ImageSource {}
+  record Logged(Message.ImageLogStart origin) implements ImageSource {}
 
   /**
    * A point from another archive.
    *
    * @param seed path of a file on the receiver's host that contains most of the image
    */
-  record Replica(Message.LogOrigin origin, Point point, Optional<String> seed)
+  record Replica(Message.ImageLogStart origin, Point point, Optional<String> seed)
       implements ImageSource {}
 }

@@ -112,7 +112,7 @@ public sealed interface Message {
     }
 
     /** The position of the image in the volume's log; empty when reading a plain volume. */
-    public Optional<LogOrigin> logOrigin() {
+    public Optional<ImageLogStart> logOrigin() {
       return switch (source) {
         case ImageSource.Plain _ -> Optional.empty();
         case ImageSource.Logged logged -> Optional.of(logged.origin());
@@ -143,8 +143,8 @@ public sealed interface Message {
    * @param session current session of the volume's log
    * @param begin a cut that is made durable before the first byte of the image is read
    */
-  record LogOrigin(LogSession session, Cut begin) {
-    public LogOrigin {
+  record ImageLogStart(LogSession session, Cut begin) {
+    public ImageLogStart {
       if (begin.session() != session.number())
         throw new IllegalArgumentException(
             "cut %s does not belong to %s".formatted(begin, session));

@@ -13,7 +13,7 @@ record OpenImageWireFormat(
     long epoch,
     long sizeBytes,
     ChangeStamp stamp,
-    Optional<Message.LogOrigin> origin,
+    Optional<Message.ImageLogStart> origin,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<HashBackupLogStatus> comparison,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Point> point,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> seed,

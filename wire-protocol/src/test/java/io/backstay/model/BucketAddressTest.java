@@ -20,8 +20,8 @@ class BucketAddressTest {
     "s3://backups/a/b.c/, a/b.c/"
   })
   void thePrefixIsEmptyOrEndsWithOneSlash(String url, String prefix) {
-    assertThat(BucketAddress.of(url).s3BucketName()).isEqualTo("backups");
-    assertThat(BucketAddress.of(url).prefix()).isEqualTo(prefix);
+    assertThat(BucketAddress.withDefaultEndpoint(url).s3BucketName()).isEqualTo("backups");
+    assertThat(BucketAddress.withDefaultEndpoint(url).prefix()).isEqualTo(prefix);
   }
 
   @ParameterizedTest
@@ -33,7 +33,7 @@ class BucketAddressTest {
         "hunter2"
       })
   void anInvalidAddressIsRefusedWithoutRepeatingIt(String url) {
-    assertThatThrownBy(() -> BucketAddress.of(url))
+    assertThatThrownBy(() -> BucketAddress.withDefaultEndpoint(url))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageNotContaining("hunter2");
   }
@@ -44,7 +44,7 @@ class BucketAddressTest {
     var settings =
         new BucketSettings(
             "cloud",
-            BucketAddress.of("s3://backups"),
+            BucketAddress.withDefaultEndpoint("s3://backups"),
             Optional.of(credentials),
             Bytes.of(new byte[] {0x12, 0x34}),
             Duration.ZERO,

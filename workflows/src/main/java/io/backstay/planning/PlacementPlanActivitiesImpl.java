@@ -69,6 +69,6 @@ public final class PlacementPlanActivitiesImpl implements PlacementPlanActivitie
     ChangePrimaryPlan plan =
         planOrFail(() ->
             ChangePrimaryPlan.choose(context.head(), record, input.to(), info, input.acceptGap()));
-    return input.failover() == null ? plan : plan.asFailover(record);
+    return input.failover() == null ? plan : plan.asTemporaryFailover(record);
   }
 }

@@ -82,7 +82,8 @@ public final class PointFinder {
     if (query instanceof Query.ByLabel && points.isEmpty()) {
       points.addAll(
           archive.fetch(
-              new ListPoints(volume, 0, LABELS_SHOWN_MAX).withFilter(ListPoints.Filter.LABELLED)));
+              new ListPoints(volume, 0, LABELS_SHOWN_MAX)
+                  .withFilter(ListPoints.PointKindFilter.LABELLED)));
       if (points.isEmpty()) points.addAll(archive.fetch(newest));
     }
     return choose(volume, points, query);

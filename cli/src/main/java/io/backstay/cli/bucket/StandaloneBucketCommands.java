@@ -203,7 +203,7 @@ final class StandaloneBucketCommands {
     @Override
     public Integer call() throws Exception {
       PointSelector which = point.selector(cliContext);
-      long rate = RateParser.parse(rateLimit.rate());
+      long rate = RateParser.parse(rateLimit.rateText());
       requireNew();
       long startedAt = cliContext.env().nanoTime();
       try (StandaloneBucket bucket = open();

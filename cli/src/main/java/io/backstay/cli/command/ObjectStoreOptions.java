@@ -56,7 +56,8 @@ public final class ObjectStoreOptions {
    */
   public BucketAddress parseAddress(String url) throws IOException {
     if (!url.contains("://"))
-      return BucketAddress.of(Path.of(url).toAbsolutePath().normalize().toString());
+      return BucketAddress.withDefaultEndpoint(
+          Path.of(url).toAbsolutePath().normalize().toString());
     return new BucketAddress(
         url,
         Optional.ofNullable(endpoint).or(() -> variable("AWS_ENDPOINT_URL")),

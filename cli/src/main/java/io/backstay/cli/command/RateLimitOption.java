@@ -8,10 +8,10 @@ public final class RateLimitOption {
       names = "--rate-limit",
       paramLabel = "RATE",
       description = "Maximum rate: 100MiB/s, 20MB/s, or a number of bytes per second.")
-  private String rate;
+  private String rateText;
 
   /** Null if the option was not given. */
-  public String rate() {
-    return rate;
+  public String rateText() {
+    return rateText;
   }
 }

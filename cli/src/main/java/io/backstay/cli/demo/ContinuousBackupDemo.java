@@ -17,10 +17,10 @@ final class ContinuousBackupDemo {
   static final String VOLUME = "live";
 
   private final DemoGroup demo;
-  private final DiskImage disk;
+  private final SparseImageReader disk;
   private final DemoFileStore files;
 
-  ContinuousBackupDemo(DemoGroup demo, DiskImage disk, DemoFileStore files) {
+  ContinuousBackupDemo(DemoGroup demo, SparseImageReader disk, DemoFileStore files) {
     this.demo = demo;
     this.disk = disk;
     this.files = files;
@@ -46,7 +46,7 @@ final class ContinuousBackupDemo {
     files.write(disk, written);
     mirror.sync();
     Instant synced = demo.env().now();
-    DiskImage intact = disk.copyTo(intactCopy);
+    SparseImageReader intact = disk.copyTo(intactCopy);
     awaitArchived(synced);
     demoPrinter.printDetail("the archive has received them, without any backup command");
 
@@ -99,7 +99,7 @@ final class ContinuousBackupDemo {
     return demo.group().runChecked("volume", "show", VOLUME).path("volume");
   }
 
-  private void requireFiles(Map<String, byte[]> expected, DiskImage image)
+  private void requireFiles(Map<String, byte[]> expected, SparseImageReader image)
       throws IOException, InterruptedException, BackstayException {
     Map<String, byte[]> found = files.read(image);
     Set<String> different = new TreeSet<>(expected.keySet());

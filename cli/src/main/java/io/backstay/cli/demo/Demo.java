@@ -66,10 +66,10 @@ final class Demo {
   }
 
   /** Runs on a copy of {@code source}, or else on a new disk. */
-  Result run(Optional<DiskImage> source)
+  Result run(Optional<SparseImageReader> source)
       throws IOException, InterruptedException, BackstayException {
-    DiskImage disk = new DiskImage(demoDirectory.resolve("live.img"));
-    DiskImage intact = new DiskImage(demoDirectory.resolve("disk.img"));
+    SparseImageReader disk = new SparseImageReader(demoDirectory.resolve("live.img"));
+    SparseImageReader intact = new SparseImageReader(demoDirectory.resolve("disk.img"));
     DemoFileStore files = prepareDisk(source, disk);
     GroupStartOptions options =
         (demoDirectory.isRetained()
@@ -108,7 +108,7 @@ final class Demo {
   }
 
   /** Creates {@code disk}, and chooses how to store files in it. */
-  private DemoFileStore prepareDisk(Optional<DiskImage> source, DiskImage disk)
+  private DemoFileStore prepareDisk(Optional<SparseImageReader> source, SparseImageReader disk)
       throws IOException, InterruptedException {
     // This directory is unpacked on the host, so an image must not be able to predict its name.
     String directory = "demo-" + HexFormat.of().toHexDigits(cliContext.env().random().nextLong());

@@ -54,9 +54,11 @@ public final class DemoCommand implements Callable<Integer> {
   public Integer call() throws Exception {
     DemoPrinter demoPrinter = new DemoPrinter(cliContext);
     Optional<Path> wanted = cliContext.directoryOption();
-    Optional<DiskImage> source = source();
+    Optional<SparseImageReader> source = source();
     long dataBytes =
-        source.isPresent() ? (long) source.get().dataOffsets().size() * DiskImage.CHUNK_BYTES : 0;
+        source.isPresent()
+            ? (long) source.get().dataOffsets().size() * SparseImageReader.CHUNK_BYTES
+            : 0;
     DemoDirectory place =
         DemoDirectory.prepare(cliContext, wanted, keep, COPIES * dataBytes, demoPrinter::printStep);
     Demo.Result result;
@@ -68,11 +70,11 @@ public final class DemoCommand implements Callable<Integer> {
     return 0;
   }
 
-  private Optional<DiskImage> source() throws IOException, BackstayException {
+  private Optional<SparseImageReader> source() throws IOException, BackstayException {
     if (image.isEmpty()) return Optional.empty();
-    DiskImage source = DiskImage.openValidated(image.get());
+    SparseImageReader source = SparseImageReader.openValidated(image.get());
     if (DemoDirectory.wouldDelete(source.path()))
-      throw DiskImage.unusableError(
+      throw SparseImageReader.unusableError(
           ErrorCode.UNSUPPORTED,
           image.get(),
           "it is in the directory of an interrupted demo, which this demo would delete",

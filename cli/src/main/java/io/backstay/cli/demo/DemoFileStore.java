@@ -35,11 +35,13 @@ sealed interface DemoFileStore permits ExtFileStore, ZipFileStore {
   /** Where the files are stored, for messages. */
   String locationDescription();
 
-  void write(DiskImage image, Map<String, byte[]> files) throws IOException, InterruptedException;
+  void write(SparseImageReader image, Map<String, byte[]> files)
+      throws IOException, InterruptedException;
 
   /** Deletes the files. {@code names} must list every file that {@link #write} stored. */
-  void deleteAllFiles(DiskImage image, Set<String> names) throws IOException, InterruptedException;
+  void deleteAllFiles(SparseImageReader image, Set<String> names)
+      throws IOException, InterruptedException;
 
   /** The contents by file name. */
-  Map<String, byte[]> read(DiskImage image) throws IOException, InterruptedException;
+  Map<String, byte[]> read(SparseImageReader image) throws IOException, InterruptedException;
 }

@@ -62,8 +62,8 @@ final class DemoGroup {
   }
 
   /** The image that the latest {@link #restoreAndCompare} wrote. */
-  DiskImage restoredImage() {
-    return new DiskImage(directory.resolve("restored.img"));
+  SparseImageReader restoredImage() {
+    return new SparseImageReader(directory.resolve("restored.img"));
   }
 
   /**
@@ -71,7 +71,7 @@ final class DemoGroup {
    *
    * @throws BackstayException if any byte differs from {@code expected}
    */
-  long restoreAndCompare(DiskImage expected, String... arguments)
+  long restoreAndCompare(SparseImageReader expected, String... arguments)
       throws IOException, BackstayException {
     Files.deleteIfExists(restoredImage().path());
     List<String> line = new ArrayList<>(List.of("restore"));

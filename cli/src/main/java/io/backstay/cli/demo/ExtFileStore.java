@@ -37,12 +37,13 @@ final class ExtFileStore implements DemoFileStore {
     this.directory = directory;
   }
 
-  void createFileSystem(DiskImage image) throws IOException, InterruptedException {
+  void createFileSystem(SparseImageReader image) throws IOException, InterruptedException {
     programRunner.run("mke2fs", "-q", "-F", "-t", "ext4", "-b", "4096", image.path().toString());
   }
 
   /** Why the files cannot be stored in this image; empty if they can. */
-  Optional<String> unusableReason(DiskImage image) throws IOException, InterruptedException {
+  Optional<String> unusableReason(SparseImageReader image)
+      throws IOException, InterruptedException {
     ByteBuffer head = image.readHead(2048).order(ByteOrder.LITTLE_ENDIAN);
     if (head.getShort(MAGIC) != (short) 0xef53)
       return Optional.of("the image does not begin with an ext2, ext3 or ext4 file system");
@@ -62,7 +63,7 @@ final class ExtFileStore implements DemoFileStore {
   }
 
   @Override
-  public void write(DiskImage image, Map<String, byte[]> files)
+  public void write(SparseImageReader image, Map<String, byte[]> files)
       throws IOException, InterruptedException {
     Path originals = Files.createTempDirectory(scratch, "files-");
     List<String> commands = new ArrayList<>(List.of("mkdir " + directory, "cd " + directory));
@@ -74,19 +75,20 @@ final class ExtFileStore implements DemoFileStore {
   }
 
   @Override
-  public void deleteAllFiles(DiskImage image, Set<String> names)
+  public void deleteAllFiles(SparseImageReader image, Set<String> names)
       throws IOException, InterruptedException {
     edit(image, names.stream().map(name -> "rm /%s/%s".formatted(directory, name)).toList());
   }
 
-  private void edit(DiskImage image, List<String> commands)
+  private void edit(SparseImageReader image, List<String> commands)
       throws IOException, InterruptedException {
     Path script = Files.write(scratch.resolve("debugfs-commands"), commands);
     programRunner.run("debugfs", "-w", "-f", script.toString(), image.path().toString());
   }
 
   @Override
-  public Map<String, byte[]> read(DiskImage image) throws IOException, InterruptedException {
+  public Map<String, byte[]> read(SparseImageReader image)
+      throws IOException, InterruptedException {
     Path unpacked = Files.createTempDirectory(scratch, "files-");
     programRunner.run(
         "debugfs",

@@ -8,13 +8,13 @@ import java.util.zip.CRC32;
 
 /** Copies the changes of a local image to a logged volume, which must initially be all zeroes. */
 final class ImageToVolumeCopier {
-  private final DiskImage image;
+  private final SparseImageReader image;
   private final String nbdUri;
 
   /** The checksums of the volume's chunks that contain data, by offset. */
   private Map<Long, Long> checksums = Map.of();
 
-  ImageToVolumeCopier(DiskImage image, String nbdUri) {
+  ImageToVolumeCopier(SparseImageReader image, String nbdUri) {
     this.image = image;
     this.nbdUri = nbdUri;
   }
@@ -22,7 +22,7 @@ final class ImageToVolumeCopier {
   /** Writes the chunks that have changed over NBD. They are durable when this returns. */
   void sync() throws IOException {
     Map<Long, Long> current = new HashMap<>();
-    byte[] bytes = new byte[DiskImage.CHUNK_BYTES];
+    byte[] bytes = new byte[SparseImageReader.CHUNK_BYTES];
     try (NbdClient client = NbdClient.connect(nbdUri)) {
       image.forEachDataChunk((offset, chunk) -> {
         chunk.get(bytes);
@@ -33,7 +33,7 @@ final class ImageToVolumeCopier {
         if (!current.get(offset).equals(checksums.get(offset))) client.write(bytes, offset);
       });
       for (long offset : checksums.keySet())
-        if (!current.containsKey(offset)) client.trim(offset, DiskImage.CHUNK_BYTES);
+        if (!current.containsKey(offset)) client.trim(offset, SparseImageReader.CHUNK_BYTES);
       client.flush();
     }
     checksums = current;

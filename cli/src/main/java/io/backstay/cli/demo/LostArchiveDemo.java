@@ -9,14 +9,14 @@ import java.io.IOException;
  */
 final class LostArchiveDemo {
   private final DemoGroup demo;
-  private final DiskImage logged;
-  private final DiskImage plain;
+  private final SparseImageReader logged;
+  private final SparseImageReader plain;
 
   /**
    * @param logged the current contents of the logged volume
    * @param plain the contents of the plain volume
    */
-  LostArchiveDemo(DemoGroup demo, DiskImage logged, DiskImage plain) {
+  LostArchiveDemo(DemoGroup demo, SparseImageReader logged, SparseImageReader plain) {
     this.demo = demo;
     this.logged = logged;
     this.plain = plain;

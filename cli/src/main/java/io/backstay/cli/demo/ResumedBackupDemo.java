@@ -17,7 +17,7 @@ final class ResumedBackupDemo {
   private static final int BACKUP_SECONDS = 8;
 
   private final DemoGroup demo;
-  private final DiskImage disk;
+  private final SparseImageReader disk;
   private OptionalLong killedAtBytes = OptionalLong.empty();
 
   /**
@@ -28,7 +28,7 @@ final class ResumedBackupDemo {
    */
   record Result(String volume, long gid, long killedAtBytes, long bytesSent, long bytesResent) {}
 
-  ResumedBackupDemo(DemoGroup demo, DiskImage disk) {
+  ResumedBackupDemo(DemoGroup demo, SparseImageReader disk) {
     this.demo = demo;
     this.disk = disk;
   }

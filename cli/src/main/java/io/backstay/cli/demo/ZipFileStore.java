@@ -26,7 +26,7 @@ final class ZipFileStore implements DemoFileStore {
   }
 
   @Override
-  public void write(DiskImage image, Map<String, byte[]> files) throws IOException {
+  public void write(SparseImageReader image, Map<String, byte[]> files) throws IOException {
     try (var zip = new ZipOutputStream(Channels.newOutputStream(open(image)))) {
       zip.setLevel(Deflater.NO_COMPRESSION);
       for (var file : files.entrySet()) {
@@ -37,12 +37,12 @@ final class ZipFileStore implements DemoFileStore {
   }
 
   @Override
-  public void deleteAllFiles(DiskImage image, Set<String> names) throws IOException {
+  public void deleteAllFiles(SparseImageReader image, Set<String> names) throws IOException {
     write(image, Map.of());
   }
 
   @Override
-  public Map<String, byte[]> read(DiskImage image) throws IOException {
+  public Map<String, byte[]> read(SparseImageReader image) throws IOException {
     Map<String, byte[]> files = new TreeMap<>();
     try (var zip = new ZipInputStream(Channels.newInputStream(open(image)))) {
       for (ZipEntry entry; (entry = zip.getNextEntry()) != null; )
@@ -51,7 +51,7 @@ final class ZipFileStore implements DemoFileStore {
     return files;
   }
 
-  private static FileChannel open(DiskImage image) throws IOException {
+  private static FileChannel open(SparseImageReader image) throws IOException {
     return FileChannel.open(image.path(), StandardOpenOption.READ, StandardOpenOption.WRITE)
         .position(image.sizeBytes() - SPACE_BYTES);
   }

@@ -32,7 +32,7 @@ record RecoverReport(
 
   static RecoverReport of(
       RecoverableState recoverableState, List<ClusterRebuilder.RebuiltNode> made) {
-    RaftPosition end = ClusterRebuilder.endPosition(recoverableState);
+    RaftPosition end = ClusterRebuilder.rebuiltLogEnd(recoverableState);
     return new RecoverReport(
         InspectReport.NewestRecoverableState.of(recoverableState),
         end.term(),

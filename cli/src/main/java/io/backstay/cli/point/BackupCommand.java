@@ -62,7 +62,7 @@ public class BackupCommand extends CliCommand {
     String names = String.join(",", volumes);
     if (!Names.isMultiVolumeSelector(names)) return run(input(names), options.waitMode());
     Map<String, Object> with = new TreeMap<>();
-    if (options.rateLimit.rate() != null) with.put("rateLimit", options.rateLimit.rate());
+    if (options.rateLimit.rateText() != null) with.put("rateLimit", options.rateLimit.rateText());
     if (options.archive.name() != null) with.put("archive", options.archive.name());
     return run(
         new ForEachVolumeWorkflow.Input(
@@ -82,9 +82,9 @@ public class BackupCommand extends CliCommand {
   RunInput<?> input(String volume) throws BackstayException, IOException, InterruptedException {
     String archive = options.archive.name();
     // Validates the arguments before any server is contacted.
-    var hash = new HashBackupWorkflow.Input(volume, options.rateLimit.rate(), archive);
+    var hash = new HashBackupWorkflow.Input(volume, options.rateLimit.rateText(), archive);
     return switch (BackupNeed.determine(cliContext.client().connection(), volume, archive)) {
-      case FULL -> new FullBackupWorkflow.Input(volume, options.rateLimit.rate(), archive);
+      case FULL -> new FullBackupWorkflow.Input(volume, options.rateLimit.rateText(), archive);
       case HASH -> hash;
       case NONE ->
           new SnapshotWorkflow.Input(
@@ -114,7 +114,8 @@ public class BackupCommand extends CliCommand {
 
     @Override
     RunInput<?> input(String volume) {
-      return new FullBackupWorkflow.Input(volume, options.rateLimit.rate(), options.archive.name());
+      return new FullBackupWorkflow.Input(
+          volume, options.rateLimit.rateText(), options.archive.name());
     }
   }
 
@@ -128,7 +129,8 @@ public class BackupCommand extends CliCommand {
 
     @Override
     RunInput<?> input(String volume) {
-      return new HashBackupWorkflow.Input(volume, options.rateLimit.rate(), options.archive.name());
+      return new HashBackupWorkflow.Input(
+          volume, options.rateLimit.rateText(), options.archive.name());
     }
   }
 }

@@ -109,7 +109,8 @@ public final class PointCommands {
       PointBrowser from =
           cliContext.client().points().browseArchiveOrBucket(volume, archive.name());
       List<String> quarantined = from.quarantinedCopyNames();
-      ListPoints.Filter which = snapshots ? ListPoints.Filter.EXPLICIT : ListPoints.Filter.ANY;
+      ListPoints.PointKindFilter which =
+          snapshots ? ListPoints.PointKindFilter.EXPLICIT : ListPoints.PointKindFilter.ANY;
       Output.PagePrinter<Point> pages =
           cliContext.output().new PagePrinter<>(PointCommands::formatPointTable);
       if (last == null) from.forEachPage(which, pages::printPage);

@@ -69,7 +69,7 @@ public final class ReplicateCommand extends SingleVolumeCommand {
             volume,
             to,
             options.archive.name(),
-            options.rateLimit.rate(),
+            options.rateLimit.rateText(),
             startAt,
             seed,
             merge ? true : null,

@@ -220,7 +220,7 @@ public final class RestoreCommand extends SingleVolumeCommand {
           overwrite
               ? ImageFileWriter.OverwritePolicy.REPLACE
               : ImageFileWriter.OverwritePolicy.REFUSE,
-          RateParser.parse(rateLimit.rate()));
+          RateParser.parse(rateLimit.rateText()));
     return 0;
   }
 
@@ -233,14 +233,14 @@ public final class RestoreCommand extends SingleVolumeCommand {
         which.maxGap(),
         to,
         overwrite,
-        rateLimit.rate(),
+        rateLimit.rateText(),
         archive.name(),
         null);
   }
 
   private int restoreInPlace(PointSelector which)
       throws BackstayException, IOException, InterruptedException {
-    if (overwrite || rateLimit.rate() != null)
+    if (overwrite || rateLimit.rateText() != null)
       throw new IllegalArgumentException("--overwrite and --rate-limit require --to");
     RestoreSourceWorkflow.Input input = inPlaceInput(which, archive.name());
     Optional<LocalAttachment> attachment = cliContext.attachments().find(volume);

@@ -36,7 +36,7 @@ public final class ShipLogToArchiveCommand extends SingleVolumeCommand {
 
   @Override
   public Integer call() throws Exception {
-    var input = new SynchronizeWorkflow.Input(volume, archive, stop, rateLimit.rate());
+    var input = new SynchronizeWorkflow.Input(volume, archive, stop, rateLimit.rateText());
     return run(input, detach.waitMode());
   }
 }

@@ -39,7 +39,7 @@ class PointBrowserTest {
 
   @Test
   void allPagesAreRead() throws Exception {
-    List<Point> all = points(null).listNewest(Integer.MAX_VALUE, ListPoints.Filter.ANY);
+    List<Point> all = points(null).listNewest(Integer.MAX_VALUE, ListPoints.PointKindFilter.ANY);
     assertThat(all).extracting(Point::gid).containsExactly(0L, 1L, 2L, 3L, 4L, 5L, 6L, 7L, 8L, 9L);
     assertThat(servers.journal()).hasSizeGreaterThan(1).containsOnly("a0 ListPoints");
     assertThat(SchemaValidator.of("point-list").violations(Cbor.jsonMapper().valueToTree(all)))
@@ -48,14 +48,14 @@ class PointBrowserTest {
 
   @Test
   void thePagesOfAListArePrintedAsOne() throws Exception {
-    List<Point> all = points(null).listNewest(Integer.MAX_VALUE, ListPoints.Filter.ANY);
+    List<Point> all = points(null).listNewest(Integer.MAX_VALUE, ListPoints.PointKindFilter.ANY);
     for (OutputFormat format : OutputFormat.values()) {
       ByteArrayOutputStream whole = new ByteArrayOutputStream();
       output(whole, format).printList(all, () -> PointCommands.formatPointTable(all));
       ByteArrayOutputStream paged = new ByteArrayOutputStream();
       Output.PagePrinter<Point> pages =
           output(paged, format).new PagePrinter<>(PointCommands::formatPointTable);
-      points(null).forEachPage(ListPoints.Filter.ANY, pages::printPage);
+      points(null).forEachPage(ListPoints.PointKindFilter.ANY, pages::printPage);
       pages.finish("");
       assertThat(paged.toString(UTF_8)).isEqualTo(whole.toString(UTF_8));
     }
@@ -67,7 +67,7 @@ class PointBrowserTest {
 
   @Test
   void onlyTheRequestedNewestPointsAreFetched() throws Exception {
-    assertThat(points(null).listNewest(2, ListPoints.Filter.ANY))
+    assertThat(points(null).listNewest(2, ListPoints.PointKindFilter.ANY))
         .extracting(Point::gid)
         .containsExactly(8L, 9L);
     assertThat(servers.journal()).hasSize(1);
@@ -83,14 +83,14 @@ class PointBrowserTest {
 
   @Test
   void aListLongerThanOneAnswerIsReadPageByPage() throws Exception {
-    assertThat(points(null).listNewest(5000, ListPoints.Filter.ANY)).hasSize(10);
+    assertThat(points(null).listNewest(5000, ListPoints.PointKindFilter.ANY)).hasSize(10);
   }
 
   @Test
   void theTableMarksExplicitPoints() throws Exception {
     List<String> lines =
         PointCommands.formatPointTable(
-                points(null).listNewest(Integer.MAX_VALUE, ListPoints.Filter.ANY))
+                points(null).listNewest(Integer.MAX_VALUE, ListPoints.PointKindFilter.ANY))
             .lines()
             .toList();
     assertThat(lines.get(0)).matches("GID +TIME +LABEL +KEPT +SIZE +STORED");

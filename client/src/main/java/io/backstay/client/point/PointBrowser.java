@@ -112,7 +112,7 @@ public final class PointBrowser {
   }
 
   /** Passes all matching points to the visitor, page by page. Only the first page may be empty. */
-  public void forEachPage(ListPoints.Filter which, Consumer<List<Point>> visitor)
+  public void forEachPage(ListPoints.PointKindFilter which, Consumer<List<Point>> visitor)
       throws BackstayException, IOException, InterruptedException {
     for (var command = Optional.of(new ListPoints(volume).withFilter(which));
         command.isPresent(); ) {
@@ -123,7 +123,7 @@ public final class PointBrowser {
   }
 
   /** Returns up to {@code limit} of the newest matching points. */
-  public List<Point> listNewest(int limit, ListPoints.Filter which)
+  public List<Point> listNewest(int limit, ListPoints.PointKindFilter which)
       throws BackstayException, IOException, InterruptedException {
     List<Point> newestFirst = new ArrayList<>();
     for (long upTo = Long.MAX_VALUE; newestFirst.size() < limit; ) {

@@ -134,7 +134,7 @@ public final class RecoveryClient {
    */
   public AutoCloseable autoApprove(Map<String, Predicate<RecoverWorkflow.ApprovalRequest>> agreed) {
     var calls =
-        new AutoApprover.RecoveryApi() {
+        new DataLossApprovalSender.RecoveryApi() {
           @Override
           public Optional<RecoverWorkflow.ApprovalRequest> findPendingApproval(String volume)
               throws BackstayException, IOException {
@@ -153,7 +153,7 @@ public final class RecoveryClient {
             approveRestore(approvalRequest);
           }
         };
-    return new AutoApprover(connection.env(), calls, agreed);
+    return new DataLossApprovalSender(connection.env(), calls, agreed);
   }
 
   /**

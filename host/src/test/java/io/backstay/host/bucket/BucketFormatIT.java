@@ -54,7 +54,9 @@ class BucketFormatIT {
   private StandaloneBucket open(Path place, char[] passphrase) throws Exception {
     var access =
         new StandaloneBucket.AccessOptions(
-            BucketAddress.of(place.toString()), Optional.empty(), Optional.empty());
+            BucketAddress.withDefaultEndpoint(place.toString()),
+            Optional.empty(),
+            Optional.empty());
     return StandaloneBucket.open(access, passphrase, Env.system());
   }
 
@@ -118,7 +120,8 @@ class BucketFormatIT {
     assertThatThrownBy(() -> open(older, PASSPHRASE))
         .hasMessageContaining("the recovery kit was written by another release");
     try (ObjectStore store =
-        ObjectStore.open(BucketAddress.of(older.toString()), Optional.empty(), Env.system())) {
+        ObjectStore.open(
+            BucketAddress.withDefaultEndpoint(older.toString()), Optional.empty(), Env.system())) {
       EncryptedBucket bucket =
           new EncryptedBucket(
               store, new BucketEncryptionKey(BucketEncryptionKey.generate()), Env.system());

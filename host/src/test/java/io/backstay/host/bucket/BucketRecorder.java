@@ -72,7 +72,7 @@ final class BucketRecorder {
     var settings =
         new BucketSettings(
             "offsite",
-            BucketAddress.of("/mnt/offsite"),
+            BucketAddress.withDefaultEndpoint("/mnt/offsite"),
             Optional.empty(),
             BucketEncryptionKey.generate(),
             Duration.ZERO,
@@ -86,7 +86,8 @@ final class BucketRecorder {
             .encrypt(KitKey.of(passphrase, env.random()), env.random());
 
     try (ObjectStore store =
-        ObjectStore.open(BucketAddress.of(target.toString()), Optional.empty(), env)) {
+        ObjectStore.open(
+            BucketAddress.withDefaultEndpoint(target.toString()), Optional.empty(), env)) {
       EncryptedBucket bucket =
           new EncryptedBucket(store, new BucketEncryptionKey(settings.key()), env);
       new BucketCapabilityProbe(bucket).probeAndWriteMarker(Duration.ZERO);
@@ -141,7 +142,7 @@ final class BucketRecorder {
     var point =
         new Point(gid, time, Optional.empty(), true, 3 * MIB, 0, Point.ConsistencyProof.FROZEN);
     var origin =
-        new Message.LogOrigin(
+        new Message.ImageLogStart(
             new LogSession(1, new SessionUuid(1, 1), Optional.of(0L), 0),
             RecordFixtures.cut(1, 0, gid, time, Optional.empty(), true, Optional.empty()));
     var empty =

@@ -8,17 +8,17 @@ import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.DiffStoreRegistry;
 import io.backstay.archive.points.PointResolver;
 import io.backstay.archive.points.StaleVolumeDetector;
-import io.backstay.archive.repair.HealWork;
+import io.backstay.archive.repair.HealTask;
 import io.backstay.archive.repair.PointVerifier;
 import io.backstay.archive.repair.RestoreDrillRunner;
-import io.backstay.archive.repair.VerifySourceWork;
-import io.backstay.archive.retention.ApplyWork;
-import io.backstay.archive.retention.DeletePointWork;
-import io.backstay.archive.retention.MergeWork;
+import io.backstay.archive.repair.VerifySourceTask;
+import io.backstay.archive.retention.ApplyTask;
+import io.backstay.archive.retention.DeletePointTask;
+import io.backstay.archive.retention.MergeTask;
 import io.backstay.archive.retention.RemovalValidator;
-import io.backstay.archive.retention.RetainWork;
+import io.backstay.archive.retention.RetainTask;
 import io.backstay.archive.retention.RetentionLocker;
-import io.backstay.archive.retention.SetRetentionWork;
+import io.backstay.archive.retention.SetRetentionTask;
 import io.backstay.archive.retention.VolumeTrash;
 import io.backstay.archive.scrub.Scrubber;
 import io.backstay.model.BackstayException;
@@ -53,22 +53,22 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolumeMe
   private final ServerContext context;
   private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final ImageIngestService ingestService;
-  private final AddVolumeWork addWork;
-  private final UpdateVolumeWork<Work.Resize> resizeWork;
-  private final UpdateVolumeWork<Work.SetVolume> setVolumeWork;
-  private final DeleteVolumeWork deleteVolumeWork;
-  private final ReadPointWork<Work.Restore> restoreWork;
-  private final ReadPointWork<Work.Verify> verifyWork;
-  private final ReadPointWork<RestoreDrillRequest> drillWork;
-  private final VerifySourceWork verifySourceWork;
-  private final HealWork healWork;
+  private final ArchiveAddVolumeTask addWork;
+  private final ArchiveUpdateVolumeTask<Work.Resize> resizeWork;
+  private final ArchiveUpdateVolumeTask<Work.SetVolume> setVolumeWork;
+  private final ArchiveDeleteVolumeTask volumeTask;
+  private final HeldPointTask<Work.Restore> restoreWork;
+  private final HeldPointTask<Work.Verify> verifyWork;
+  private final HeldPointTask<RestoreDrillRequest> drillWork;
+  private final VerifySourceTask sourceTask;
+  private final HealTask healTask;
   private final Scrubber scrubber;
-  private final ApplyWork applyWork;
-  private final MergeWork mergeWork;
-  private final DeletePointWork deletePointWork;
-  private final ReplicateWork replicateWork;
-  private final SetRetentionWork setRetentionWork;
-  private final RetainWork retainWork;
+  private final ApplyTask applyTask;
+  private final MergeTask mergeTask;
+  private final DeletePointTask pointTask;
+  private final ReplicateTask replicateTask;
+  private final SetRetentionTask retentionTask;
+  private final RetainTask retainWork;
   private final BucketTaskRunner bucketWork;
   private final RetentionLocker locks;
   private final StaleVolumeDetector staleVolumes;
@@ -90,28 +90,30 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolumeMe
     this.store = store;
     this.ingestService = ingestService;
     RemovalValidator validator = new RemovalValidator(context);
-    this.addWork = new AddVolumeWork(context, store, deleted, buckets);
+    this.addWork = new ArchiveAddVolumeTask(context, store, deleted, buckets);
     this.resizeWork =
-        new UpdateVolumeWork<>(context, record -> new WorkResult.VolumeResized(record.sizeBytes()));
+        new ArchiveUpdateVolumeTask<>(
+            context, record -> new WorkResult.VolumeResized(record.sizeBytes()));
     this.setVolumeWork =
-        new UpdateVolumeWork<>(context, record -> new WorkResult.VolumeSet(record.version()));
-    this.deleteVolumeWork =
-        new DeleteVolumeWork(context, store, diffStores, points, validator, deleted);
+        new ArchiveUpdateVolumeTask<>(
+            context, record -> new WorkResult.VolumeSet(record.version()));
+    this.volumeTask =
+        new ArchiveDeleteVolumeTask(context, store, diffStores, points, validator, deleted);
     this.restoreWork =
-        new ReadPointWork<>(
+        new HeldPointTask<>(
             context,
             points,
             Work.Restore::gid,
             (operation, image, work) ->
                 new RestoreAttempt(context, targets, work).restore(operation, image));
     this.verifyWork =
-        new ReadPointWork<>(
+        new HeldPointTask<>(
             context,
             points,
             Work.Verify::gid,
             (operation, image, work) -> new PointVerifier(context, work).verify(operation, image));
     this.drillWork =
-        new ReadPointWork<>(
+        new HeldPointTask<>(
             context,
             points,
             RestoreDrillRequest::gid,
@@ -124,18 +126,18 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolumeMe
                             .newestUpTo(work.gid())
                             .orElseThrow())
                     .run(operation, image));
-    this.verifySourceWork = new VerifySourceWork(context, store, diffStores, points);
-    this.healWork = new HealWork(context, store, diffStores, points, scrubber);
+    this.sourceTask = new VerifySourceTask(context, store, diffStores, points);
+    this.healTask = new HealTask(context, store, diffStores, points, scrubber);
     ArchiveContext archive = new ArchiveContext(context, store, diffStores, points);
     this.bucketWork = new BucketTaskRunner(archive, buckets, ingestService);
-    this.applyWork = new ApplyWork(archive, validator);
-    this.mergeWork = new MergeWork(archive, validator);
-    this.setRetentionWork = new SetRetentionWork(context.env(), validator);
+    this.applyTask = new ApplyTask(archive, validator);
+    this.mergeTask = new MergeTask(archive, validator);
+    this.retentionTask = new SetRetentionTask(context.env(), validator);
     this.locks = new RetentionLocker(context, points);
-    this.replicateWork = new ReplicateWork(context, store, diffStores, points, mergeWork, locks);
+    this.replicateTask = new ReplicateTask(context, store, diffStores, points, mergeTask, locks);
     this.retainWork =
-        new RetainWork(context, store, diffStores, points, validator, mergeWork, applyWork, locks);
-    this.deletePointWork = new DeletePointWork(context, diffStores, points, validator);
+        new RetainTask(context, store, diffStores, points, validator, mergeTask, applyTask, locks);
+    this.pointTask = new DeletePointTask(context, diffStores, points, validator);
   }
 
   @Override
@@ -146,24 +148,24 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolumeMe
       case Work.AddVolume add -> new BoundTask<>(addWork, add);
       case Work.Resize resize -> new BoundTask<>(resizeWork, resize);
       case Work.SetVolume set -> new BoundTask<>(setVolumeWork, set);
-      case Work.DeleteVolume deletion -> new BoundTask<>(deleteVolumeWork, deletion);
+      case Work.DeleteVolume deletion -> new BoundTask<>(volumeTask, deletion);
       case Work.Restore restore -> new BoundTask<>(restoreWork, restore);
       case Work.Verify verify -> new BoundTask<>(verifyWork, verify);
       case RestoreDrillRequest drill -> new BoundTask<>(drillWork, drill);
-      case HealRequest heal -> new BoundTask<>(healWork, heal);
+      case HealRequest heal -> new BoundTask<>(healTask, heal);
       case ScrubRequest scrub -> new BoundTask<>(scrubber, scrub);
-      case VerifySourceRequest verify -> new BoundTask<>(verifySourceWork, verify);
-      case Work.DeletePoint delete -> new BoundTask<>(deletePointWork, delete);
-      case Work.Apply apply -> new BoundTask<>(applyWork, apply);
-      case Work.Merge merge -> new BoundTask<>(mergeWork, merge);
-      case Work.SetRetention set -> new BoundTask<>(setRetentionWork, set);
+      case VerifySourceRequest verify -> new BoundTask<>(sourceTask, verify);
+      case Work.DeletePoint delete -> new BoundTask<>(pointTask, delete);
+      case Work.Apply apply -> new BoundTask<>(applyTask, apply);
+      case Work.Merge merge -> new BoundTask<>(mergeTask, merge);
+      case Work.SetRetention set -> new BoundTask<>(retentionTask, set);
       case Work.Retain retain -> new BoundTask<>(retainWork, retain);
-      case Work.Replicate replicate -> new BoundTask<>(replicateWork, replicate);
+      case Work.Replicate replicate -> new BoundTask<>(replicateTask, replicate);
       case BucketWork inBucket -> new BoundTask<>(bucketWork, inBucket);
     };
   }
 
-  RetainWork retainWork() {
+  RetainTask retainWork() {
     return retainWork;
   }
 
@@ -173,9 +175,9 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolumeMe
     ArchiveVolumeMetadata volume = locks.metadataWithRequiredLocks(store.get(plan.volume()));
     Iterable<PointRemovalDecision> decisions =
         switch (plan.work()) {
-          case Work.Merge merge -> mergeWork.previewPointRemovals(volume, merge);
+          case Work.Merge merge -> mergeTask.previewPointRemovals(volume, merge);
           case Work.Apply apply ->
-              applyWork.previewPointRemovals(
+              applyTask.previewPointRemovals(
                   volume, new Command.StartOperation("plan", plan.volume(), 0, apply), apply);
           default -> throw OperationHandler.unsupportedError("a plan", plan.work());
         };
@@ -195,8 +197,8 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolumeMe
       ArchiveVolumeMetadata before, Command.StartOperation start, Collection<OperationKind> running)
       throws BackstayException, IOException {
     BoundTask<ArchiveVolumeMetadata, ?> boundTask = taskFor(start.work());
-    if (start.work() instanceof Work.AddVolume add && AddVolumeWork.hasSameRecord(before, add))
-      return before;
+    if (start.work() instanceof Work.AddVolume add
+        && ArchiveAddVolumeTask.hasSameRecord(before, add)) return before;
     if (before.isDeleted()) requireAllowedWhenDeleted(start);
     ArchiveVolumeMetadata.TABLE.requireAllowedTransition(
         start.volume(), before.state(), start.work().kind(), runningKinds(start, running));

@@ -14,7 +14,7 @@ import io.backstay.archive.points.DamageAssessor;
 import io.backstay.archive.points.DiffStoreRegistry;
 import io.backstay.archive.points.PointResolver;
 import io.backstay.archive.points.StaleVolumeDetector;
-import io.backstay.archive.retention.DeletePointWork;
+import io.backstay.archive.retention.DeletePointTask;
 import io.backstay.archive.retention.VolumeTrash;
 import io.backstay.archive.scrub.Scrubber;
 import io.backstay.model.BackstayException;
@@ -391,7 +391,7 @@ public final class ArchiveService implements RoleService {
       }
       case Command.UndeletePoint undelete -> {
         store.updateOrRefuse(
-            undelete.volume(), before -> DeletePointWork.undelete(before, undelete.gid()));
+            undelete.volume(), before -> DeletePointTask.undelete(before, undelete.gid()));
         yield new Reply.Done();
       }
       case ReadBlocksForHeal read -> new HealReadService(store, diffStores, points).read(read);

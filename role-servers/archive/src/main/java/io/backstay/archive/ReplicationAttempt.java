@@ -26,7 +26,7 @@ import io.backstay.platform.NoSpaceException;
 import io.backstay.pool.NoRedundancyException;
 import io.backstay.transfer.ImageSender;
 import io.backstay.transfer.RateLimiter;
-import io.backstay.transfer.WdiffTransfer;
+import io.backstay.transfer.WdiffStreamSender;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command.ListPoints;
@@ -62,7 +62,7 @@ final class ReplicationAttempt {
   /** Number of points in the first page when searching for a shared point. */
   private static final int FIRST_PAGE = 16;
 
-  private final ReplicateWork owner;
+  private final ReplicateTask owner;
   private final RunningOperation operation;
   private final Work.Replicate work;
   private final String volume;
@@ -78,7 +78,7 @@ final class ReplicationAttempt {
    *     copied
    */
   ReplicationAttempt(
-      ReplicateWork owner, RunningOperation operation, Work.Replicate work, boolean isDamaged) {
+      ReplicateTask owner, RunningOperation operation, Work.Replicate work, boolean isDamaged) {
     this.owner = owner;
     this.operation = operation;
     this.work = work;
@@ -227,8 +227,8 @@ final class ReplicationAttempt {
         Channel channel = owner.context().dial(work.archive())) {
       operation.closeOnStop(channel);
       begin(channel);
-      WdiffTransfer transfer =
-          new WdiffTransfer(
+      WdiffStreamSender transfer =
+          new WdiffStreamSender(
               channel,
               owner.context().bufferPool(),
               new RateLimiter(owner.context().env(), work.bytesPerSecondMax()),
@@ -261,7 +261,7 @@ final class ReplicationAttempt {
   }
 
   /** Sends the group as one merged diff. Returns false if the diffs must be sent one by one. */
-  private boolean sendMerged(WdiffTransfer transfer, List<StoredDiff> group, long done)
+  private boolean sendMerged(WdiffStreamSender transfer, List<StoredDiff> group, long done)
       throws BackstayException, IOException, InterruptedException {
     long bytes = group.stream().mapToLong(StoredDiff::fileBytes).sum();
     long upTo = done + bytes;
@@ -282,9 +282,9 @@ final class ReplicationAttempt {
 
   /** Returns false if the other archive has conflicting points or cannot receive the diff. */
   private boolean offer(
-      WdiffTransfer transfer,
+      WdiffStreamSender transfer,
       DiffSidecar sidecar,
-      WdiffTransfer.WdiffSupplier wdiffSupplier,
+      WdiffStreamSender.WdiffSupplier wdiffSupplier,
       long upTo)
       throws BackstayException, IOException, InterruptedException {
     operation.throwIfStopped();
@@ -344,7 +344,7 @@ final class ReplicationAttempt {
             .restorablePoints(volume)
             .recipe(point.gid())
             .orElseThrow(() -> new IOException("point %d was just removed".formatted(point.gid())));
-    Message.LogOrigin origin = new Message.LogOrigin(recipe.session(), recipe.endCut());
+    Message.ImageLogStart origin = new Message.ImageLogStart(recipe.session(), recipe.endCut());
     try (PointImage image = owner.points().open(volume, point.gid());
         Channel channel = owner.context().dial(to)) {
       operation.closeOnStop(channel);

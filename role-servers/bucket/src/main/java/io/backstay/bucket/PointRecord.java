@@ -25,7 +25,7 @@ public record PointRecord(
     String archive,
     String history,
     Point point,
-    Message.LogOrigin origin,
+    Message.ImageLogStart origin,
     Optional<String> base,
     Pieces pieces) {
   /** A forged record that lacks a field must count as damaged, and not break the whole listing. */

@@ -35,7 +35,7 @@ public interface GrantVerifier {
    *
    * @throws BackstayException {@code not-authorised}, describing the mismatch
    */
-  default RetentionPolicy verifyRetentionPolicy(SignedContent signed, String volume)
+  default RetentionPolicy verifySharedRetention(SignedContent signed, String volume)
       throws BackstayException {
     throw ErrorCode.NOT_AUTHORISED.exception("this server does not accept shared policies");
   }

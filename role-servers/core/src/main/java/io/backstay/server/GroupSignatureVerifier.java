@@ -103,7 +103,7 @@ public final class GroupSignatureVerifier implements RecordVerifier, GrantVerifi
   }
 
   @Override
-  public RetentionPolicy verifyRetentionPolicy(SignedContent signed, String volume)
+  public RetentionPolicy verifySharedRetention(SignedContent signed, String volume)
       throws BackstayException {
     SharedRetention shared = signatureVerifier.verifyRetention(signed);
     if (shared.coversVolume(volume)) return shared.policy();

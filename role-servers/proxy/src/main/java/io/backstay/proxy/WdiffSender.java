@@ -9,7 +9,7 @@ import io.backstay.platform.ExponentialBackoff;
 import io.backstay.platform.WakeSignal;
 import io.backstay.server.ServerContext;
 import io.backstay.transfer.RateLimiter;
-import io.backstay.transfer.WdiffTransfer;
+import io.backstay.transfer.WdiffStreamSender;
 import io.backstay.wire.Channel;
 import io.backstay.wire.ChannelClosedException;
 import io.backstay.wire.Frame;
@@ -173,8 +173,8 @@ final class WdiffSender implements Runnable {
    */
   private boolean offer(Channel channel, SpooledDiff diff, RateLimiter rateLimiter)
       throws BackstayException, IOException, InterruptedException {
-    WdiffTransfer transfer =
-        new WdiffTransfer(channel, context.bufferPool(), rateLimiter, () -> stopped);
+    WdiffStreamSender transfer =
+        new WdiffStreamSender(channel, context.bufferPool(), rateLimiter, () -> stopped);
     WdiffVerdict verdict;
     try {
       verdict =

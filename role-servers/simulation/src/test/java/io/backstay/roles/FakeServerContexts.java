@@ -46,7 +46,7 @@ final class FakeServerContexts {
         }
 
         @Override
-        public RetentionPolicy verifyRetentionPolicy(SignedContent signed, String volume)
+        public RetentionPolicy verifySharedRetention(SignedContent signed, String volume)
             throws BackstayException {
           SharedRetention shared = content(signed, SharedRetention.class);
           if (shared.coversVolume(volume)) return shared.policy();

@@ -20,7 +20,7 @@ import io.backstay.platform.DeviceProvider.CacheMode;
 import io.backstay.platform.SourceIdentity;
 import io.backstay.server.PathErrors;
 import io.backstay.server.ServerContext;
-import io.backstay.storage.StorageVolumeMetadata.RestoreProgress;
+import io.backstay.storage.StorageVolumeMetadata.InPlaceRestoreState;
 import io.backstay.transfer.ImageReceiver;
 import io.backstay.transfer.ReadBackVerifyingSink;
 import io.backstay.wire.Channel;
@@ -174,7 +174,7 @@ final class InPlaceRestoreTask
   /** Whether the restore would lose data: the volume still has its own data, and no copy exists. */
   private boolean isLost(String name, VolumeRecord record, RestoreInPlaceRequest work)
       throws IOException {
-    RestoreProgress known = progress(name);
+    InPlaceRestoreState known = progress(name);
     return !work.discard()
         && !known.isBegun()
         && known.former().isEmpty()
@@ -182,12 +182,12 @@ final class InPlaceRestoreTask
         && logged.paths().matchesRecordedSource(record);
   }
 
-  private RestoreProgress progress(String volume) {
+  private InPlaceRestoreState progress(String volume) {
     return store.get(volume).restoring().orElseThrow();
   }
 
   private interface ProgressUpdater {
-    RestoreProgress apply(RestoreProgress before);
+    InPlaceRestoreState apply(InPlaceRestoreState before);
   }
 
   private void updateProgress(String volume, ProgressUpdater progressUpdater) throws IOException {
@@ -238,7 +238,7 @@ final class InPlaceRestoreTask
         Channel channel = context.dialer().dial(work.archive(), work.archiveAddress())) {
       operation.closeOnStop(channel);
       String identity = context.devices().examine(record.device()).identity();
-      RestoreProgress known = progress(record.volume());
+      InPlaceRestoreState known = progress(record.volume());
       boolean continues =
           known.gid().equals(Optional.of(point.gid())) && known.device().equals(identity);
       long from = continues ? Math.min(operation.durableUpTo(), point.sizeBytes()) : 0;

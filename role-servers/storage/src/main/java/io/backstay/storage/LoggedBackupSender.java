@@ -98,12 +98,12 @@ final class LoggedBackupSender {
     operation.setStep("connecting to " + work.archive(), volume.sizeBytes());
     try (Channel channel = context.dialer().dial(work.archive(), work.archiveAddress())) {
       operation.closeOnStop(channel);
-      return transfer(operation, channel, new Message.LogOrigin(session, begin));
+      return transfer(operation, channel, new Message.ImageLogStart(session, begin));
     }
   }
 
   private WorkResult.BackedUp transfer(
-      RunningOperation operation, Channel channel, Message.LogOrigin origin)
+      RunningOperation operation, Channel channel, Message.ImageLogStart origin)
       throws BackstayException, IOException, InterruptedException {
     long sizeBytes = volume.sizeBytes();
     channel.send(

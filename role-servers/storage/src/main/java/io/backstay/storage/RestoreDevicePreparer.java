@@ -9,7 +9,7 @@ import io.backstay.platform.BlockDevice;
 import io.backstay.platform.DeviceInfo;
 import io.backstay.platform.DeviceProvider.CacheMode;
 import io.backstay.server.ServerContext;
-import io.backstay.storage.StorageVolumeMetadata.RestoreProgress;
+import io.backstay.storage.StorageVolumeMetadata.InPlaceRestoreState;
 import java.io.IOException;
 import java.util.Optional;
 
@@ -34,7 +34,7 @@ final class RestoreDevicePreparer {
   /**
    * @throws BackstayException if the path leads to a file or device that is not the volume's
    */
-  void requireVolumeDevice(VolumeRecord record, Optional<RestoreProgress> restoring)
+  void requireVolumeDevice(VolumeRecord record, Optional<InPlaceRestoreState> restoring)
       throws BackstayException, IOException {
     DeviceInfo info = context.devices().examine(record.device());
     boolean isOwnFile = logged.hasManagedDataFile(record);

@@ -31,7 +31,7 @@ public record StorageVolumeMetadata(
     Optional<VolumeRecord> record,
     OperationLedger ledger,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<LastBackup> backup,
-    Optional<RestoreProgress> restoring)
+    Optional<InPlaceRestoreState> restoring)
     implements VolumeMetadata<StorageVolumeMetadata> {
   /**
    * @param stamp the source's change stamp at the time of the backup; while the stamp is unchanged,
@@ -87,7 +87,7 @@ public record StorageVolumeMetadata(
    * @param whole the device's identity, set once the device has the complete point; the volume is
    *     served as soon as its record contains this identity
    */
-  public record RestoreProgress(
+  public record InPlaceRestoreState(
       State before,
       boolean isBegun,
       Optional<Long> former,
@@ -95,8 +95,8 @@ public record StorageVolumeMetadata(
       Optional<Long> gid,
       String device,
       Optional<SourceIdentity> whole) {
-    static RestoreProgress from(State before) {
-      return new RestoreProgress(
+    static InPlaceRestoreState from(State before) {
+      return new InPlaceRestoreState(
           before,
           false,
           Optional.empty(),
@@ -106,27 +106,28 @@ public record StorageVolumeMetadata(
           Optional.empty());
     }
 
-    RestoreProgress withCopy(String path) {
-      return new RestoreProgress(
+    InPlaceRestoreState withCopy(String path) {
+      return new InPlaceRestoreState(
           before, isBegun, former, Optional.of(path), gid, device, Optional.empty());
     }
 
-    RestoreProgress asBegun() {
-      return new RestoreProgress(before, true, former, copy, gid, device, Optional.empty());
+    InPlaceRestoreState asBegun() {
+      return new InPlaceRestoreState(before, true, former, copy, gid, device, Optional.empty());
     }
 
-    RestoreProgress withFormerPoint(long point) {
-      return new RestoreProgress(
+    InPlaceRestoreState withFormerPoint(long point) {
+      return new InPlaceRestoreState(
           before, isBegun, Optional.of(point), copy, gid, device, Optional.empty());
     }
 
-    RestoreProgress withTarget(long point, String identity) {
-      return new RestoreProgress(
+    InPlaceRestoreState withTarget(long point, String identity) {
+      return new InPlaceRestoreState(
           before, true, former, copy, Optional.of(point), identity, Optional.empty());
     }
 
-    RestoreProgress asComplete(SourceIdentity source) {
-      return new RestoreProgress(before, isBegun, former, copy, gid, device, Optional.of(source));
+    InPlaceRestoreState asComplete(SourceIdentity source) {
+      return new InPlaceRestoreState(
+          before, isBegun, former, copy, gid, device, Optional.of(source));
     }
   }
 
@@ -299,7 +300,10 @@ public record StorageVolumeMetadata(
             backup,
             restoring);
     boolean isWhole =
-        restoring.flatMap(RestoreProgress::whole).filter(newRecord.source()::equals).isPresent();
+        restoring
+            .flatMap(InPlaceRestoreState::whole)
+            .filter(newRecord.source()::equals)
+            .isPresent();
     return isWhole ? after.asRestored() : after;
   }
 
@@ -350,7 +354,7 @@ public record StorageVolumeMetadata(
 
   /** Takes the volume offline: it is no longer served or read. */
   StorageVolumeMetadata asOffline() {
-    return state == State.RESTORING ? this : withLedger(RestoreProgress.from(state));
+    return state == State.RESTORING ? this : withLedger(InPlaceRestoreState.from(state));
   }
 
   /**
@@ -359,10 +363,10 @@ public record StorageVolumeMetadata(
    */
   StorageVolumeMetadata withAdoptedRecord(SignedContent newSigned, VolumeRecord newRecord) {
     StorageVolumeMetadata known = asReady(newSigned, newRecord);
-    return known.withLedger(RestoreProgress.from(known.state()).asBegun());
+    return known.withLedger(InPlaceRestoreState.from(known.state()).asBegun());
   }
 
-  StorageVolumeMetadata withLedger(RestoreProgress now) {
+  StorageVolumeMetadata withLedger(InPlaceRestoreState now) {
     return new StorageVolumeMetadata(
         volume, State.RESTORING, signed, record, ledger, backup, Optional.of(now));
   }

@@ -163,7 +163,7 @@ class StolenGatewayIT {
     if (type == List.class) return name.matches("archives|volumes") ? List.of("vol0") : List.of();
     if (type == Map.class || type == SortedMap.class) return new TreeMap<>();
     if (type == SignedContent.class) return record;
-    if (type == BucketAddress.class) return BucketAddress.of("s3://attacker/loot");
+    if (type == BucketAddress.class) return BucketAddress.withDefaultEndpoint("s3://attacker/loot");
     if (type == Bytes.class) return Bytes.of(new byte[16]);
     if (type == Instant.class) return Instant.ofEpochSecond(name.equals("to") ? 1000 : 0);
     if (type == Duration.class) return Duration.ofHours(1);

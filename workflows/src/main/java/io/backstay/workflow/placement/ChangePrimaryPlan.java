@@ -76,7 +76,7 @@ public record ChangePrimaryPlan(
    *
    * @param current the record that the plan was made from
    */
-  public ChangePrimaryPlan asFailover(VolumeRecord current) {
+  public ChangePrimaryPlan asTemporaryFailover(VolumeRecord current) {
     String to = record.primary();
     return new ChangePrimaryPlan(
         head, before.equals(to) ? current : current.withTemporaryPrimary(to), before, gapSeconds);

@@ -47,9 +47,9 @@ final class ArchiveUploadSource implements UploadSource {
   }
 
   @Override
-  public Message.LogOrigin logOriginOf(Point point) throws IOException {
+  public Message.ImageLogStart logOriginOf(Point point) throws IOException {
     PointRecipe recipe = recipe(point);
-    return new Message.LogOrigin(recipe.session(), recipe.endCut());
+    return new Message.ImageLogStart(recipe.session(), recipe.endCut());
   }
 
   private PointRecipe recipe(Point point) throws IOException {

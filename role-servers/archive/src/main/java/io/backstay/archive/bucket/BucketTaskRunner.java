@@ -232,7 +232,7 @@ public final class BucketTaskRunner implements OperationTask<ArchiveVolumeMetada
                 "backstay retention set %s --archive %s --keep-daily 14"
                     .formatted(volume, work.bucket()));
       RetentionPolicy shared =
-          context().grantVerifier().verifyRetentionPolicy(work.shared().get(), volume);
+          context().grantVerifier().verifySharedRetention(work.shared().get(), volume);
       series.updateState(state -> state.withSharedPolicy(shared, context().env().now()));
     }
     ObjectLockPolicy locks = bucket.beginWriting();

@@ -29,7 +29,7 @@ interface UploadSource {
         .isPresent();
   }
 
-  Message.LogOrigin logOriginOf(Point point) throws IOException;
+  Message.ImageLogStart logOriginOf(Point point) throws IOException;
 
   /**
    * Opens the data to upload.

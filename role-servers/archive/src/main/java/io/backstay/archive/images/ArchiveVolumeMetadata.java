@@ -43,7 +43,7 @@ import java.util.stream.Stream;
  * @param deletion present if the volume was deleted; takes effect only once the volume has been
  *     renamed, see {@link #isDeleted}
  * @param deletedPoints points that an operator deleted, by gid. They are hidden, and {@link
- *     io.backstay.archive.retention.RetainWork} removes their data later
+ *     io.backstay.archive.retention.RetainTask} removes their data later
  */
 public record ArchiveVolumeMetadata(
     String volume,
@@ -237,7 +237,7 @@ public record ArchiveVolumeMetadata(
    * Whether this size is valid for the volume now. A volume only grows, and its archives learn the
    * new size before its storage server does.
    */
-  public boolean isValidSize(long sizeBytes) {
+  public boolean isWithinResizeRange(long sizeBytes) {
     return sizeBytes >= newestPointSizeBytes()
         && sizeBytes <= record.map(VolumeRecord::sizeBytes).orElse(0L);
   }

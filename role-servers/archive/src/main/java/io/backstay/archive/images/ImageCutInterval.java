@@ -20,7 +20,7 @@ public record ImageCutInterval(LogSession session, Cut begin, Cut end) {
           "an image cannot span from %s to %s".formatted(begin, end));
   }
 
-  public static ImageCutInterval of(Message.LogOrigin point) {
+  public static ImageCutInterval of(Message.ImageLogStart point) {
     return new ImageCutInterval(point.session(), point.begin(), point.begin());
   }
 

@@ -27,7 +27,7 @@ public record PartialImage(
     long durable,
     long storedBytes,
     Instant begun,
-    Optional<Message.LogOrigin> origin,
+    Optional<Message.ImageLogStart> origin,
     long olderBelow) {
 
   /** The first pass, without any data yet. */

@@ -3,7 +3,7 @@ package io.backstay.archive.images;
 import io.backstay.model.Cut;
 import io.backstay.model.LogSession;
 import io.backstay.model.Point;
-import io.backstay.wire.Message.LogOrigin;
+import io.backstay.wire.Message.ImageLogStart;
 import io.backstay.wlog.SessionUuid;
 import java.time.Instant;
 import java.util.Optional;
@@ -18,11 +18,11 @@ public final class PlainVolumeCutFactory {
 
   private PlainVolumeCutFactory() {}
 
-  public static LogOrigin forPlainVolumePoint(Point point) {
+  public static ImageLogStart forPlainVolumePoint(Point point) {
     return forPlainVolumePoint(point.gid(), point.time(), point.sizeBytes());
   }
 
-  public static LogOrigin forPlainVolumePoint(long gid, Instant time, long sizeBytes) {
+  public static ImageLogStart forPlainVolumePoint(long gid, Instant time, long sizeBytes) {
     Cut cut =
         new Cut(
             SESSION,
@@ -36,7 +36,7 @@ public final class PlainVolumeCutFactory {
             Optional.of(sizeBytes),
             Optional.empty(),
             Optional.empty());
-    return new LogOrigin(
+    return new ImageLogStart(
         new LogSession(SESSION, new SessionUuid(gid, cut.fingerprint()), Optional.of(gid), 0), cut);
   }
 }

@@ -57,7 +57,7 @@ public final class BucketFetchIngest implements TransferListener {
    * @param upload identifies the data in the bucket, so that only the same data is resumed
    */
   public record FetchRequest(
-      String upload, Point point, Message.LogOrigin origin, long downloadBytes) {}
+      String upload, Point point, Message.ImageLogStart origin, long downloadBytes) {}
 
   /** Writes the point to the image. */
   public interface DownloadAction {

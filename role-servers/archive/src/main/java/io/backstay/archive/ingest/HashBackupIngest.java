@@ -188,7 +188,7 @@ final class HashBackupIngest {
       Channel channel, Message.OpenImage open, PointRecipe recipe, HashBackupDraft draft)
       throws BackstayException, IOException, InterruptedException {
     String volume = open.volume();
-    Message.LogOrigin origin = draft.progressAtAttemptStart().origin();
+    Message.ImageLogStart origin = draft.progressAtAttemptStart().origin();
     DiffStore diffs = diffStores.diffStore(volume);
     PointImage point = points.open(volume, recipe.gid());
     long below = Math.min(point.sizeBytes(), open.sizeBytes());
@@ -238,7 +238,7 @@ final class HashBackupIngest {
   }
 
   /** The new point's origin: a position in the volume's log, or the next gid of a plain volume. */
-  private Message.LogOrigin origin(Message.OpenImage open) throws IOException {
+  private Message.ImageLogStart origin(Message.OpenImage open) throws IOException {
     if (open.logOrigin().isPresent()) return open.logOrigin().get();
     long gid =
         store
@@ -287,7 +287,7 @@ final class HashBackupIngest {
 
   private DiffSidecar sidecar(
       Message.OpenImage open,
-      Message.LogOrigin origin,
+      Message.ImageLogStart origin,
       PointRecipe recipe,
       Message.ImageEnd end,
       SortedDiffWriter writer)

@@ -206,7 +206,7 @@ abstract class ImageIngest {
     return new Message.ImageResume(
         partial.durable(),
         Optional.empty(),
-        partial.origin().map(Message.LogOrigin::begin),
+        partial.origin().map(Message.ImageLogStart::begin),
         compareBelow);
   }
 

@@ -132,7 +132,7 @@ public final class ImageIngestService {
         peer.role() == Role.ARCHIVE
             ? open.isReplica() && record.allArchives().contains(peer.name())
             : record.isLogSentBy(peer.name());
-    if (!isSource || !volume.isValidSize(open.sizeBytes())) {
+    if (!isSource || !volume.isWithinResizeRange(open.sizeBytes())) {
       throw ErrorCode.NOT_AUTHORISED
           .exception("the sender is not allowed to send this image")
           .attempted(
@@ -211,7 +211,7 @@ public final class ImageIngestService {
   /** Rejects data from a session that has ended. */
   private void requireOpen(ArchiveVolumeMetadata volume, Message.OpenImage open)
       throws BackstayException, IOException {
-    Message.LogOrigin origin = open.logOrigin().orElseThrow();
+    Message.ImageLogStart origin = open.logOrigin().orElseThrow();
     if (!volume.isPlausibleSessionAndGid(origin.session().number(), origin.begin().gid()))
       throw ErrorCode.BAD_INPUT
           .exception("the image is too far ahead of this archive's points")
@@ -240,7 +240,7 @@ public final class ImageIngestService {
    * new data. If so, the sender must start a new session, because the point with the highest gid
    * must always be the newest state.
    */
-  private boolean isOvertaken(ArchiveVolumeMetadata volume, Message.LogOrigin origin)
+  private boolean isOvertaken(ArchiveVolumeMetadata volume, Message.ImageLogStart origin)
       throws IOException {
     RestorablePoints there = archive.points().restorablePoints(volume);
     return there

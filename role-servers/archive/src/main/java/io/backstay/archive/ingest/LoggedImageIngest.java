@@ -17,9 +17,9 @@ import java.util.function.Function;
  * Applying the log from the start cut makes the image consistent.
  */
 class LoggedImageIngest extends ImageIngest {
-  final Message.LogOrigin origin;
+  final Message.ImageLogStart origin;
 
-  LoggedImageIngest(ArchiveContext archive, Message.OpenImage open, Message.LogOrigin origin)
+  LoggedImageIngest(ArchiveContext archive, Message.OpenImage open, Message.ImageLogStart origin)
       throws IOException {
     super(archive, open);
     this.origin = origin;
@@ -33,7 +33,7 @@ class LoggedImageIngest extends ImageIngest {
   /** True if the session is unchanged and its stored diffs have no gaps. */
   @Override
   boolean isStillValid(PartialImage old) throws IOException {
-    Message.LogOrigin begun = old.origin().orElseThrow();
+    Message.ImageLogStart begun = old.origin().orElseThrow();
     return begun.session().uuid().equals(origin.session().uuid())
         && archive
             .diffStores()
@@ -65,7 +65,7 @@ class LoggedImageIngest extends ImageIngest {
         proof);
   }
 
-  private static ImageCutInterval cutRange(Message.LogOrigin origin, Message.ImageEnd end)
+  private static ImageCutInterval cutRange(Message.ImageLogStart origin, Message.ImageEnd end)
       throws IOException {
     Cut last =
         end.end().orElseThrow(() -> new IOException("the image of a logged volume has no end cut"));

@@ -19,12 +19,12 @@ public record PartialHashBackup(
     ChangeStamp stamp,
     long sizeBytes,
     Cut point,
-    Message.LogOrigin origin,
+    Message.ImageLogStart origin,
     long upTo,
     long fileBytes) {
 
   public static PartialHashBackup initial(
-      Message.OpenImage open, Message.LogOrigin origin, Cut point) {
+      Message.OpenImage open, Message.ImageLogStart origin, Cut point) {
     return new PartialHashBackup(
         open.operation(), open.stamp(), open.sizeBytes(), point, origin, 0, 0);
   }

@@ -66,7 +66,7 @@ final class PointToSourceComparer {
   /** How long to wait before reporting a gap: diffs from two proxies may arrive out of order. */
   private static final Duration DISORDER = Duration.ofSeconds(10);
 
-  private final VerifySourceWork owner;
+  private final VerifySourceTask owner;
   private final RunningOperation operation;
   private final String volume;
   private final RateLimiter rateLimiter;
@@ -79,7 +79,7 @@ final class PointToSourceComparer {
   private Optional<Point> point = Optional.empty();
 
   PointToSourceComparer(
-      VerifySourceWork owner, RunningOperation operation, VerifySourceRequest work) {
+      VerifySourceTask owner, RunningOperation operation, VerifySourceRequest work) {
     this.owner = owner;
     this.operation = operation;
     this.volume = operation.volume();

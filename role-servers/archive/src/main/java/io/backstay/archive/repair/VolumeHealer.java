@@ -58,7 +58,7 @@ final class VolumeHealer {
 
   private static final int NAMED_MAX = 100;
 
-  private final HealWork owner;
+  private final HealTask owner;
   private final RunningOperation operation;
   private final HealRequest work;
   private final String volume;
@@ -76,7 +76,7 @@ final class VolumeHealer {
   /** The other archive's point that corresponds to the image being healed. */
   private Optional<ReplicaPointReader> replica = Optional.empty();
 
-  VolumeHealer(HealWork owner, RunningOperation operation, HealRequest work) {
+  VolumeHealer(HealTask owner, RunningOperation operation, HealRequest work) {
     this.owner = owner;
     this.operation = operation;
     this.work = work;

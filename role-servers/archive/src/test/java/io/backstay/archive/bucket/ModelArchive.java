@@ -71,7 +71,7 @@ final class ModelArchive implements BucketRegistry.ArchiveServices {
     this.settings =
         new BucketSettings(
             "cloud",
-            BucketAddress.of("s3://model"),
+            BucketAddress.withDefaultEndpoint("s3://model"),
             Optional.empty(),
             key,
             lock,

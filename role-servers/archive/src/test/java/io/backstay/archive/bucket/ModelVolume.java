@@ -115,7 +115,7 @@ final class ModelVolume implements UploadSource {
   }
 
   @Override
-  public Message.LogOrigin logOriginOf(Point point) {
+  public Message.ImageLogStart logOriginOf(Point point) {
     return PlainVolumeCutFactory.forPlainVolumePoint(point);
   }
 

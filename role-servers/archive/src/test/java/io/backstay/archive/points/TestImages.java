@@ -35,7 +35,7 @@ final class TestImages {
       throws IOException, InterruptedException {
     long serial = store.get(volume).nextSerial();
     String operation = "backup-" + serial;
-    Message.LogOrigin origin = new Message.LogOrigin(cuts.session(), cuts.begin());
+    Message.ImageLogStart origin = new Message.ImageLogStart(cuts.session(), cuts.begin());
     PartialImage partial =
         PartialImage.initial(
             serial,

@@ -15,7 +15,7 @@ import io.backstay.storage.log.LogContext;
 import io.backstay.storage.log.LogSettings;
 import io.backstay.storage.log.LoggedVolume;
 import io.backstay.storage.log.TailDamagedException;
-import io.backstay.storage.log.TailMissingException;
+import io.backstay.storage.log.TailMemoryMissingException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -349,7 +349,7 @@ public final class LogWorld implements SimulatedNbdClients.Context {
       if (tailTaken && !lostPower)
         throw new InvariantViolation("1", "it is served although its tail is lost");
       return volume;
-    } catch (TailMissingException | TailDamagedException e) {
+    } catch (TailMemoryMissingException | TailDamagedException e) {
       if (!tailTaken) throw new InvariantViolation("1", "the tail is gone: " + e);
       trace("the loss is accepted");
       lostPower = true;

@@ -76,7 +76,8 @@ final class LogOpener {
 
   /**
    * @param lossAccepted whether to serve the volume even if the tail is lost
-   * @throws TailMissingException if acknowledged writes may be lost and this loss was not accepted
+   * @throws TailMemoryMissingException if acknowledged writes may be lost and this loss was not
+   *     accepted
    * @throws TailDamagedException if the tail is damaged and this loss was not accepted
    * @throws LogTooShortException if durable log is lost and this loss was not accepted
    * @throws StaleLogException if the log is an older copy and this loss was not accepted
@@ -145,7 +146,8 @@ final class LogOpener {
     if (before.isPresent() && !before.get().closed() && isSameBoot(before.get())) {
       Optional<SharedMemory> memory = context.memories().openSegment(before.get().tail());
       if (memory.isEmpty() && !lossAccepted)
-        throw new TailMissingException(context.volume(), before.get().tail(), "which is gone");
+        throw new TailMemoryMissingException(
+            context.volume(), before.get().tail(), "which is gone");
       if (memory.isPresent()) {
         try {
           return adoptTail(before.get(), memory.get());

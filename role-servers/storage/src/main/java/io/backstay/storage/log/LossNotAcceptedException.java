@@ -7,7 +7,7 @@ import java.io.IOException;
  * loss, or when the missing files are restored.
  */
 public abstract sealed class LossNotAcceptedException extends IOException
-    permits TailMissingException,
+    permits TailMemoryMissingException,
         TailDamagedException,
         LogTooShortException,
         StaleLogException,

@@ -152,7 +152,7 @@ class LoggedVolumeTest {
     disk.killProcess();
     String tail = LogOpener.stateFile(context()).load().orElseThrow().tail();
     disk.sharedMemoryStore().deleteSegment(tail);
-    assertThatThrownBy(this::open).isInstanceOf(TailMissingException.class);
+    assertThatThrownBy(this::open).isInstanceOf(TailMemoryMissingException.class);
     volume = LoggedVolume.open(context(), true);
     client = new BlockingExportClient(volume);
     assertContent();

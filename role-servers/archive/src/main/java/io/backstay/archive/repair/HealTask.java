@@ -21,14 +21,14 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /** Replaces damaged data with data from another archive. */
-public final class HealWork implements OperationTask<ArchiveVolumeMetadata, HealRequest> {
+public final class HealTask implements OperationTask<ArchiveVolumeMetadata, HealRequest> {
   private final ServerContext context;
   private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffStoreRegistry diffStores;
   private final PointResolver points;
   private final Scrubber scrubber;
 
-  public HealWork(
+  public HealTask(
       ServerContext context,
       VolumeMetadataStore<ArchiveVolumeMetadata> store,
       DiffStoreRegistry diffStores,

@@ -4,7 +4,7 @@ import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.points.DamageAssessor;
 import io.backstay.archive.points.DiffStoreRegistry;
 import io.backstay.archive.points.PointResolver;
-import io.backstay.archive.retention.MergeWork;
+import io.backstay.archive.retention.MergeTask;
 import io.backstay.archive.retention.RetentionLocker;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
@@ -29,7 +29,7 @@ import java.util.Optional;
  * ledger entry is written. The hold remains for several days after the operation, so that the next
  * replication finds a common point.
  */
-final class ReplicateWork implements OperationTask<ArchiveVolumeMetadata, Work.Replicate> {
+final class ReplicateTask implements OperationTask<ArchiveVolumeMetadata, Work.Replicate> {
   /** The shared point is released if the other archive stays unreachable this long. */
   private static final Duration COMMON_POINT_HOLD = Duration.ofDays(7);
 
@@ -37,21 +37,21 @@ final class ReplicateWork implements OperationTask<ArchiveVolumeMetadata, Work.R
   private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffStoreRegistry diffStores;
   private final PointResolver points;
-  private final MergeWork mergeWork;
+  private final MergeTask mergeWork;
   private final RetentionLocker locks;
 
-  ReplicateWork(
+  ReplicateTask(
       ServerContext context,
       VolumeMetadataStore<ArchiveVolumeMetadata> store,
       DiffStoreRegistry diffStores,
       PointResolver points,
-      MergeWork mergeWork,
+      MergeTask mergeTask,
       RetentionLocker locks) {
     this.context = context;
     this.store = store;
     this.diffStores = diffStores;
     this.points = points;
-    this.mergeWork = mergeWork;
+    this.mergeWork = mergeTask;
     this.locks = locks;
   }
 
@@ -71,7 +71,7 @@ final class ReplicateWork implements OperationTask<ArchiveVolumeMetadata, Work.R
     return points;
   }
 
-  MergeWork mergeWork() {
+  MergeTask mergeWork() {
     return mergeWork;
   }
 

@@ -24,16 +24,16 @@ import java.util.TreeMap;
 
 /**
  * Deletes one point of a volume and keeps all others. The point is hidden, but its data is kept for
- * a few days so that it can be undeleted. {@link RetainWork} then removes the data.
+ * a few days so that it can be undeleted. {@link RetainTask} then removes the data.
  */
-public final class DeletePointWork
+public final class DeletePointTask
     implements OperationTask<ArchiveVolumeMetadata, Work.DeletePoint> {
   private final ServerContext context;
   private final DiffStoreRegistry diffStores;
   private final PointResolver points;
   private final RemovalValidator validator;
 
-  public DeletePointWork(
+  public DeletePointTask(
       ServerContext context,
       DiffStoreRegistry diffStores,
       PointResolver points,

@@ -18,7 +18,7 @@ import java.util.function.BooleanSupplier;
 /**
  * Sends diffs to an archive, one after the other. See {@link Message.OpenWdiffs} for the protocol.
  */
-public final class WdiffTransfer {
+public final class WdiffStreamSender {
   private final Channel channel;
   private final BufferPool pool;
   private final RateLimiter rateLimiter;
@@ -27,7 +27,7 @@ public final class WdiffTransfer {
   /**
    * @param stopped whether to stop; checked while waiting for the rate limit
    */
-  public WdiffTransfer(
+  public WdiffStreamSender(
       Channel channel, BufferPool pool, RateLimiter rateLimiter, BooleanSupplier stopped) {
     this.channel = channel;
     this.pool = pool;

@@ -25,15 +25,15 @@ import org.slf4j.LoggerFactory;
  * Adds a volume to this archive. If the volume was deleted earlier, its points are undeleted. If
  * its metadata was lost, its existing images are reused.
  */
-final class AddVolumeWork implements OperationTask<ArchiveVolumeMetadata, Work.AddVolume> {
-  private static final Logger LOG = LoggerFactory.getLogger(AddVolumeWork.class);
+final class ArchiveAddVolumeTask implements OperationTask<ArchiveVolumeMetadata, Work.AddVolume> {
+  private static final Logger LOG = LoggerFactory.getLogger(ArchiveAddVolumeTask.class);
 
   private final ServerContext context;
   private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final VolumeTrash deleted;
   private final BucketRegistry buckets;
 
-  AddVolumeWork(
+  ArchiveAddVolumeTask(
       ServerContext context,
       VolumeMetadataStore<ArchiveVolumeMetadata> store,
       VolumeTrash deleted,

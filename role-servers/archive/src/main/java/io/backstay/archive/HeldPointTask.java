@@ -20,7 +20,7 @@ import java.util.function.ToLongFunction;
  * Reads a point. The point is protected by a hold from the time the ledger entry is written until
  * the operation finishes.
  */
-final class ReadPointWork<W extends Work> implements OperationTask<ArchiveVolumeMetadata, W> {
+final class HeldPointTask<W extends Work> implements OperationTask<ArchiveVolumeMetadata, W> {
   private final ServerContext context;
   private final PointResolver points;
   private final ToLongFunction<W> gid;
@@ -29,7 +29,7 @@ final class ReadPointWork<W extends Work> implements OperationTask<ArchiveVolume
   /**
    * @param gid the point to read
    */
-  ReadPointWork(
+  HeldPointTask(
       ServerContext context, PointResolver points, ToLongFunction<W> gid, ReadAction<W> action) {
     this.context = context;
     this.points = points;

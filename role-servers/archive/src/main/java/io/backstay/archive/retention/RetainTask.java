@@ -40,7 +40,7 @@ import java.util.function.LongPredicate;
  * removed by a merge. Points before the oldest kept point are removed by an apply. An interruption
  * is harmless: only unwanted points have been removed, and the next run decides afresh.
  */
-public final class RetainWork implements OperationTask<ArchiveVolumeMetadata, Work.Retain> {
+public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Work.Retain> {
   private static final List<String> NO_POLICY = List.of("no retention policy is set");
   private static final List<String> DELETED = List.of("deleted, but can still be undeleted");
 
@@ -52,26 +52,26 @@ public final class RetainWork implements OperationTask<ArchiveVolumeMetadata, Wo
   private final DiffStoreRegistry diffStores;
   private final PointResolver points;
   private final RemovalValidator validator;
-  private final MergeWork mergeWork;
-  private final ApplyWork applyWork;
+  private final MergeTask mergeTask;
+  private final ApplyTask applyTask;
   private final RetentionLocker locks;
 
-  public RetainWork(
+  public RetainTask(
       ServerContext context,
       VolumeMetadataStore<ArchiveVolumeMetadata> store,
       DiffStoreRegistry diffStores,
       PointResolver points,
       RemovalValidator validator,
-      MergeWork mergeWork,
-      ApplyWork applyWork,
+      MergeTask mergeTask,
+      ApplyTask applyTask,
       RetentionLocker locks) {
     this.context = context;
     this.store = store;
     this.diffStores = diffStores;
     this.points = points;
     this.validator = validator;
-    this.mergeWork = mergeWork;
-    this.applyWork = applyWork;
+    this.mergeTask = mergeTask;
+    this.applyTask = applyTask;
     this.locks = locks;
   }
 
@@ -197,7 +197,7 @@ public final class RetainWork implements OperationTask<ArchiveVolumeMetadata, Wo
       throws BackstayException {
     if (volume.retention().isPresent() || retain.shared().isEmpty()) return volume.retention();
     return Optional.of(
-        context.grantVerifier().verifyRetentionPolicy(retain.shared().get(), volume.volume()));
+        context.grantVerifier().verifySharedRetention(retain.shared().get(), volume.volume()));
   }
 
   @Override
@@ -256,9 +256,9 @@ public final class RetainWork implements OperationTask<ArchiveVolumeMetadata, Wo
     long oldest = decisions.oldestRetained();
     if (oldest < newest)
       try {
-        mergeWork.mergeChains(operation, oldest, newest, decisions::isRetained);
+        mergeTask.mergeChains(operation, oldest, newest, decisions::isRetained);
       } catch (BackstayException e) {
-        if (e.error().code() != MergeWork.NO_SPACE) throw e;
+        if (e.error().code() != MergeTask.NO_SPACE) throw e;
         return reclaimSpace(operation, decisions, e);
       }
     // Only plain volumes have dead ends to delete: in a log, each point leads to the next.
@@ -279,8 +279,8 @@ public final class RetainWork implements OperationTask<ArchiveVolumeMetadata, Wo
 
   private Completion<ArchiveVolumeMetadata> apply(RunningOperation operation, long oldest)
       throws BackstayException, IOException, InterruptedException {
-    store.updateOrRefuse(operation.volume(), before -> applyWork.begin(before, oldest));
-    return applyWork.attempt(operation, new Work.Apply(oldest, Optional.empty()));
+    store.updateOrRefuse(operation.volume(), before -> applyTask.begin(before, oldest));
+    return applyTask.attempt(operation, new Work.Apply(oldest, Optional.empty()));
   }
 
   /** If the disk is full, removes the oldest points first. Merging is left to the next run. */

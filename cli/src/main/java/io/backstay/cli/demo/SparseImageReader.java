@@ -23,14 +23,14 @@ import java.util.OptionalLong;
 /**
  * A raw disk image that is read in chunks. Holes are skipped, so a thin image may be very large.
  */
-final class DiskImage {
+final class SparseImageReader {
   static final int CHUNK_BYTES = 1 << 20;
 
   private static final int QCOW2_MAGIC = 0x514649fb;
 
   private final Path path;
 
-  DiskImage(Path path) {
+  SparseImageReader(Path path) {
     this.path = path;
   }
 
@@ -48,7 +48,7 @@ final class DiskImage {
    *
    * @throws BackstayException if it is missing, unreadable, empty, no regular file, or qcow2
    */
-  static DiskImage openValidated(Path path) throws IOException, BackstayException {
+  static SparseImageReader openValidated(Path path) throws IOException, BackstayException {
     String advice = "give --image a raw disk image, or omit the option";
     if (Files.notExists(path))
       throw unusableError(ErrorCode.NOT_FOUND, path, "no such file", advice);
@@ -59,7 +59,7 @@ final class DiskImage {
       throw unusableError(ErrorCode.UNSUPPORTED, path, "it is not a regular file", advice);
     if (Files.size(path) == 0)
       throw unusableError(ErrorCode.UNSUPPORTED, path, "the file is empty", advice);
-    DiskImage image = new DiskImage(path.toRealPath());
+    SparseImageReader image = new SparseImageReader(path.toRealPath());
     if (image.readHead(Integer.BYTES).getInt() == QCOW2_MAGIC)
       throw unusableError(
           ErrorCode.UNSUPPORTED,
@@ -95,10 +95,10 @@ final class DiskImage {
   }
 
   /** Makes a sparse copy that only this user can read, padded to a whole number of chunks. */
-  DiskImage copyTo(Path target) throws IOException {
+  SparseImageReader copyTo(Path target) throws IOException {
     var ownerOnly =
         PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
-    DiskImage copy = new DiskImage(Files.createFile(target, ownerOnly));
+    SparseImageReader copy = new SparseImageReader(Files.createFile(target, ownerOnly));
     copy.extend(Math.ceilDiv(sizeBytes(), CHUNK_BYTES) * CHUNK_BYTES);
     try (FileChannel out = FileChannel.open(target, StandardOpenOption.WRITE)) {
       forEachDataChunk((offset, chunk) -> {
@@ -130,7 +130,7 @@ final class DiskImage {
   }
 
   /** The offset of the first byte that differs, or the smaller size if the sizes differ. */
-  OptionalLong mismatch(DiskImage other) throws IOException {
+  OptionalLong mismatch(SparseImageReader other) throws IOException {
     long size = sizeBytes();
     if (size != other.sizeBytes()) return OptionalLong.of(Math.min(size, other.sizeBytes()));
     ByteBuffer leftChunk = BufferPool.allocateAligned(CHUNK_BYTES);

@@ -25,7 +25,8 @@ import java.util.Optional;
  * Removes a volume and all its points from this archive. The points stay recoverable for a few
  * days. If the volume is already quarantined, its points are deleted permanently.
  */
-final class DeleteVolumeWork implements OperationTask<ArchiveVolumeMetadata, Work.DeleteVolume> {
+final class ArchiveDeleteVolumeTask
+    implements OperationTask<ArchiveVolumeMetadata, Work.DeleteVolume> {
   private final ServerContext context;
   private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffStoreRegistry diffStores;
@@ -33,7 +34,7 @@ final class DeleteVolumeWork implements OperationTask<ArchiveVolumeMetadata, Wor
   private final RemovalValidator validator;
   private final VolumeTrash deleted;
 
-  DeleteVolumeWork(
+  ArchiveDeleteVolumeTask(
       ServerContext context,
       VolumeMetadataStore<ArchiveVolumeMetadata> store,
       DiffStoreRegistry diffStores,

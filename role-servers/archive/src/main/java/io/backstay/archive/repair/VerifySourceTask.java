@@ -17,14 +17,14 @@ import io.backstay.wire.Command;
 import java.io.IOException;
 
 /** Proves that the source has the same data as a point. The ledger keeps the result. */
-public final class VerifySourceWork
+public final class VerifySourceTask
     implements OperationTask<ArchiveVolumeMetadata, VerifySourceRequest> {
   private final ServerContext context;
   private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffStoreRegistry diffStores;
   private final PointResolver points;
 
-  public VerifySourceWork(
+  public VerifySourceTask(
       ServerContext context,
       VolumeMetadataStore<ArchiveVolumeMetadata> store,
       DiffStoreRegistry diffStores,

@@ -13,7 +13,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** An approval takes two calls, and the recovery no longer asks after the first (rule P10). */
-class AutoApproverTest {
+class DataLossApprovalSenderTest {
   private static final RecoverWorkflow.ApprovalRequest APPROVAL_REQUEST =
       new RecoverWorkflow.ApprovalRequest("q", "v", "lost", "writes", "RestoreSource");
 
@@ -22,7 +22,7 @@ class AutoApproverTest {
   void theRestoreIsGrantedAlthoughACallFailsOnce(String failing) throws Exception {
     CountDownLatch granted = new CountDownLatch(1);
     var calls =
-        new AutoApprover.RecoveryApi() {
+        new DataLossApprovalSender.RecoveryApi() {
           private boolean isAnswered;
           private boolean hasFailed;
 
@@ -52,7 +52,7 @@ class AutoApproverTest {
           }
         };
 
-    try (var _ = new AutoApprover(new FastForwardEnv(), calls, Map.of("v", _ -> true))) {
+    try (var _ = new DataLossApprovalSender(new FastForwardEnv(), calls, Map.of("v", _ -> true))) {
       assertThat(granted.await(1, TimeUnit.MINUTES)).isTrue();
     }
   }

@@ -17,7 +17,7 @@ import java.util.function.Function;
  * Applies a newer record to a volume. If the volume was resized, the archive now accepts images of
  * the new size. Existing points keep their size.
  */
-final class UpdateVolumeWork<W extends Work.RecordUpdate>
+final class ArchiveUpdateVolumeTask<W extends Work.RecordUpdate>
     implements OperationTask<ArchiveVolumeMetadata, W> {
   private final ServerContext context;
   private final Function<VolumeRecord, WorkResult> result;
@@ -25,7 +25,7 @@ final class UpdateVolumeWork<W extends Work.RecordUpdate>
   /**
    * @param result creates the result of the operation
    */
-  UpdateVolumeWork(ServerContext context, Function<VolumeRecord, WorkResult> result) {
+  ArchiveUpdateVolumeTask(ServerContext context, Function<VolumeRecord, WorkResult> result) {
     this.context = context;
     this.result = result;
   }

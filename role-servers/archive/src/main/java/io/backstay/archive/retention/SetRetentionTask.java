@@ -11,12 +11,12 @@ import io.backstay.platform.Env;
 import io.backstay.wire.Command;
 
 /** Stores a new retention policy that an operator signed. */
-public final class SetRetentionWork
+public final class SetRetentionTask
     implements OperationTask<ArchiveVolumeMetadata, Work.SetRetention> {
   private final Env env;
   private final RemovalValidator validator;
 
-  public SetRetentionWork(Env env, RemovalValidator validator) {
+  public SetRetentionTask(Env env, RemovalValidator validator) {
     this.env = env;
     this.validator = validator;
   }

@@ -12,7 +12,7 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /** Sends an operator's advance approval of data loss as soon as a recovery asks for it. */
-final class AutoApprover implements AutoCloseable {
+final class DataLossApprovalSender implements AutoCloseable {
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
   /** The calls that an approval takes: see {@link RecoveryClient}. */
@@ -40,7 +40,7 @@ final class AutoApprover implements AutoCloseable {
   /**
    * @param agreed for each volume, the questions to approve
    */
-  AutoApprover(
+  DataLossApprovalSender(
       Env env,
       RecoveryApi recoveryApi,
       Map<String, Predicate<RecoverWorkflow.ApprovalRequest>> agreed) {

@@ -38,11 +38,11 @@ import java.util.Optional;
  * Earlier points are lost as soon as the work begins, because the image is changed in place. If an
  * apply is interrupted, the next apply resumes it.
  */
-public final class ApplyWork implements OperationTask<ArchiveVolumeMetadata, Work.Apply> {
+public final class ApplyTask implements OperationTask<ArchiveVolumeMetadata, Work.Apply> {
   private final ArchiveContext archive;
   private final RemovalValidator validator;
 
-  public ApplyWork(ArchiveContext archive, RemovalValidator validator) {
+  public ApplyTask(ArchiveContext archive, RemovalValidator validator) {
     this.archive = archive;
     this.validator = validator;
   }

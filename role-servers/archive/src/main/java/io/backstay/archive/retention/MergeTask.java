@@ -34,14 +34,14 @@ import java.util.function.LongPredicate;
  * snapshots and held points. Each step is self-contained, so an interrupted merge leaves a valid
  * chain.
  */
-public final class MergeWork implements OperationTask<ArchiveVolumeMetadata, Work.Merge> {
+public final class MergeTask implements OperationTask<ArchiveVolumeMetadata, Work.Merge> {
   /** The refusal code if there is no space to merge. The oldest points can still be removed. */
   static final ErrorCode NO_SPACE = ErrorCode.TOO_SMALL;
 
   private final ArchiveContext archive;
   private final RemovalValidator validator;
 
-  public MergeWork(ArchiveContext archive, RemovalValidator validator) {
+  public MergeTask(ArchiveContext archive, RemovalValidator validator) {
     this.archive = archive;
     this.validator = validator;
   }

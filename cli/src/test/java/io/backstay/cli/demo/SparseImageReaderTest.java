@@ -13,16 +13,16 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class DiskImageTest {
+class SparseImageReaderTest {
   private static final long MIB = 1 << 20;
 
   @TempDir Path directory;
 
   @Test
   void aCopyHasTheSameDataAndAWholeNumberOfChunks() throws IOException {
-    DiskImage original = image("original", 3 * MIB + 7, 5, 3 * MIB + 6);
+    SparseImageReader original = image("original", 3 * MIB + 7, 5, 3 * MIB + 6);
 
-    DiskImage copy = original.copyTo(directory.resolve("copy"));
+    SparseImageReader copy = original.copyTo(directory.resolve("copy"));
 
     assertThat(copy.sizeBytes()).isEqualTo(4 * MIB);
     assertThat(Files.mismatch(original.path(), copy.path())).isEqualTo(original.sizeBytes());
@@ -33,8 +33,8 @@ class DiskImageTest {
 
   @Test
   void aDifferenceIsFoundEvenWhereOneImageHasAHole() throws IOException {
-    DiskImage thin = image("thin", 8 * MIB, 5);
-    DiskImage changed = image("changed", 8 * MIB, 5, 8 * MIB - 1);
+    SparseImageReader thin = image("thin", 8 * MIB, 5);
+    SparseImageReader changed = image("changed", 8 * MIB, 5, 8 * MIB - 1);
 
     assertThat(thin.mismatch(changed)).hasValue(8 * MIB - 1);
     assertThat(changed.mismatch(thin)).hasValue(8 * MIB - 1);
@@ -54,12 +54,13 @@ class DiskImageTest {
             Files.write(directory.resolve("vm"), new byte[] {'Q', 'F', 'I', (byte) 0xfb}),
             "qcow2")
         .forEach((path, reason) ->
-            assertThatThrownBy(() -> DiskImage.openValidated(path))
+            assertThatThrownBy(() -> SparseImageReader.openValidated(path))
                 .isInstanceOfSatisfying(
                     BackstayException.class, e -> assertThat(e.error().found()).contains(reason)));
   }
 
-  private DiskImage image(String name, long sizeBytes, long... nonZeroOffsets) throws IOException {
+  private SparseImageReader image(String name, long sizeBytes, long... nonZeroOffsets)
+      throws IOException {
     Path path = directory.resolve(name);
     try (var file = new RandomAccessFile(path.toFile(), "rw")) {
       file.setLength(sizeBytes);
@@ -68,6 +69,6 @@ class DiskImageTest {
         file.write(1);
       }
     }
-    return new DiskImage(path);
+    return new SparseImageReader(path);
   }
 }
