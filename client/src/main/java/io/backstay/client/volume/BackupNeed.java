@@ -30,9 +30,9 @@ public enum BackupNeed {
       throws BackstayException, IOException, InterruptedException {
     VolumeRecord record = VolumeLookup.require(connection.serverRpc(), volume);
     if (PointBrowser.forVolume(connection.serverRpc(), record, archive).isEmpty()) return FULL;
-    if (archive != null
-        || record.shipping().isEmpty()
-        || !isLogSent(connection.serverRpc(), record)) return HASH;
+    boolean hasProxy =
+        record.shipping().filter(shipping -> !shipping.allProxies().isEmpty()).isPresent();
+    if (archive != null || !hasProxy || !isLogSent(connection.serverRpc(), record)) return HASH;
     // The storage server alone cannot tell: a proxy may have lost what it had received.
     var diagnoser =
         new RemoteGroupDiagnoser(connection.groupId(), connection.serverRpc(), connection.env());
