@@ -57,7 +57,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
   private Optional<RemoteServerClient> serverRpc = Optional.empty();
 
   /** By address. A connection stays open after Temporal has moved, as other threads may use it. */
-  private final Map<String, TemporalRunClient> runClient = new HashMap<>();
+  private final Map<String, TemporalRunClient> runClients = new HashMap<>();
 
   private boolean hasLocated;
 
@@ -274,9 +274,9 @@ public final class GroupConnection implements GroupController.Connector, Closeab
     requireKey(group);
     GroupConfigFile found = configWithCurrentTemporal(group);
     GroupConfigFile.TemporalEndpoint place = found.temporal();
-    if (!runClient.containsKey(place.address())) {
+    if (!runClients.containsKey(place.address())) {
       requireListener(place.address());
-      runClient.put(
+      runClients.put(
           place.address(),
           TemporalRunClient.create(
               operatorCredentials().temporalClientConfig(layout, found),
@@ -284,7 +284,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
               group.group(),
               env));
     }
-    return runClient.get(place.address());
+    return runClients.get(place.address());
   }
 
   /**
@@ -362,7 +362,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
 
   @Override
   public synchronized void close() {
-    runClient.values().forEach(TemporalRunClient::close);
+    runClients.values().forEach(TemporalRunClient::close);
     serverRpc.ifPresent(RemoteServerClient::close);
     network.ifPresent(NettyNetwork::close);
   }

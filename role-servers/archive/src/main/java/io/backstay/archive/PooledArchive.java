@@ -60,7 +60,7 @@ public final class PooledArchive implements RoleService {
   private final ServerContext context;
   private final ArchiveServiceFactory factory;
   private final Consumer<Optional<BackstayException>> stopProcess;
-  private final Pool poolInfo;
+  private final Pool pool;
   private final PoolCommandHandler commands;
   private final CloseableLock changeLock = new CloseableLock();
   private volatile Optional<MeterRegistry> metrics = Optional.empty();
@@ -89,11 +89,11 @@ public final class PooledArchive implements RoleService {
     context.directory().sync();
     Pool.Definition definition =
         Pool.Definition.of(config.pool().orElseThrow(), config.group(), config.name());
-    this.poolInfo =
+    this.pool =
         Pool.start(definition, context.directory(), mounts, code, context.env(), this::onHalted);
     this.commands =
         new PoolCommandHandler(
-            config.name(), poolInfo, context.directory(), context.grantVerifier(), context.env());
+            config.name(), pool, context.directory(), context.grantVerifier(), context.env());
   }
 
   /** The place for the volumes' indexes, if the volumes are in a pool. */
@@ -131,7 +131,7 @@ public final class PooledArchive implements RoleService {
             "update the pool's metrics",
             METRICS_INTERVAL,
             () -> {
-              if (!isStopping) meters.update(poolInfo.info());
+              if (!isStopping) meters.update(pool.info());
             })
         .startNow();
   }
@@ -148,18 +148,18 @@ public final class PooledArchive implements RoleService {
 
   /** A pool that is merely being opened lists no disks yet. */
   private boolean hasObstacle() {
-    PoolInfo info = poolInfo.info();
+    PoolInfo info = pool.info();
     return info.state() == PoolInfo.State.UNAVAILABLE && !info.disks().isEmpty();
   }
 
   private void open() {
     try {
-      Directory root = poolInfo.awaitRootDirectory();
+      Directory root = pool.awaitRootDirectory();
       try (var _ = changeLock.acquire()) {
         if (isStopping) return;
         ArchiveService archive = factory.create(context.withPoolRoot(root));
         metrics.ifPresent(archive::registerMetrics);
-        archive.start(Optional.of(poolInfo));
+        archive.start(Optional.of(pool));
         open = Optional.of(new OpenArchive(archive, root));
       }
     } catch (IOException | RuntimeException e) {
@@ -214,7 +214,7 @@ public final class PooledArchive implements RoleService {
   }
 
   private BackstayException notOpenError() {
-    PoolInfo info = poolInfo.info();
+    PoolInfo info = pool.info();
     List<String> missing =
         info.disks().stream()
             .filter(disk -> disk.state() == PoolInfo.DiskState.MISSING)
@@ -238,9 +238,14 @@ public final class PooledArchive implements RoleService {
                 + " backstay disk status");
   }
 
+  /** The underlying pool, on which the simulators replace disks. */
+  public Pool pool() {
+    return pool;
+  }
+
   @Override
   public Optional<PoolInfo> poolInfo() {
-    return Optional.of(poolInfo.info());
+    return Optional.of(pool.info());
   }
 
   @Override
@@ -258,7 +263,7 @@ public final class PooledArchive implements RoleService {
     isStopping = true;
     commands.stop();
     try (var _ = changeLock.acquire();
-        poolInfo) {
+        pool) {
       if (open.isPresent()) open.get().archive().stop();
     } catch (IOException e) {
       LOG.warn("the pool was not closed cleanly; durable data is safe: {}", e.toString());

@@ -32,7 +32,7 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
 
   private final GroupDialer dialer;
   private final ConnectionPool connections;
-  private final CatalogCache fetchCatalog;
+  private final CatalogCache catalogCache;
 
   /**
    * @param catalogAddress host:port
@@ -50,7 +50,7 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
       throws IOException {
     this.dialer = dialer;
     this.connections = new ConnectionPool(env);
-    this.fetchCatalog =
+    this.catalogCache =
         new CatalogCache(group, catalogAddress, dialer, connections, records, directory, env);
   }
 
@@ -59,9 +59,9 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
       throws UnreachableException, InterruptedException {
     try {
       if (server.equals(CATALOG) || command instanceof Command.ForCatalogLeader) {
-        Reply reply = fetchCatalog.call(command, REPLY_TIMEOUT);
+        Reply reply = catalogCache.call(command, REPLY_TIMEOUT);
         return ConnectionPool.isClosingReply(reply) && refreshHistory()
-            ? fetchCatalog.call(command, REPLY_TIMEOUT)
+            ? catalogCache.call(command, REPLY_TIMEOUT)
             : reply;
       }
       String address = addressOf(server);
@@ -89,23 +89,23 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
   /** Whether the catalog has started a new history that this side did not know about. */
   private boolean refreshHistory() throws UnreachableException, InterruptedException {
     Optional<String> before = groupHistoryId();
-    fetchCatalog.read();
+    catalogCache.read();
     return !groupHistoryId().equals(before);
   }
 
   /** The group's history according to the newest copy of the catalog. */
   public Optional<String> groupHistoryId() {
-    return fetchCatalog.cachedView().map(view -> view.version().history().id());
+    return catalogCache.cachedView().map(view -> view.version().history().id());
   }
 
   /** Who does what, according to the newest known records. Makes no remote call. */
   public Membership membership() {
-    return fetchCatalog.membership();
+    return catalogCache.membership();
   }
 
   /** The newest known records. Makes no remote call. */
   Optional<CatalogView> cachedCatalog() {
-    return fetchCatalog.cachedView();
+    return catalogCache.cachedView();
   }
 
   /**
@@ -113,21 +113,21 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
    * its copy only when a command runs, whereas servers refresh theirs continuously.
    */
   public void setCatalogFallback(Supplier<Optional<CatalogCopy>> copies) {
-    fetchCatalog.setFallback(copies);
+    catalogCache.setFallback(copies);
   }
 
   /** The catalog's last known address. */
   public String catalogAddress() {
-    return fetchCatalog.address();
+    return catalogCache.address();
   }
 
   void recordCatalogHost(String host) {
-    fetchCatalog.recordCatalogHost(host);
+    catalogCache.recordCatalogHost(host);
   }
 
   /** What is known locally about the catalog. Makes no remote call. */
   public Optional<CatalogCopyStatus> catalogCopyStatus() {
-    return fetchCatalog.catalogInfo();
+    return catalogCache.catalogInfo();
   }
 
   /**
@@ -138,7 +138,7 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
    */
   public void adoptGroupHistory(String history, HistorySwitchListener listener)
       throws BackstayException, IOException, InterruptedException {
-    fetchCatalog.adoptHistory(history, listener);
+    catalogCache.adoptHistory(history, listener);
   }
 
   /** The steps required before a server switches to another history. */
@@ -170,15 +170,15 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
 
   private String addressOf(String server)
       throws BackstayException, UnreachableException, InterruptedException {
-    Optional<String> known = fetchCatalog.cachedView().flatMap(view -> addressIn(view, server));
+    Optional<String> known = catalogCache.cachedView().flatMap(view -> addressIn(view, server));
     if (known.isPresent()) return known.get();
-    CatalogView view = fetchCatalog.read();
+    CatalogView view = catalogCache.read();
     Optional<String> found = addressIn(view, server);
     if (found.isPresent()) return found.get();
-    if (fetchCatalog.isUnreachable()) {
+    if (catalogCache.isUnreachable()) {
       throw new UnreachableException(
           "the catalog at %s cannot be reached, and its copy from %s does not contain %s"
-              .formatted(fetchCatalog.address(), view.confirmed(), server),
+              .formatted(catalogCache.address(), view.confirmed(), server),
           null);
     }
     throw ErrorCode.UNKNOWN_SERVER
@@ -193,10 +193,10 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
     List<String> nodes = view.membership().catalogNodes().stream().map(ServerRecord::name).toList();
     boolean isOnlyNode =
         nodes.isEmpty()
-            ? fetchCatalog.singleNodeName().equals(Optional.of(server))
+            ? catalogCache.singleNodeName().equals(Optional.of(server))
             : nodes.equals(List.of(server));
     return isOnlyNode
-        ? Optional.of(fetchCatalog.address())
+        ? Optional.of(catalogCache.address())
         : view.findServer(server).map(ServerRecord::address);
   }
 
@@ -204,7 +204,7 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
     if (membership().catalogNodes().stream().anyMatch(node -> node.name().equals(server)))
       return Optional.empty();
     try {
-      return addressIn(fetchCatalog.read(), server).filter(found -> !found.equals(address));
+      return addressIn(catalogCache.read(), server).filter(found -> !found.equals(address));
     } catch (UnreachableException e) {
       return Optional.empty();
     }
@@ -212,12 +212,12 @@ public final class RemoteServerClient implements ServerRpc, AutoCloseable {
 
   @Override
   public CatalogView fetchCatalog() throws UnreachableException, InterruptedException {
-    return fetchCatalog.read();
+    return catalogCache.read();
   }
 
   /** This server's copy of the catalog, without asking the catalog. */
   public Optional<CatalogCopy> localCatalogCopy() {
-    return fetchCatalog.localCopy();
+    return catalogCache.localCopy();
   }
 
   /** Closes the idle connections. Connections in use are closed after their reply. */

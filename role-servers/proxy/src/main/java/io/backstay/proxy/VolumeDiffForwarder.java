@@ -50,7 +50,7 @@ final class VolumeDiffForwarder {
   /** The sessions whose logs are being received: two while the target changes. */
   private final NavigableSet<Integer> receivingSessions = new ConcurrentSkipListSet<>();
 
-  private volatile Optional<SessionConflict> conflictError = Optional.empty();
+  private volatile Optional<SessionConflict> sessionConflict = Optional.empty();
   private boolean closed;
 
   /** The storage server's report that a cut was still the newest at this time. */
@@ -190,13 +190,13 @@ final class VolumeDiffForwarder {
 
   /** Saves an archive's refusal, to be reported on the next transfer of this session's log. */
   void recordConflict(int session, ErrorCode code, String found) {
-    conflictError = Optional.of(new SessionConflict(session, code, found));
+    sessionConflict = Optional.of(new SessionConflict(session, code, found));
     progressSignal.signal();
   }
 
   /** The refusal for the storage server, if an archive has a conflicting log for the session. */
   Optional<ErrorInfo> conflictError(int session) {
-    return conflictError
+    return sessionConflict
         .filter(conflict -> conflict.session() == session)
         .map(conflict ->
             ErrorInfo.of(conflict.code(), "an archive has a different log for this session")

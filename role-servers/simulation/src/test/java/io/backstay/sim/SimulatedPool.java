@@ -16,7 +16,6 @@ import io.backstay.server.ServerConfig;
 import io.backstay.server.ServerContext;
 import io.backstay.wire.PoolInfo;
 import java.io.IOException;
-import java.lang.reflect.Field;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -118,7 +117,7 @@ public final class SimulatedPool {
               server.kill();
               SeededScheduler.parkForever();
             });
-    env.startVirtualThread("attendant", () -> attend(poolOf(pooled), env));
+    env.startVirtualThread("attendant", () -> attend(pooled.pool(), env));
     return pooled;
   }
 
@@ -152,16 +151,6 @@ public final class SimulatedPool {
         context.grantVerifier(),
         context.pathClaims(),
         context.bufferPool());
-  }
-
-  private static Pool poolOf(PooledArchive archive) {
-    try {
-      Field field = PooledArchive.class.getDeclaredField("pool");
-      field.setAccessible(true);
-      return (Pool) field.get(archive);
-    } catch (ReflectiveOperationException e) {
-      throw new LinkageError("no pool", e);
-    }
   }
 
   /** Replaces lost disks as an operator would, and finds out when the pool has recovered. */

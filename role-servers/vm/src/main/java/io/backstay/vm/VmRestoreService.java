@@ -58,7 +58,7 @@ final class VmRestoreService {
   /** By id. */
   private final Map<String, VmRestoreJob> jobs = new ConcurrentHashMap<>();
 
-  private final Map<String, VmRestoreTask> activeJobs = new ConcurrentHashMap<>();
+  private final Map<String, VmRestoreTask> tasks = new ConcurrentHashMap<>();
 
   /** Held while a job is created, leaves the phase PREPARED or is forgotten. */
   private final CloseableLock lock = new CloseableLock();
@@ -85,7 +85,7 @@ final class VmRestoreService {
   }
 
   void stop() {
-    activeJobs.values().forEach(VmRestoreTask::stop);
+    tasks.values().forEach(VmRestoreTask::stop);
     try (var _ = lock.acquire()) {
       nbdServer.ifPresent(NbdServer::close);
     }
@@ -201,7 +201,7 @@ final class VmRestoreService {
 
   /** The jobs that are past the phase PREPARED, and not over. */
   List<Reply.Vms.LaunchedVmRestore> activeJobs() {
-    return activeJobs.keySet().stream()
+    return tasks.keySet().stream()
         .map(jobs::get)
         .map(job ->
             new Reply.Vms.LaunchedVmRestore(
@@ -219,7 +219,7 @@ final class VmRestoreService {
   }
 
   private Reply.VmRestoreProgress progress(VmRestoreJob job) {
-    Optional<VmRestoreTask> running = Optional.ofNullable(activeJobs.get(job.files().id()));
+    Optional<VmRestoreTask> running = Optional.ofNullable(tasks.get(job.files().id()));
     return new Reply.VmRestoreProgress(
         job.request().start() && job.phase() != VmRestoreJob.Phase.DEFINING,
         job.phase() == VmRestoreJob.Phase.DONE,
@@ -242,15 +242,15 @@ final class VmRestoreService {
   private void begin(VmRestoreJob job) {
     String id = job.files().id();
     VmRestoreTask restoreTask = new VmRestoreTask(context, this, job);
-    activeJobs.put(id, restoreTask);
-    restoreTask.start(() -> activeJobs.remove(id));
+    tasks.put(id, restoreTask);
+    restoreTask.start(() -> tasks.remove(id));
   }
 
   void abandon(String run) throws IOException {
     try (var _ = lock.acquire()) {
       VmRestoreJob job = jobs.get(id(run));
       if (job != null && job.phase() == VmRestoreJob.Phase.PREPARED) cancel(job);
-      else Optional.ofNullable(activeJobs.get(id(run))).ifPresent(VmRestoreTask::cancel);
+      else Optional.ofNullable(tasks.get(id(run))).ifPresent(VmRestoreTask::cancel);
     }
   }
 
