@@ -20,9 +20,15 @@ import java.util.stream.Stream;
  */
 final class PoolMirror implements InvocationHandler {
   private static final String VOLUMES = "volumes";
-  private static final Set<String> REPEATED =
+
+  /** Default methods that must call the proxy, so that their changes are repeated too. */
+  static final Set<String> INHERITED = Set.of("writeAtomically", "withReserveAccess");
+
+  /** The methods that change a directory or a file, or open one. */
+  static final Set<String> REPEATED =
       Set.of(
           "child",
+          "openForAppend",
           "append",
           "createDevice",
           "openDevice",
@@ -84,7 +90,7 @@ final class PoolMirror implements InvocationHandler {
   @SuppressWarnings("ReferenceEquality") // A proxy equals only itself.
   public Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
     if (method.getName().equals("equals")) return proxy == arguments[0];
-    if (Set.of("publish", "relief").contains(method.getName()))
+    if (INHERITED.contains(method.getName()))
       return InvocationHandler.invokeDefault(proxy, method, arguments);
     Object[] same =
         Stream.ofNullable(arguments)
