@@ -12,8 +12,10 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -23,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  * times for the table in docs/recovering-hosts.md.
  */
 @Tag("hosts")
+@Timeout(value = 45, unit = TimeUnit.MINUTES)
 class LostHostsIT {
   private static final List<String> HOSTS = List.of("h1", "h2", "h3", "h4");
   private static final String OPERATORS = "h5";
