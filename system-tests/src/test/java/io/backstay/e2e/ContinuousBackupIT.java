@@ -3,8 +3,10 @@ package io.backstay.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.LiveGroup;
+import io.backstay.client.volume.BackupNeed;
 import io.backstay.e2e.ContinuousVolume.Point;
 import io.backstay.fake.CaseSampler;
+import io.backstay.host.LocalGroup;
 import io.backstay.platform.Env;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -104,6 +106,7 @@ class ContinuousBackupIT {
       Path spool = spoolAtP0(volume);
       for (long archive : leaveDiffsAtP0Alone(volume)) LiveGroup.signal("CONT", archive);
       awaitGap(volume);
+      assertThat(backupNeed("gap")).isEqualTo(BackupNeed.HASH);
       long before = volume.newestGid("a0");
       List<Path> old = copies(spool);
       volume.await(
@@ -118,6 +121,7 @@ class ContinuousBackupIT {
       assertThat(volume.points("a0"))
           .as("what only p0 had")
           .anyMatch(point -> point.gid() == before + 1);
+      assertThat(backupNeed("gap")).isEqualTo(BackupNeed.NONE);
       volume.assertImagesAreWhatWasWritten(IMAGES / 2, random);
 
       List<Point> points = volume.points("a0");
@@ -134,10 +138,15 @@ class ContinuousBackupIT {
     }
   }
 
+  private BackupNeed backupNeed(String volume) throws Exception {
+    try (LocalGroup local = LocalGroup.of(group.directory())) {
+      return BackupNeed.determine(local.client().connection(), volume, null);
+    }
+  }
+
   /** Merges at a1. */
   private void merge(String volume, long from, long to) throws IOException, InterruptedException {
-    String[] span = {"--between", Long.toString(from), Long.toString(to)};
-    group.runChecked("merge", volume, span[0], span[1], span[2], "--archive", "a1", "--yes");
+    group.runChecked("merge", volume, "--between", "" + from, "" + to, "--archive", "a1", "--yes");
   }
 
   /** Leaves p0 killed and both archives stopped. */

@@ -34,24 +34,33 @@ public enum BackupNeed {
         record.shipping().filter(shipping -> !shipping.allProxies().isEmpty()).isPresent();
     if (archive != null || !hasProxy || !isLogSent(connection.serverRpc(), record)) return HASH;
     // The storage server alone cannot tell: a proxy may have lost what it had received.
+    if (queryVolume(connection.serverRpc(), record.primary(), volume)
+        .flatMap(Reply.VolumeInfo::diffChainInfo)
+        .flatMap(Reply.DiffChainInfo::missing)
+        .isPresent()) return HASH;
+    // The archive sees a gap only once later diffs arrive, and its copy may also be damaged.
     var diagnoser =
         new RemoteGroupDiagnoser(connection.groupId(), connection.serverRpc(), connection.env());
-    boolean hasGap =
+    boolean needsRecovery =
         diagnoser.diagnose().stream()
             .filter(problem -> problem.subject().volume().equals(Optional.of(volume)))
             .anyMatch(problem ->
                 problem.isFixedByVolumeRecovery() && !problem.isDueToUnreachableServer());
-    return hasGap ? HASH : NONE;
+    return needsRecovery ? HASH : NONE;
   }
 
   /** Asks the storage server whether it currently retains the volume's log for an archive. */
   public static boolean isLogSent(ServerRpc servers, VolumeRecord record)
       throws BackstayException, IOException, InterruptedException {
-    return servers
-        .query(record.storage(), new Command.ListVolumes(record.volume()), Reply.Volumes.class)
-        .find(record.volume())
+    return queryVolume(servers, record.storage(), record.volume())
         .flatMap(Reply.VolumeInfo::log)
         .filter(Reply.LogInfo::protectedNow)
         .isPresent();
+  }
+
+  private static Optional<Reply.VolumeInfo> queryVolume(
+      ServerRpc servers, String server, String volume)
+      throws BackstayException, IOException, InterruptedException {
+    return servers.query(server, new Command.ListVolumes(volume), Reply.Volumes.class).find(volume);
   }
 }
