@@ -196,7 +196,7 @@ class RecoverGroupRunsIT {
     assertThat(result.warnings())
         .singleElement()
         .asString()
-        .contains("could not rebuild the pool of a9", "a9 cannot be reached");
+        .contains("could not rebuild the pool of a9", "connection refused");
   }
 
   @Test
