@@ -10,7 +10,7 @@ import (
 	"github.com/labstack/echo/v4"
 )
 
-// The console links to a run as /open#namespace=N&workflow=W&run=R, without the secret path (rule W10). The page at /open continues to
+// The console links to a run as /open#namespace=N&workflow=W&run=R, without the secret path. The page at /open continues to
 // the run if the browser has opened the web UI before. The browser keeps the secret path in local storage, which belongs to one host and
 // port. A cookie would also be sent to every other port of the host.
 const linkPath = "/open"

@@ -104,11 +104,20 @@ public final class ActivityRpcClient {
   }
 
   private <T extends Reply> Optional<T> tryCall(String server, Command command, Class<T> expected) {
+    try {
+      return Optional.of(callWithRetries(server, command, expected));
+    } catch (ApplicationFailure e) {
+      return Optional.empty();
+    }
+  }
+
+  /** Like {@link #call}, but retries at once, because a cached connection may be stale. */
+  public <T extends Reply> T callWithRetries(String server, Command command, Class<T> expected) {
     for (int tries = 1; ; tries++) {
       try {
-        return Optional.of(call(server, command, expected));
+        return call(server, command, expected);
       } catch (ApplicationFailure e) {
-        if (tries == TRIES) return Optional.empty();
+        if (tries == TRIES) throw e;
       }
     }
   }

@@ -3,7 +3,8 @@ package io.backstay.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.LiveGroup;
-import io.backstay.client.volume.BackupNeed;
+import io.backstay.client.connection.VolumeLookup;
+import io.backstay.client.volume.RequiredBackupKind;
 import io.backstay.e2e.ContinuousVolume.Point;
 import io.backstay.fake.CaseSampler;
 import io.backstay.host.LocalGroup;
@@ -106,7 +107,7 @@ class ContinuousBackupIT {
       Path spool = spoolAtP0(volume);
       for (long archive : leaveDiffsAtP0Alone(volume)) LiveGroup.signal("CONT", archive);
       awaitGap(volume);
-      assertThat(backupNeed("gap")).isEqualTo(BackupNeed.HASH);
+      assertThat(requiredBackupKind("gap")).isEqualTo(RequiredBackupKind.HASH);
       long before = volume.newestGid("a0");
       List<Path> old = copies(spool);
       volume.await(
@@ -121,7 +122,7 @@ class ContinuousBackupIT {
       assertThat(volume.points("a0"))
           .as("what only p0 had")
           .anyMatch(point -> point.gid() == before + 1);
-      assertThat(backupNeed("gap")).isEqualTo(BackupNeed.NONE);
+      assertThat(requiredBackupKind("gap")).isEqualTo(RequiredBackupKind.NONE);
       volume.assertImagesAreWhatWasWritten(IMAGES / 2, random);
 
       List<Point> points = volume.points("a0");
@@ -138,9 +139,11 @@ class ContinuousBackupIT {
     }
   }
 
-  private BackupNeed backupNeed(String volume) throws Exception {
+  private RequiredBackupKind requiredBackupKind(String volume) throws Exception {
     try (LocalGroup local = LocalGroup.of(group.directory())) {
-      return BackupNeed.determine(local.client().connection(), volume, null);
+      var connection = local.client().connection();
+      return RequiredBackupKind.determine(
+          connection, VolumeLookup.require(connection.serverRpc(), volume), null);
     }
   }
 

@@ -86,7 +86,7 @@ public final class GroupRecoveryActivitiesImpl implements GroupRecoveryActivitie
   @Override
   public String rebuildPool(String archive) {
     try {
-      calls.call(archive, new PoolCommand.RepairPool(), Reply.Done.class);
+      calls.callWithRetries(archive, new PoolCommand.RepairPool(), Reply.Done.class);
       return "";
     } catch (ApplicationFailure e) {
       return ApplicationFailures.extractErrorInfo(e)

@@ -3,9 +3,12 @@ package io.backstay.cli.point;
 import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.ConcurrencyOption;
-import io.backstay.client.volume.BackupNeed;
+import io.backstay.client.connection.ClientConnection;
+import io.backstay.client.connection.VolumeLookup;
+import io.backstay.client.volume.RequiredBackupKind;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Names;
+import io.backstay.model.VolumeRecord;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.backup.HashBackupWorkflow;
 import io.backstay.workflow.backup.SnapshotWorkflow;
@@ -83,7 +86,9 @@ public class BackupCommand extends CliCommand {
     String archive = options.archive.name();
     // Validates the arguments before any server is contacted.
     var hash = new HashBackupWorkflow.Input(volume, options.rateLimit.rateText(), archive);
-    return switch (BackupNeed.determine(cliContext.client().connection(), volume, archive)) {
+    ClientConnection connection = cliContext.client().connection();
+    VolumeRecord record = VolumeLookup.require(connection.serverRpc(), volume);
+    return switch (RequiredBackupKind.determine(connection, record, archive)) {
       case FULL -> new FullBackupWorkflow.Input(volume, options.rateLimit.rateText(), archive);
       case HASH -> hash;
       case NONE ->

@@ -227,6 +227,19 @@ class ConsoleRequestHandlerIT {
   }
 
   @Test
+  void aBackupIsNotDeclaredUnnecessaryIfTheLogIsUnknownOrTheCopyIsDamaged() throws Exception {
+    servers.protectLogged("log0", 2);
+    servers.beginSession("log0", 1, 0);
+    servers.stop("s0");
+    assertThat(begin("backup", "log0").error()).contains("s0 does not respond");
+
+    servers.restart("s0");
+    servers.scrubFindsDamage("log0", Instant.now());
+    assertThat(begin("backup", "log0").json().path("summary").asText())
+        .isEqualTo("hash backup of log0");
+  }
+
+  @Test
   void aBackupOfOneDiskCoversItsVmAndNeedsATokenForAllDisks() throws Exception {
     for (String volume : List.of("web-vda", "web-vdb")) {
       servers.protect(volume, 1);

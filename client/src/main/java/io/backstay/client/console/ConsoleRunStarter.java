@@ -6,7 +6,7 @@ import io.backstay.client.connection.CommandError;
 import io.backstay.client.connection.VolumeLookup;
 import io.backstay.client.point.LocatedPoint;
 import io.backstay.client.point.PointClient;
-import io.backstay.client.volume.BackupNeed;
+import io.backstay.client.volume.RequiredBackupKind;
 import io.backstay.model.AccessToken;
 import io.backstay.model.AuditEntry;
 import io.backstay.model.BackstayException;
@@ -171,7 +171,7 @@ public final class ConsoleRunStarter {
   private RunInput<?> backupInput(VolumeRecord record)
       throws BackstayException, IOException, InterruptedException {
     String volume = record.volume();
-    return switch (BackupNeed.determine(connection, volume, null)) {
+    return switch (RequiredBackupKind.determine(connection, record, null)) {
       case FULL -> new FullBackupWorkflow.Input(volume, null, null);
       case HASH -> new HashBackupWorkflow.Input(volume, null, null);
       case NONE ->
@@ -187,7 +187,13 @@ public final class ConsoleRunStarter {
   private SnapshotWorkflow.Input snapshotInput(VolumeRecord record)
       throws BackstayException, IOException, InterruptedException {
     ArchiveSelector.requireLoggedVolume(record, "take a snapshot of");
-    if (BackupNeed.isLogSent(connection.serverRpc(), record))
+    Optional<Reply.LogInfo> log =
+        connection
+            .serverRpc()
+            .query(record.storage(), new Command.ListVolumes(record.volume()), Reply.Volumes.class)
+            .find(record.volume())
+            .flatMap(Reply.VolumeInfo::log);
+    if (log.filter(Reply.LogInfo::protectedNow).isPresent())
       return new SnapshotWorkflow.Input(record.volume(), null, true, null);
     throw ErrorCode.NOT_PROTECTED
         .exception("a snapshot would not be restorable")

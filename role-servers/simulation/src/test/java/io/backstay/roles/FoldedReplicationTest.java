@@ -98,11 +98,11 @@ class FoldedReplicationTest extends ReplicationFixture {
     group.otherArchive.kill();
     cuts(3);
     applyRecord(record.withReplica("a1"));
-    LoggedVolumeFixture.await(() -> spooledDiffs() == 0);
+    LoggedVolumeFixture.await(() -> group.spooledDiffs() == 0);
     applyRecord(record.withAddedArchive("a1"));
     group.otherArchive.start();
     cuts(2);
-    LoggedVolumeFixture.await(() -> spooledDiffs() == 0);
+    LoggedVolumeFixture.await(() -> group.spooledDiffs() == 0);
     assertThat(runFoldedReplication().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertSame();
   }

@@ -24,7 +24,7 @@ class FormerPrimaryTest extends ReplicationFixture {
     assertThat(own).hasSizeGreaterThan(replicas().size());
     // Otherwise, the proxy or the storage would send them to the other archive, too.
     LoggedVolumeFixture.await(() ->
-        spooledDiffs() == 0
+        group.spooledDiffs() == 0
             && source
                 .shipping()
                 .releasedGid()

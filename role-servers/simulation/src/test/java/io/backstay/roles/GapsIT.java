@@ -110,7 +110,7 @@ class GapsIT extends LogGapFixture {
    * waiting for more.
    */
   @Test
-  void aHashBackupNeedsNoMoreThanTwoBuffers() throws Exception {
+  void aHashRequiredBackupKindsNoMoreThanTwoBuffers() throws Exception {
     group.archive.buffers = 2;
     group.archive.killAndRestart();
     reset();

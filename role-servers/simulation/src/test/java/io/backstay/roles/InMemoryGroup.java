@@ -119,6 +119,12 @@ final class InMemoryGroup implements AfterEachCallback {
             asked.operation() == OperationKind.FULL_BACKUP ? new Reply.Done() : answer.apply(asked);
   }
 
+  /** The number of diffs that the proxy holds for its only volume. */
+  int spooledDiffs() throws Exception {
+    var reply = (Reply.Volumes) proxy.service.handle(WORKER, new Command.ListVolumes());
+    return reply.volumes().getFirst().spool().orElseThrow().diffs();
+  }
+
   /** One server. Its disk survives the death of its process. */
   final class Server {
     MemoryDisk disk = new MemoryDisk();

@@ -88,10 +88,6 @@ abstract class ReplicationFixture {
     runReplication();
   }
 
-  int spooledDiffs() throws Exception {
-    return volumeAt(group.proxy).spool().orElseThrow().diffs();
-  }
-
   WorkResult runToCompletion(InMemoryGroup.Server server, Work work, long epoch) throws Exception {
     String operation = "run%d/%s".formatted(operations++, server.self.name());
     server.start(operation, epoch, work);

@@ -122,9 +122,9 @@ class ReplicationIT extends ReplicationFixture {
     synchronize();
     group.otherArchive.kill();
     takeSnapshots(2);
-    assertThat(spooledDiffs()).isPositive();
+    assertThat(group.spooledDiffs()).isPositive();
     applyRecord(record.withReplica("a1"));
-    LoggedVolumeFixture.await(() -> spooledDiffs() == 0);
+    LoggedVolumeFixture.await(() -> group.spooledDiffs() == 0);
     group.otherArchive.start();
     assertThat(runReplication().method()).isEqualTo(ReplicationMethod.DIFFS);
     assertThat(gids(replicas())).isEqualTo(gids(group.points()));
@@ -138,9 +138,9 @@ class ReplicationIT extends ReplicationFixture {
     synchronize();
     group.otherArchive.kill();
     takeSnapshots(2);
-    assertThat(spooledDiffs()).isPositive();
+    assertThat(group.spooledDiffs()).isPositive();
     applyRecord(record.withoutServer("a1"));
-    LoggedVolumeFixture.await(() -> spooledDiffs() == 0);
+    LoggedVolumeFixture.await(() -> group.spooledDiffs() == 0);
     assertThat(gids(group.points())).contains(source.newestGid());
   }
 
@@ -151,7 +151,7 @@ class ReplicationIT extends ReplicationFixture {
     synchronize();
     group.otherArchive.kill();
     takeSnapshots(2);
-    assertThat(spooledDiffs()).isPositive();
+    assertThat(group.spooledDiffs()).isPositive();
     // Half of the data that is written.
     group.proxy.disk.capacity(3 * MIB);
     for (int i = 0; i < 6; i++) {
@@ -178,15 +178,15 @@ class ReplicationIT extends ReplicationFixture {
       group.storage.await("run/many" + i);
     }
     takeSnapshots(1);
-    int all = spooledDiffs();
+    int all = group.spooledDiffs();
     assertThat(all).isGreaterThan(210);
     // Time passes in steps, and stops when the first diffs are released.
     LoggedVolumeFixture.await(() -> {
-      if (spooledDiffs() < all) return true;
+      if (group.spooledDiffs() < all) return true;
       time.advance(Duration.ofMinutes(30));
       return false;
     });
-    LoggedVolumeFixture.await(() -> spooledDiffs() == 0);
+    LoggedVolumeFixture.await(() -> group.spooledDiffs() == 0);
   }
 
   /**
@@ -387,7 +387,7 @@ class ReplicationIT extends ReplicationFixture {
     setUp();
     applyRecord(record.withAddedArchive("a1"));
     takeSnapshots(10);
-    LoggedVolumeFixture.await(() -> spooledDiffs() == 0);
+    LoggedVolumeFixture.await(() -> group.spooledDiffs() == 0);
     group.proxy.kill();
     int[] images = {0};
     group.otherArchive.saying =

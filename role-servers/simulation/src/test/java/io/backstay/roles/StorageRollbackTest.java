@@ -7,7 +7,6 @@ import io.backstay.fake.MemoryDisk;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ShippingSettings;
 import io.backstay.wire.Command;
-import io.backstay.wire.Reply;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -51,13 +50,6 @@ class StorageRollbackTest {
     group.storage.disk = copy;
     source.model = copied;
     group.storage.start();
-  }
-
-  private int spooledDiffs() throws Exception {
-    var volumes =
-        (Reply.Volumes)
-            group.proxy.service.handle(LogGapFixture.OPERATOR, new Command.ListVolumes("vol0"));
-    return volumes.find("vol0").flatMap(Reply.VolumeInfo::spool).orElseThrow().diffs();
   }
 
   private void assertAllRestored() throws Exception {
@@ -116,7 +108,7 @@ class StorageRollbackTest {
   @Test
   void anUnreachableArchiveIsAskedWhenItReturns() throws Exception {
     // A proxy that still has the newest diff would reveal the rollback before the archive does.
-    LoggedVolumeFixture.await(() -> spooledDiffs() == 0);
+    LoggedVolumeFixture.await(() -> group.spooledDiffs() == 0);
     group.archive.kill();
     rollBack();
     LoggedVolumeFixture.await(() -> source.shipping().proxy().isPresent());

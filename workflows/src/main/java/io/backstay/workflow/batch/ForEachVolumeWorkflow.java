@@ -27,10 +27,15 @@ import java.util.stream.Collectors;
 public interface ForEachVolumeWorkflow {
   String TYPE = "ForEachVolume";
 
-  /** The JSON field of a child's result that is collected in {@link Result#lost}. */
+  /**
+   * The JSON field, in the result of each volume's run, that is collected in {@link Result#lost}.
+   */
   String LOST_FIELD = "lost";
 
-  /** The JSON field of a child's result that is collected in {@link Result#warnings}. */
+  /**
+   * The JSON field, in the result of each volume's run, that is collected in {@link
+   * Result#warnings}.
+   */
   String WARNINGS_FIELD = "left";
 
   /**

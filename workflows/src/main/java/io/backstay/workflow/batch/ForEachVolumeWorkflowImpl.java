@@ -112,16 +112,20 @@ public final class ForEachVolumeWorkflowImpl implements ForEachVolumeWorkflow {
         warnings);
   }
 
-  /** A failed run has no result, so its error must say what the other volumes have lost. */
+  /**
+   * A failed run has no result, so its error must say what the other volumes have lost. The losses
+   * come first, because a long error is truncated.
+   */
   private ErrorInfo partialFailure() {
     ErrorInfo error = plan.batchError(runs.failures());
     return lost.isEmpty()
         ? error
         : error.found(
-            error.found() + "; the recovered volumes have lost: " + String.join("; ", lost));
+            "the recovered volumes have lost: %s; failed: %s"
+                .formatted(String.join("; ", lost), error.found()));
   }
 
-  /** Adds one line for the volume if its result has entries in this field. */
+  /** Adds a line with the volume's losses or warnings, if its run has reported any. */
   private void collectReport(String volume, String field, List<String> lines) {
     if (runs.results().get(volume) instanceof Map<?, ?> fields
         && fields.get(field) instanceof List<?> entries

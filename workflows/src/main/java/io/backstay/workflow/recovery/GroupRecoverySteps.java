@@ -148,7 +148,7 @@ final class GroupRecoverySteps {
       record(description + "; to follow it: backstay repair status");
     } else {
       // The pool rebuilds by itself too, and the volumes must not wait for it.
-      warnings.add("could not %s: %s".formatted(description, failure));
+      warnings.add("could not %s: %s; see: backstay repair status".formatted(description, failure));
     }
   }
 
