@@ -61,7 +61,7 @@ final class RealTemporalGroup implements AutoCloseable {
       if (condition.getAsBoolean()) return;
       LockSupport.parkNanos(Duration.ofMillis(50).toNanos());
     }
-    throw new AssertionError("it does not come to be");
+    throw new AssertionError("the condition was not met within a minute");
   }
 
   /** Like the command line, it continues to wait while Temporal is temporarily unreachable. */

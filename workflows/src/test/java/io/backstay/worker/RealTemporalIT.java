@@ -359,7 +359,8 @@ class RealTemporalIT {
       mine.kill();
       try (RealTemporalGroup group = new RealTemporalGroup(mine, "early")) {
         group.startWorker();
-        group.until(() -> group.worker().notPollingReason().orElse("").contains("UNAVAILABLE"));
+        group.until(
+            () -> group.worker().notPollingReason().orElse("").contains("Connection refused"));
         mine.start();
         group.until(() -> group.worker().notPollingReason().isEmpty());
         assertThat(group.await(group.runs.start(INPUT).run()))
