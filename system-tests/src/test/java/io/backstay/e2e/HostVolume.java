@@ -53,6 +53,7 @@ final class HostVolume implements AutoCloseable {
         new VolumeWriter(name, SIZE, new SplittableRandom(name.hashCode()), Env.system());
     writer.addStorage(storage, () -> uri.replace(socket, hosts.pathOn(host, socket).toString()));
     writer.continuousWriter().setWriteInterval(BETWEEN_WRITES);
+    writer.flushEachWrite();
     writer.continuousWriter().start();
     for (String archive : archives)
       hosts.succeed("h1", List.of("backstay backup full %s --archive %s".formatted(name, archive)));
@@ -107,10 +108,24 @@ final class HostVolume implements AutoCloseable {
       chosen.add(points.removeLast());
       chosen.add(points.get(random.nextInt(points.size())));
     }
-    for (Point point : chosen)
-      assertThat(writer.findDifference(point.time, restored("h1", point)))
-          .as("%s of %s", point, name)
-          .isEmpty();
+    for (Point point : chosen) assertIsWhatWasWritten(point);
+  }
+
+  /**
+   * Later writes would soon overwrite a write that was lost at this moment, and so hide the loss.
+   */
+  void assertFirstPointAfter(Instant moment) throws IOException, InterruptedException {
+    assertIsWhatWasWritten(
+        points("h1", archives.getFirst()).stream()
+            .filter(point -> point.time.isAfter(moment))
+            .findFirst()
+            .orElseThrow());
+  }
+
+  private void assertIsWhatWasWritten(Point point) throws IOException, InterruptedException {
+    assertThat(writer.findDifference(point.time, restored("h1", point)))
+        .as("%s of %s", point, name)
+        .isEmpty();
   }
 
   /**

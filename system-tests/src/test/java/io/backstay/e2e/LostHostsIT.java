@@ -21,8 +21,8 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * A group on four hosts, installed from the package, and an operator on a fifth. Each host loses
  * power, the network between each pair of hosts is cut, hosts are upgraded, and two hosts are lost
- * with their disks. Clients write continuously, and all acknowledged data is compared. Prints the
- * times for the table in docs/recovering-hosts.md.
+ * with their disks. Clients write continuously, and all flushed data is compared. Prints the times
+ * for the table in docs/recovering-hosts.md.
  */
 @Tag("hosts")
 @Timeout(value = 45, unit = TimeUnit.MINUTES)
@@ -51,7 +51,7 @@ class LostHostsIT {
 
   /** Rules N3, N8 and N11. */
   @Test
-  void everyAcknowledgedByteSurvivesEachLoss() throws Exception {
+  void everyFlushedByteSurvivesEachLoss() throws Exception {
     try (RealHosts all = RealHosts.fresh(scratch, "h1", "h2", "h3", "h4", OPERATORS)) {
       hosts = all;
       hosts.copyPackage("h1", "h2", "h3", "h4", OPERATORS);
@@ -121,8 +121,11 @@ class LostHostsIT {
   /** No command is needed: the group starts when the host boots. */
   private void restart(String host) throws IOException, InterruptedException {
     hosts.succeed("kill", host);
+    Instant powerLoss = Env.system().now();
     hosts.succeed("up", host);
     awaitHealthy("h1");
+    int index = HOSTS.indexOf(host);
+    if (index < volumes.size()) volumes.get(index).assertFirstPointAfter(powerLoss);
   }
 
   private void awaitHealthy(String host) throws IOException, InterruptedException {

@@ -38,6 +38,7 @@ public final class VolumeWriter implements AutoCloseable {
   private final RandomGenerator random;
   private final Map<String, StorageConnection> storages = new ConcurrentSkipListMap<>();
   private final ContinuousWriter<WrittenExtent> continuousWriter;
+  private volatile boolean flushesEachWrite;
 
   /**
    * @param sizeBytes size of the volume, which must be empty
@@ -110,6 +111,14 @@ public final class VolumeWriter implements AutoCloseable {
       }
       connection = Optional.empty();
     }
+  }
+
+  /**
+   * Counts a write as acknowledged only once it has been flushed on the same connection. Needed if
+   * the server's host can lose power, because unflushed writes survive only a process crash.
+   */
+  public void flushEachWrite() {
+    flushesEachWrite = true;
   }
 
   public ContinuousWriter<?> continuousWriter() {
@@ -206,6 +215,7 @@ public final class VolumeWriter implements AutoCloseable {
           to -> {
             if (writtenExtent.seed == 0) to.trim(offset, content.length);
             else to.write(content, offset);
+            if (flushesEachWrite) to.flush();
           });
   }
 
