@@ -73,7 +73,11 @@ class LostHostsIT {
       timed("h2 is lost with its disk", () -> replace(volumes.get(1)));
       addOperator();
       timed("h1 is lost with its disk", () -> takeOver(volumes.get(0)));
-      asOperator("backstay --dir /alice verify vol2", "backstay --dir /alice doctor");
+      asOperator(
+          "backstay --dir /alice verify vol2",
+          "backstay --dir /alice doctor",
+          "backstay --dir /alice backup vol3",
+          "backstay --dir /alice repair start vol3");
     } finally {
       volumes.forEach(HostVolume::close);
     }
