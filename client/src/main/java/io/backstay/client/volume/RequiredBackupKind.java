@@ -49,7 +49,8 @@ public enum RequiredBackupKind {
   private static VolumeEvidence collectEvidence(ClientConnection connection, VolumeRecord record)
       throws BackstayException {
     Set<String> servers = new TreeSet<>(record.storageAndProxies());
-    servers.add(record.primary());
+    // The other archives reveal a primary that has fallen behind.
+    servers.addAll(record.archives());
     Map<String, Reply.Volumes> replies =
         new ActivityRpcClient(connection.serverRpc(), connection.env())
             .callAllReachable(
@@ -89,9 +90,11 @@ public enum RequiredBackupKind {
             .isPresent();
     if (!isLogRetained || isDiffMissing) return false;
     // The archive sees a gap only once later diffs arrive, and its copy may also be damaged.
+    var otherArchives = record.allArchivesExcept(record.primary());
     var diagnoser = new VolumeDiagnoser(evidence, RemedyHostInfo.UNKNOWN);
     return Stream.concat(
             diagnoser.problemsOfCopies().stream(), diagnoser.serverReportedProblems().stream())
+        .filter(problem -> problem.subject().server().filter(otherArchives::contains).isEmpty())
         .noneMatch(
             problem -> problem.isFixedByVolumeRecovery() && !problem.isDueToUnreachableServer());
   }
