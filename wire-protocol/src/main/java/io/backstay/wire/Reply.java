@@ -276,6 +276,11 @@ public sealed interface Reply {
           .findFirst();
     }
 
+    /** Whether the server is a storage server that retains the volume's log for an archive. */
+    public boolean retainsLog() {
+      return log.filter(LogInfo::protectedNow).isPresent();
+    }
+
     /** The NBD clients of a served volume, apart from its attached device. */
     public List<String> nbdClients() {
       return log.map(LogInfo::clients).orElse(List.of());

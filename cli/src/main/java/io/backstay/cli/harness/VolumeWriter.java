@@ -190,7 +190,7 @@ public final class VolumeWriter implements AutoCloseable {
     WrittenExtent writtenExtent =
         new WrittenExtent(sector, length, kind == 1 ? 0 : random.nextLong(1, Long.MAX_VALUE));
     write(writtenExtent);
-    if (number % FLUSH_EACH == 0)
+    if (!flushesEachWrite && number % FLUSH_EACH == 0)
       for (String storage : storages.keySet()) send(storage, NbdClient::flush);
     return writtenExtent;
   }

@@ -187,13 +187,12 @@ public final class ConsoleRunStarter {
   private SnapshotWorkflow.Input snapshotInput(VolumeRecord record)
       throws BackstayException, IOException, InterruptedException {
     ArchiveSelector.requireLoggedVolume(record, "take a snapshot of");
-    Optional<Reply.LogInfo> log =
+    Optional<Reply.VolumeInfo> info =
         connection
             .serverRpc()
             .query(record.storage(), new Command.ListVolumes(record.volume()), Reply.Volumes.class)
-            .find(record.volume())
-            .flatMap(Reply.VolumeInfo::log);
-    if (log.filter(Reply.LogInfo::protectedNow).isPresent())
+            .find(record.volume());
+    if (info.filter(Reply.VolumeInfo::retainsLog).isPresent())
       return new SnapshotWorkflow.Input(record.volume(), null, true, null);
     throw ErrorCode.NOT_PROTECTED
         .exception("a snapshot would not be restorable")

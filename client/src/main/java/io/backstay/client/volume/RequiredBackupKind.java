@@ -24,7 +24,10 @@ import java.util.stream.Stream;
 public enum RequiredBackupKind {
   /** The archive has no restore point yet. */
   FULL,
-  /** The volume has no write log, or the archive is missing a part of it. */
+  /**
+   * The volume has no write log, the archive is missing a part of the log, its copy is damaged, or
+   * the caller named the archive.
+   */
   HASH,
   /** The archive receives every write, and would refuse a hash backup. */
   NONE;
@@ -49,7 +52,7 @@ public enum RequiredBackupKind {
   private static VolumeEvidence collectEvidence(ClientConnection connection, VolumeRecord record)
       throws BackstayException {
     Set<String> servers = new TreeSet<>(record.storageAndProxies());
-    // The other archives reveal a primary that has fallen behind.
+    // Comparing the archives shows whether the primary archive is behind.
     servers.addAll(record.archives());
     Map<String, Reply.Volumes> replies =
         new ActivityRpcClient(connection.serverRpc(), connection.env())
@@ -77,11 +80,7 @@ public enum RequiredBackupKind {
   private static boolean isLogIntact(VolumeEvidence evidence) {
     VolumeRecord record = evidence.record();
     boolean isLogRetained =
-        evidence
-            .infoFromServer(record.storage())
-            .flatMap(Reply.VolumeInfo::log)
-            .filter(Reply.LogInfo::protectedNow)
-            .isPresent();
+        evidence.infoFromServer(record.storage()).filter(Reply.VolumeInfo::retainsLog).isPresent();
     boolean isDiffMissing =
         evidence
             .infoFromServer(record.primary())
@@ -89,7 +88,8 @@ public enum RequiredBackupKind {
             .flatMap(Reply.DiffChainInfo::missing)
             .isPresent();
     if (!isLogRetained || isDiffMissing) return false;
-    // The archive sees a gap only once later diffs arrive, and its copy may also be damaged.
+    // The archive detects a missing diff only when a later one arrives. Its copy may also be
+    // damaged.
     var otherArchives = record.allArchivesExcept(record.primary());
     var diagnoser = new VolumeDiagnoser(evidence, RemedyHostInfo.UNKNOWN);
     return Stream.concat(

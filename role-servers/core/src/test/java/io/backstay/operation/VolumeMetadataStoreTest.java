@@ -40,7 +40,7 @@ class VolumeMetadataStoreTest {
       return new SampleMetadata(volume, bytes, newLedger);
     }
 
-    SampleMetadata withLedger(long newBytes) {
+    SampleMetadata withBytes(long newBytes) {
       return new SampleMetadata(volume, newBytes, ledger);
     }
   }
@@ -63,9 +63,9 @@ class VolumeMetadataStoreTest {
   @Test
   void aFailedChangeDoesNotReappearAfterItsVolumeIsSettled() throws Exception {
     VolumeMetadataStore<SampleMetadata> store = loaded();
-    store.update("vol0", before -> before.withLedger(2));
+    store.update("vol0", before -> before.withBytes(2));
     disk.failNextFlush("/server/volumes/vol0");
-    assertThatThrownBy(() -> store.update("vol0", before -> before.withLedger(3)))
+    assertThatThrownBy(() -> store.update("vol0", before -> before.withBytes(3)))
         .isInstanceOf(IOException.class);
     assertThat(store.get("vol0").bytes()).isEqualTo(2);
     assertThat(store.ensureDurableAndGet("vol0").bytes()).isEqualTo(2);

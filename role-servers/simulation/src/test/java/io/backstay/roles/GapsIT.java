@@ -110,7 +110,7 @@ class GapsIT extends LogGapFixture {
    * waiting for more.
    */
   @Test
-  void aHashRequiredBackupKindsNoMoreThanTwoBuffers() throws Exception {
+  void aHashBackupNeedsNoMoreThanTwoBuffers() throws Exception {
     group.archive.buffers = 2;
     group.archive.killAndRestart();
     reset();

@@ -193,7 +193,7 @@ final class InPlaceRestoreTask
   private void updateProgress(String volume, ProgressUpdater progressUpdater) throws IOException {
     store.update(
         volume,
-        before -> before.withLedger(progressUpdater.apply(before.restoring().orElseThrow())));
+        before -> before.withRestoreState(progressUpdater.apply(before.restoring().orElseThrow())));
   }
 
   private Point point(RunningOperation operation, RestoreInPlaceRequest work)

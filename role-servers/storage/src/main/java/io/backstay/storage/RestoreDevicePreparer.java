@@ -90,7 +90,8 @@ final class RestoreDevicePreparer {
     boolean isShort = isFile && info.sizeBytes() < record.sizeBytes();
     if (!isShort && logged.paths().matchesRecordedSource(record)) return;
     store.update(
-        record.volume(), before -> before.withLedger(before.restoring().orElseThrow().asBegun()));
+        record.volume(),
+        before -> before.withRestoreState(before.restoring().orElseThrow().asBegun()));
     if (info.sizeBytes() == 0) {
       context.devices().create(path, record.sizeBytes()).close();
     } else if (isShort) {

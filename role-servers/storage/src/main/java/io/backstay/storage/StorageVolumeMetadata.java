@@ -354,7 +354,7 @@ public record StorageVolumeMetadata(
 
   /** Takes the volume offline: it is no longer served or read. */
   StorageVolumeMetadata asOffline() {
-    return state == State.RESTORING ? this : withLedger(InPlaceRestoreState.from(state));
+    return state == State.RESTORING ? this : withRestoreState(InPlaceRestoreState.from(state));
   }
 
   /**
@@ -363,10 +363,10 @@ public record StorageVolumeMetadata(
    */
   StorageVolumeMetadata withAdoptedRecord(SignedContent newSigned, VolumeRecord newRecord) {
     StorageVolumeMetadata known = asReady(newSigned, newRecord);
-    return known.withLedger(InPlaceRestoreState.from(known.state()).asBegun());
+    return known.withRestoreState(InPlaceRestoreState.from(known.state()).asBegun());
   }
 
-  StorageVolumeMetadata withLedger(InPlaceRestoreState now) {
+  StorageVolumeMetadata withRestoreState(InPlaceRestoreState now) {
     return new StorageVolumeMetadata(
         volume, State.RESTORING, signed, record, ledger, backup, Optional.of(now));
   }
@@ -379,7 +379,7 @@ public record StorageVolumeMetadata(
   StorageVolumeMetadata asRestored(Optional<SourceIdentity> other) {
     return other.isEmpty()
         ? asRestored()
-        : withLedger(restoring.orElseThrow().asComplete(other.get()));
+        : withRestoreState(restoring.orElseThrow().asComplete(other.get()));
   }
 
   StorageVolumeMetadata asRestored() {

@@ -313,7 +313,7 @@ public record ArchiveVolumeMetadata(
 
   /** Turns the partial image into a point that is older than the newest. Sessions do not change. */
   public ArchiveVolumeMetadata withCommittedOlderImage(ImageRecord image) {
-    return withLedger(Stream.concat(images.stream(), Stream.of(image)).toList())
+    return withImages(Stream.concat(images.stream(), Stream.of(image)).toList())
         .change(builder -> builder.partial = Optional.empty());
   }
 
@@ -383,7 +383,7 @@ public record ArchiveVolumeMetadata(
   }
 
   /** A copy of this metadata with different images, sorted by gid. */
-  public ArchiveVolumeMetadata withLedger(List<ImageRecord> newImages) {
+  public ArchiveVolumeMetadata withImages(List<ImageRecord> newImages) {
     List<ImageRecord> next =
         newImages.stream().sorted(Comparator.comparingLong(image -> image.point().gid())).toList();
     return change(builder -> builder.images = next);

@@ -87,7 +87,7 @@ public final class HealTask implements OperationTask<ArchiveVolumeMetadata, Heal
     return new Completion<>(
         healed,
         before ->
-            before.withLedger(
+            before.withImages(
                 before.images().stream().filter(image -> !gone.contains(image.serial())).toList()));
   }
 

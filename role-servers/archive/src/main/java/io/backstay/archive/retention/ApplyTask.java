@@ -146,7 +146,7 @@ public final class ApplyTask implements OperationTask<ArchiveVolumeMetadata, Wor
             destroyed,
             same ? begun.get().doneBytes() : 0,
             begun.map(ApplyProgress::begunBytes).orElse(0L));
-    return before.withLedger(
+    return before.withImages(
         before.images().stream()
             .map(image ->
                 image.serial() == recipe.image().serial()
@@ -185,7 +185,7 @@ public final class ApplyTask implements OperationTask<ArchiveVolumeMetadata, Wor
             applying.pointsDestroyed(),
             freed,
             operation.elapsedSeconds()),
-        before -> before.withLedger(remainingImages(before, applied)),
+        before -> before.withImages(remainingImages(before, applied)),
         () -> archive.diffStores().writeNotesAndPruneFiles(volume));
   }
 
@@ -231,7 +231,7 @@ public final class ApplyTask implements OperationTask<ArchiveVolumeMetadata, Wor
 
   private static ArchiveVolumeMetadata withProgress(
       ArchiveVolumeMetadata before, ImageRecord image, long done, long begun) {
-    return before.withLedger(
+    return before.withImages(
         before.images().stream()
             .map(record ->
                 record.serial() == image.serial()
@@ -302,7 +302,7 @@ public final class ApplyTask implements OperationTask<ArchiveVolumeMetadata, Wor
           // Check the holds again. Nothing has recorded the loss of these points yet, so a hold may
           // have been taken since the operation was admitted.
           validator.requireStillNotHeld(before, gid -> gid < target.gid());
-          return before.withLedger(remainingImages(before, image));
+          return before.withImages(remainingImages(before, image));
         },
         () -> archive.diffStores().writeNotesAndPruneFiles(volume));
   }
@@ -311,7 +311,7 @@ public final class ApplyTask implements OperationTask<ArchiveVolumeMetadata, Wor
   @Override
   public ArchiveVolumeMetadata metadataAfterAbort(
       ArchiveVolumeMetadata before, LedgerEntry entry, Work.Apply apply) {
-    return before.withLedger(
+    return before.withImages(
         before.images().stream()
             .map(image ->
                 image.withApplyProgress(

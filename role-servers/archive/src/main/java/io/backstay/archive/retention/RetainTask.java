@@ -327,7 +327,7 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
             .restorablePoints(before)
             .imageSerials(gid -> !decisions.isRemoved(gid) || held.test(gid));
     long newest = decisions.newest();
-    return before.withLedger(
+    return before.withImages(
         before.images().stream()
             .filter(image -> needed.contains(image.serial()) || image.point().gid() > newest)
             .toList());

@@ -237,7 +237,7 @@ public final class VolumeTrash {
             .toList();
     return images.size() == now.images().size()
         ? now
-        : DeletePointTask.undelete(now.withLedger(images), gid);
+        : DeletePointTask.undelete(now.withImages(images), gid);
   }
 
   /** Returns false if the volume is in use or already gone. */
