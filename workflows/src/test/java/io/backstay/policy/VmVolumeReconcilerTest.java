@@ -1,9 +1,12 @@
 package io.backstay.policy;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.fake.RecordFixtures;
+import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogVersion;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.GroupHistory;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
@@ -140,7 +143,16 @@ class VmVolumeReconcilerTest {
   }
 
   @Test
-  void anotherArchiveTakesOverOnlyIfThePrimaryWasLostWithTheHost() {
+  void aMoveIsPlannedAgainWhileTheArchiveThatMustTakeOverIsUnreachable() {
+    assertThatThrownBy(
+            () -> SetVolumePlan.primaryAfterHostLoss(view(), record("vda"), "s1", Map.of()))
+        .isInstanceOfSatisfying(
+            BackstayException.class,
+            e -> assertThat(e.error().code().retryAdvice()).isEqualTo(ErrorCode.RetryAdvice.RETRY));
+  }
+
+  @Test
+  void anotherArchiveTakesOverOnlyIfThePrimaryWasLostWithTheHost() throws Exception {
     var info =
         new Reply.VolumeInfo(
             "web-vda",

@@ -189,9 +189,13 @@ public record SetVolumePlan(
    * The archive that takes over when a VM's disk leaves a lost host, if the primary archive was on
    * that host too. Neither change could be made first, because each waits for the server that the
    * other one replaces. No point is deleted.
+   *
+   * @throws BackstayException {@code unreachable} if no archive can take over yet. Planning is then
+   *     retried, because a plan that kept the lost primary would wait for it forever
    */
   public static Optional<String> primaryAfterHostLoss(
-      CatalogView view, VolumeRecord record, String storage, Map<String, Reply.VolumeInfo> info) {
+      CatalogView view, VolumeRecord record, String storage, Map<String, Reply.VolumeInfo> info)
+      throws BackstayException {
     boolean isLost =
         record.source().vmId().isPresent()
             && !storage.equals(record.storage())
@@ -200,8 +204,15 @@ public record SetVolumePlan(
             && view.findServer(record.primary())
                 .map(ServerRecord::host)
                 .equals(view.findServer(record.storage()).map(ServerRecord::host));
+    if (!isLost) return Optional.empty();
+    if (record.allArchives().stream().noneMatch(info::containsKey))
+      throw ErrorCode.UNREACHABLE
+          .exception("no archive that stores the volume is reachable")
+          .attempted("move %s to %s".formatted(record.volume(), storage))
+          .found("its archives are " + String.join(", ", record.allArchives()))
+          .next("start one of them; the move then continues");
     return record.allArchives().stream()
-        .filter(archive -> isLost && info.containsKey(archive))
+        .filter(info::containsKey)
         .max(
             Comparator.comparing(archive ->
                 OverdueChecker.newestRestorableTime(info.get(archive)).orElse(Instant.MIN)));
