@@ -227,11 +227,11 @@ public final class ActivityRpcClient {
    * itself. If neither has it, fails with {@code unknown-volume} and lists the known volumes.
    */
   public VolumeRecord lookUpVolume(String name) {
-    if (!Names.isQuarantined(name)) return existingVolume(name);
+    if (!Names.isQuarantined(name)) return requireVolumeRecord(name);
     try {
       return TrashEntry.fetchDeletedVolumeRecord(servers, name)
           .orElseGet(
-              () -> existingVolume(Names.nameBeforeQuarantine(name)).withQuarantineName(name));
+              () -> requireVolumeRecord(Names.nameBeforeQuarantine(name)).withQuarantineName(name));
     } catch (IOException e) {
       throw unreachable(
           UnreachableException.serverOf(e).orElse("the catalog"),
@@ -243,7 +243,7 @@ public final class ActivityRpcClient {
     }
   }
 
-  private VolumeRecord existingVolume(String name) {
+  private VolumeRecord requireVolumeRecord(String name) {
     VolumeRecord known = fetchCatalog().volumes().get(name);
     if (known != null) return known;
     Reply.CatalogRecords records =

@@ -219,7 +219,7 @@ public final class FileDirectory implements Directory {
 
   @Override
   public long usableBytes() throws IOException {
-    // This is faster than FileCatalogStore, which reads the table of all mounts.
+    // This is faster than FileStore, which reads the table of all mounts.
     if (!Files.isDirectory(path)) throw new NoSuchFileException(path.toString());
     return path.toFile().getUsableSpace();
   }

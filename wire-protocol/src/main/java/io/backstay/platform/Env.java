@@ -21,13 +21,13 @@ public interface Env {
 
   void sleep(Duration duration) throws InterruptedException;
 
-  /** Creates a closed gate. */
+  /** Creates a signal that is not raised. */
   WakeSignal newSignal();
 
   /** Starts a virtual thread. An exception from the body is logged, and ends only that thread. */
   Thread startVirtualThread(String name, Runnable body);
 
-  /** Forks a thread for each task. The gate opens when all have ended. */
+  /** Starts a thread for each task. The signal is raised when all have ended. */
   default WakeSignal startVirtualThreads(String name, List<Runnable> tasks) {
     WakeSignal ended = newSignal();
     AtomicInteger running = new AtomicInteger(tasks.size());

@@ -4,12 +4,12 @@ import java.time.Duration;
 
 /**
  * Lets a thread wait for an event, with a timeout: {@link #await} waits until another thread calls
- * {@link #signal()}. Opening an open gate has no effect.
+ * {@link #signal()}. Signals are not counted: raising one twice wakes only one thread.
  */
 public interface WakeSignal {
   /** Lets one current or future {@link #await} return. */
   void signal();
 
-  /** Waits at most this long for the gate to open, then closes it. Returns true if it opened. */
+  /** Waits at most this long for the signal, and resets it. Returns false on timeout. */
   boolean await(Duration timeout) throws InterruptedException;
 }

@@ -16,8 +16,9 @@ import java.util.Objects;
  * in the wrong order, and a block of zeroes has the checksum {@code -salt}.
  *
  * <p>A sum can be computed in pieces. The length of each piece except the last one must be a
- * multiple of 4 bytes: {@code ofSum(sum(sum(salt, a), b))}. Buffers are read from position to
- * limit, or in the given absolute range, and never changed. Their byte order does not matter.
+ * multiple of 4 bytes: {@code finishSum(addToSum(addToSum(salt, a), b))}. Buffers are read from
+ * position to limit, or in the given absolute range, and never changed. Their byte order does not
+ * matter.
  */
 public final class WalbChecksum {
   private static final VarHandle LONGS =

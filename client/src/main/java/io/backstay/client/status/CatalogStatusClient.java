@@ -24,11 +24,11 @@ public final class CatalogStatusClient {
   /** Asks all nodes in parallel, and waits at most a few seconds. */
   public CatalogStatus status() throws IOException, InterruptedException {
     Membership group = connection.serverRpc().fetchCatalog().membership();
-    return CatalogStatus.of(group, describeNode(group));
+    return CatalogStatus.of(group, describeNodes(group));
   }
 
   /** The facts of the nodes that answer, by name. */
-  public Map<String, CatalogNodeInfo> describeNode(Membership group) throws InterruptedException {
+  public Map<String, CatalogNodeInfo> describeNodes(Membership group) throws InterruptedException {
     Map<String, CatalogNodeInfo> info = new ConcurrentHashMap<>();
     List<Runnable> queries =
         group.catalogNodes().stream()

@@ -96,7 +96,7 @@ public final class CatalogRecovery {
         known.catalogNodes().stream().filter(node -> !group.hasLocalServer(node.name())).toList();
     requireHosts(options, known, group);
     Map<String, CatalogNodeInfo> nodes =
-        new TreeMap<>(local.client(group).catalog().describeNode(known));
+        new TreeMap<>(local.client(group).catalog().describeNodes(known));
     if (options.without().isEmpty()) requireNoLeader(nodes.values());
     requireNamed(options, others, nodes);
 

@@ -237,7 +237,7 @@ final class PointCommandHandler {
           .sorted(Comparator.reverseOrder())
           .flatMap(gid -> restorables.findIncludingDeleted(gid).stream())
           .limit(DELETED_MAX)
-          .map(point -> listDeleted(point, volume.deletedPoints().get(point.gid())))
+          .map(point -> toDeletedItem(point, volume.deletedPoints().get(point.gid())))
           .toList();
     } catch (IOException | UncheckedIOException e) {
       logListFailure(volume, e);
@@ -245,7 +245,7 @@ final class PointCommandHandler {
     }
   }
 
-  private static Reply.DeletedItem listDeleted(Point point, SoftDeleteMarker deletion) {
+  private static Reply.DeletedItem toDeletedItem(Point point, SoftDeleteMarker deletion) {
     return new Reply.DeletedItem(
         Optional.of(point.gid()),
         deletion.at(),

@@ -173,7 +173,7 @@ final class Spool {
     return Optional.empty();
   }
 
-  /** A gate that opens when a new diff arrives that the archive may need. */
+  /** A signal that is raised when a new diff arrives that the archive may need. */
   WakeSignal arrivalSignal(String archive) {
     return locked(() -> recipient(archive).arrivalSignal);
   }

@@ -86,7 +86,7 @@ final class VolumeDiffForwarder {
     return spool;
   }
 
-  /** A gate that opens when an archive accepts a diff. */
+  /** A signal that is raised when an archive accepts a diff. */
   WakeSignal progressSignal() {
     return progressSignal;
   }

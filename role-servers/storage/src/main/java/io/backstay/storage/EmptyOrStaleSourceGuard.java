@@ -60,7 +60,7 @@ final class EmptyOrStaleSourceGuard {
       throws BackstayException, IOException, InterruptedException {
     NewestPoints newestPoints = isNew ? queryArchives() : awaitArchives(operation);
     for (Map.Entry<String, Point> entry : newestPoints.newest().entrySet())
-      throw hasPointsError(entry.getKey(), entry.getValue());
+      throw existingPointsError(entry.getKey(), entry.getValue());
     if (!isNew && !newestPoints.unreachable().isEmpty())
       throw unknownStateError(newestPoints.unreachable(), "create %s with an empty data device");
   }
@@ -174,7 +174,7 @@ final class EmptyOrStaleSourceGuard {
                 record.device()));
   }
 
-  private BackstayException hasPointsError(String archive, Point newest) {
+  private BackstayException existingPointsError(String archive, Point newest) {
     String volume = record.volume();
     return ErrorCode.WRONG_STATE
         .exception(

@@ -39,7 +39,7 @@ public final class PointResolver {
   private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffStoreRegistry diffStores;
   private final LostImageTracker lostImageTracker;
-  private final ImageReadTracker open = new ImageReadTracker();
+  private final ImageReadTracker readTracker = new ImageReadTracker();
   private final Map<String, CachedPoints> pointCache = new ConcurrentHashMap<>();
   private final Map<String, CachedRansomwareAlert> alertCache = new ConcurrentHashMap<>();
 
@@ -76,8 +76,8 @@ public final class PointResolver {
     diffStores.checkForMissing(volume);
   }
 
-  public ImageReadTracker open() {
-    return open;
+  public ImageReadTracker readTracker() {
+    return readTracker;
   }
 
   /**
@@ -196,7 +196,7 @@ public final class PointResolver {
     RestorablePoints restorables = restorablePoints(volume);
     restorables.require(gid, "read point " + gid);
     PointRecipe recipe = restorables.recipe(gid).orElseThrow();
-    ImageReadTracker.ReadLease readLease = open.register(volume, recipe.image(), gid);
+    ImageReadTracker.ReadLease readLease = readTracker.register(volume, recipe.image(), gid);
     boolean opened = false;
     try {
       // This no-op change waits for any apply that is being admitted, so either the apply sees this

@@ -138,7 +138,7 @@ public final class StaleVolumeDetector {
       throws BackstayException, IOException {
     String volume = before.volume();
     boolean isUsed =
-        points.open().oldestGidInUse(volume).isPresent()
+        points.readTracker().oldestGidInUse(volume).isPresent()
             || before.ledger().entries().stream()
                 .anyMatch(entry -> entry.state() == OperationReport.State.RUNNING);
     if (isUsed)

@@ -75,7 +75,7 @@ public final class ApplyTask implements OperationTask<ArchiveVolumeMetadata, Wor
       throws BackstayException {
     Point target = target(before, restorables, apply);
     validator.requireNotHeld(before, start, gid -> gid < target.gid());
-    validator.requireNoReaders(archive.points().open(), start, target.gid());
+    validator.requireNoReaders(archive.points().readTracker(), start, target.gid());
     return target;
   }
 
@@ -105,7 +105,7 @@ public final class ApplyTask implements OperationTask<ArchiveVolumeMetadata, Wor
     boolean isRead =
         archive
             .points()
-            .open()
+            .readTracker()
             .oldestGidInUse(before.volume())
             .filter(read -> read < target.gid())
             .isPresent();
@@ -209,7 +209,7 @@ public final class ApplyTask implements OperationTask<ArchiveVolumeMetadata, Wor
                 image.point().sizeBytes(),
                 applying.sizeBytes())) {
       ImageNoteFile.write(archive.store().ensureVolumeDirectory(volume), image);
-      archive.points().open().markRewritten(volume, image.serial());
+      archive.points().readTracker().markRewritten(volume, image.serial());
       return new InPlaceApplier(
               archive.context(),
               image,

@@ -69,7 +69,7 @@ public final class MergeTask implements OperationTask<ArchiveVolumeMetadata, Wor
       ArchiveVolumeMetadata volume, Work.Merge merge) throws IOException {
     DiffList chain = chain(volume, merge);
     LongPredicate isRetained = retainedGids(volume);
-    LongPredicate held = validator.heldError(volume);
+    LongPredicate held = validator.heldGids(volume);
     return LazyRemovalDecisions.of(
         archive
             .points()
@@ -121,7 +121,7 @@ public final class MergeTask implements OperationTask<ArchiveVolumeMetadata, Wor
   public LongPredicate retainedGids(ArchiveVolumeMetadata volume) throws IOException {
     Set<Long> hashBackupGids =
         BranchResolver.branchBoundaryGids(volume, archive.diffStores().diffStore(volume.volume()));
-    return validator.heldError(volume).or(hashBackupGids::contains);
+    return validator.heldGids(volume).or(hashBackupGids::contains);
   }
 
   @Override

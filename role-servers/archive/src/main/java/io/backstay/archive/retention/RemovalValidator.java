@@ -47,7 +47,7 @@ public final class RemovalValidator {
   }
 
   /** Whether the point with this gid is held, or was deleted and can still be undeleted. */
-  LongPredicate heldError(ArchiveVolumeMetadata volume) {
+  LongPredicate heldGids(ArchiveVolumeMetadata volume) {
     Set<Long> gids = holds(volume).stream().map(Hold::gid).collect(Collectors.toSet());
     volume
         .deletedPoints()

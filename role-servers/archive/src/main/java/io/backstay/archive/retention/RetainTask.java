@@ -112,7 +112,7 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
       Optional<RetentionPolicy> policy,
       List<FormerPolicy> former)
       throws IOException {
-    LongPredicate held = validator.heldError(volume);
+    LongPredicate held = validator.heldGids(volume);
     Optional<RetentionEvaluator> retention =
         policy.map(retentionPolicy -> new RetentionEvaluator(retentionPolicy, seen, held));
     List<Function<Point, Optional<String>>> others = new ArrayList<>();
@@ -126,7 +126,7 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
             VmDiskRetentionAligner.keepReasons(
                 disk.volume(),
                 RetentionEvaluator.decide(
-                    candidate, points.restorablePoints(disk).points(), validator.heldError(disk))));
+                    candidate, points.restorablePoints(disk).points(), validator.heldGids(disk))));
     }
     return point -> {
       // Policies ignore points that an operator deleted. Such points are removed when their grace
@@ -312,7 +312,7 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
           boolean continues =
               diffs.all().touchingGidRange(gid, gid).stream()
                   .anyMatch(storedDiff -> storedDiff.fromGid() == gid);
-          if (continues || validator.heldError(before).test(gid)) return before;
+          if (continues || validator.heldGids(before).test(gid)) return before;
           diffs.deleteDiffs(
               diffs.all().endingBetween(gid - 1, gid), "nothing (removed by the retention policy)");
           return before;
@@ -321,7 +321,7 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
 
   private ArchiveVolumeMetadata withoutUnneeded(
       ArchiveVolumeMetadata before, RetainedGids decisions) throws IOException {
-    LongPredicate held = validator.heldError(before);
+    LongPredicate held = validator.heldGids(before);
     Set<Long> needed =
         points
             .restorablePoints(before)

@@ -116,7 +116,7 @@ public final class VolumeTrash {
 
   private void requireUnused(ArchiveVolumeMetadata volume) throws IOException {
     removal.requireStillNotHeld(RemovalValidator.metadataWithoutReplicaHolds(volume), gid -> true);
-    if (points.open().oldestGidInUse(volume.volume()).isPresent())
+    if (points.readTracker().oldestGidInUse(volume.volume()).isPresent())
       throw new IOException("a point of %s is being read".formatted(volume.volume()));
   }
 

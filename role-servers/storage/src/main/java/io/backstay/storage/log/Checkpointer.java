@@ -118,7 +118,7 @@ final class Checkpointer implements Runnable {
   /** The super sector must be durable before any block below {@code oldest} is reused. */
   private void store(SuperSector sector) throws IOException {
     log.writeSuperSector(sector);
-    tail.memory().writtenLsid(sector.writtenLsid());
+    tail.memory().setWrittenLsid(sector.writtenLsid());
     tail.onCheckpoint(sector.oldestLsid(), sector.writtenLsid());
   }
 

@@ -60,7 +60,7 @@ public final class CutFeed {
         () -> cuts.markRolledBack(session, found, tail.markBoundary().time()));
   }
 
-  /** A gate that opens when there are new cuts. */
+  /** A signal that is raised when there are new cuts. */
   public WakeSignal newCutSignal() {
     return cutScheduler.newCutSignal();
   }

@@ -227,7 +227,7 @@ final class CutScheduler implements Runnable {
     work.signal();
   }
 
-  /** A gate for the log sender that opens when there are new cuts. */
+  /** A signal that wakes the log sender when there are new cuts. */
   WakeSignal newCutSignal() {
     return newCutSignal;
   }

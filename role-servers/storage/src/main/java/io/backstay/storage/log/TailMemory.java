@@ -232,7 +232,7 @@ final class TailMemory {
   }
 
   /** Called when the super sector with this lsid is durable. */
-  void writtenLsid(long lsid) {
+  void setWrittenLsid(long lsid) {
     memory.writeLong(WRITTEN, lsid);
   }
 
