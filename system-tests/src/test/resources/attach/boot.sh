@@ -153,6 +153,7 @@ next_boot() {
     resize_and_roll_back
   fi
   if ((boot == 3)); then
+    await is_served converted
     check_revealed
     check_lvm
   fi
