@@ -32,7 +32,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** One archive and a fake of the store (rules Q4, Q5, Q6, Q8, Q9, Q10, Q11). */
-class SeriesMetadataStoreTest {
+class SeriesMetadataStoreIT {
   private static final Duration LOCK = Duration.ofDays(30);
   private static final int RANGES = 8;
 

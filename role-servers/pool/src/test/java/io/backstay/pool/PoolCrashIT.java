@@ -32,7 +32,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Rules Q14 and Q15. The power fails at a random disk operation, also during recovery and repair,
  * and disks go and return, also while the power is off. No flushed byte may change.
  */
-class PoolCrashTest {
+class PoolCrashIT {
   private static final int BLOCK_BYTES = 4096;
   private static final int BLOCKS = 700;
   private static final int LIVES = 8;

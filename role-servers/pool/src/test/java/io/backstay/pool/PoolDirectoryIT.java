@@ -9,7 +9,7 @@ import java.util.Random;
 import org.junit.jupiter.api.AutoClose;
 
 /** The contract of a directory, at 4+2 with two disks lost. */
-class PoolDirectoryTest extends DirectoryContract {
+class PoolDirectoryIT extends DirectoryContract {
   @AutoClose private final TestPool pool = TestPool.create("4+2", 6);
 
   @Override
