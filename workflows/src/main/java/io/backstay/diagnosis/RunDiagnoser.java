@@ -2,6 +2,8 @@ package io.backstay.diagnosis;
 
 import io.backstay.diagnosis.Problem.Kind;
 import io.backstay.diagnosis.Problem.Subject;
+import io.backstay.model.OperationKind;
+import io.backstay.model.Reservation;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.StuckRun;
 import io.backstay.policy.BucketArchiveSelector;
@@ -83,6 +85,29 @@ public final class RunDiagnoser {
             remedy,
             List.of(),
             List.of()));
+  }
+
+  /**
+   * A volume's new storage server is the last to learn of a move, so until then it appears to have
+   * lost the volume. Replaces that finding with one that names the run, and returns any other
+   * finding unchanged.
+   */
+  public static Problem explainPendingMove(Problem problem, List<Reservation> reservations) {
+    if (problem.kind() != Kind.STORAGE_DAMAGED) return problem;
+    return reservations.stream()
+        .filter(held ->
+            held.operation() == OperationKind.SET_VOLUME && problem.affectsVolume(held.volume()))
+        .findFirst()
+        .map(held ->
+            new Problem(
+                Kind.RUN_BLOCKED,
+                problem.subject(),
+                "%s cannot be backed up until run %s has moved it to its new storage server"
+                    .formatted(held.volume(), held.workflowId()),
+                Remedy.manual(
+                    "if the run was terminated, repeat its command. To see what it is waiting for: backstay run show "
+                        + held.workflowId())))
+        .orElse(problem);
   }
 
   /** Whether a replication schedule, which may not have run yet, will create the missing copy. */

@@ -106,6 +106,7 @@ public final class VolumePlanActivitiesImpl implements VolumePlanActivities {
     String storage = SetVolumePlan.storageOnHost(view, record, hostPath.host());
     Map<String, Reply.VolumeInfo> info =
         new TreeMap<>(queries.volumeInfo(volume, List.of(storage)));
+    Map<String, Optional<Reply.VolumeInfo>> replies = Map.of();
     if (record.kind() == VolumeKind.PLAIN
         && (info.isEmpty() || !storage.equals(record.storage()))) {
       List<String> others =
@@ -113,18 +114,20 @@ public final class VolumePlanActivitiesImpl implements VolumePlanActivities {
                   record.allArchives().stream(),
                   view.servers(Role.STORAGE).stream().map(ServerRecord::name))
               .toList();
-      queries
-          .volumeInfoIfReachable(volume, others)
-          .forEach((server, reply) -> reply.ifPresent(known -> info.put(server, known)));
+      replies = queries.volumeInfoIfReachable(volume, others);
+      replies.forEach((server, reply) -> reply.ifPresent(known -> info.put(server, known)));
     }
     Reply.DeviceFound found = queries.inspectDevice(storage, hostPath.path(), Optional.of(volume));
-    return SetVolumePlan.forDeviceChange(
-        context.head(),
-        record,
-        storage,
-        found,
-        info,
-        SetVolumePlan.primaryAfterHostLoss(view, record, storage, info));
+    SetVolumePlan plan =
+        SetVolumePlan.forDeviceChange(
+            context.head(),
+            record,
+            storage,
+            found,
+            info,
+            SetVolumePlan.primaryAfterHostLoss(view, record, storage, info));
+    plan.requireReachableRecipients(replies.keySet());
+    return plan;
   }
 
   private Optional<DeviceInfo> userSuppliedDevice(VolumeRecord record) {

@@ -2,7 +2,10 @@ package io.backstay.diagnosis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.model.OperationKind;
+import io.backstay.model.Reservation;
 import io.backstay.wire.Reply;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -33,5 +36,27 @@ class RunDiagnoserTest {
   @Test
   void theWorkersAreNotBlamedIfTemporalIsDown() {
     assertThat(problems(true, true)).isEmpty();
+  }
+
+  @Test
+  void aVolumeThatIsBeingMovedIsNotReportedAsDamaged() {
+    var damaged =
+        new Problem(
+            Problem.Kind.STORAGE_DAMAGED,
+            Problem.Subject.volumeOnServer("vol0", "s1"),
+            "s1 has no such volume",
+            Remedy.manual("add it again"));
+
+    Problem explained = RunDiagnoser.explainPendingMove(damaged, List.of(moveOf("vol0")));
+
+    assertThat(explained.kind()).isEqualTo(Problem.Kind.RUN_BLOCKED);
+    assertThat(explained.remedy().toString()).contains("backstay run show set-volume/vol0");
+    assertThat(RunDiagnoser.explainPendingMove(damaged, List.of(moveOf("vol1"))))
+        .isEqualTo(damaged);
+  }
+
+  private static Reservation moveOf(String volume) {
+    return new Reservation(
+        volume, OperationKind.SET_VOLUME, "set-volume/" + volume, "", "", 1, Instant.EPOCH);
   }
 }

@@ -1,12 +1,9 @@
 package io.backstay.policy;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.fake.RecordFixtures;
-import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogVersion;
-import io.backstay.model.ErrorCode;
 import io.backstay.model.GroupHistory;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
@@ -143,16 +140,7 @@ class VmVolumeReconcilerTest {
   }
 
   @Test
-  void aMoveIsPlannedAgainWhileTheArchiveThatMustTakeOverIsUnreachable() {
-    assertThatThrownBy(
-            () -> SetVolumePlan.primaryAfterHostLoss(view(), record("vda"), "s1", Map.of()))
-        .isInstanceOfSatisfying(
-            BackstayException.class,
-            e -> assertThat(e.error().code().retryAdvice()).isEqualTo(ErrorCode.RetryAdvice.RETRY));
-  }
-
-  @Test
-  void anotherArchiveTakesOverOnlyIfThePrimaryWasLostWithTheHost() throws Exception {
+  void anotherArchiveTakesOverOnlyIfThePrimaryWasLostWithTheHost() {
     var info =
         new Reply.VolumeInfo(
             "web-vda",

@@ -10,6 +10,7 @@ import io.backstay.model.Role;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.VmVolumes;
+import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.platform.Env;
 import io.backstay.platform.WakeSignal;
@@ -175,6 +176,10 @@ public final class StatusCollector {
       byScope.get(true).stream()
           .filter(problem -> problem.affectsVolume(record.volume()))
           .forEach(problems::add);
+      if (record.kind() == VolumeKind.PLAIN)
+        known.ifPresent(view ->
+            problems.replaceAll(
+                problem -> RunDiagnoser.explainPendingMove(problem, view.reservations())));
       List<Problem> explained = pools.refine(record, blocked.refine(record.volume(), problems));
       reports.add(new VolumeStatusBuilder(record, replies, explained).build());
     }

@@ -189,13 +189,9 @@ public record SetVolumePlan(
    * The archive that takes over when a VM's disk leaves a lost host, if the primary archive was on
    * that host too. Neither change could be made first, because each waits for the server that the
    * other one replaces. No point is deleted.
-   *
-   * @throws BackstayException {@code unreachable} if no archive can take over yet. Planning is then
-   *     retried, because a plan that kept the lost primary would wait for it forever
    */
   public static Optional<String> primaryAfterHostLoss(
-      CatalogView view, VolumeRecord record, String storage, Map<String, Reply.VolumeInfo> info)
-      throws BackstayException {
+      CatalogView view, VolumeRecord record, String storage, Map<String, Reply.VolumeInfo> info) {
     boolean isLost =
         record.source().vmId().isPresent()
             && !storage.equals(record.storage())
@@ -205,17 +201,28 @@ public record SetVolumePlan(
                 .map(ServerRecord::host)
                 .equals(view.findServer(record.storage()).map(ServerRecord::host));
     if (!isLost) return Optional.empty();
-    if (record.allArchives().stream().noneMatch(info::containsKey))
-      throw ErrorCode.UNREACHABLE
-          .exception("no archive that stores the volume is reachable")
-          .attempted("move %s to %s".formatted(record.volume(), storage))
-          .found("its archives are " + String.join(", ", record.allArchives()))
-          .next("start one of them; the move then continues");
+
     return record.allArchives().stream()
         .filter(info::containsKey)
         .max(
             Comparator.comparing(archive ->
                 OverdueChecker.newestRestorableTime(info.get(archive)).orElse(Instant.MIN)));
+  }
+
+  /**
+   * Checks that every recipient has responded. Otherwise the run would store the new record and
+   * then wait for a server that may never return.
+   *
+   * @throws BackstayException {@code unreachable}; planning is then retried
+   */
+  public void requireReachableRecipients(Set<String> reachable) throws BackstayException {
+    for (String recipient : recipients)
+      if (!reachable.contains(recipient))
+        throw ErrorCode.UNREACHABLE
+            .exception(recipient + " does not respond")
+            .attempted("move %s to %s".formatted(volume(), server()))
+            .found("its archives are " + String.join(", ", record.allArchives()))
+            .next("start the volume's archives; the move then continues");
   }
 
   private static boolean isSameDevice(VolumeRecord record, Reply.DeviceFound found) {

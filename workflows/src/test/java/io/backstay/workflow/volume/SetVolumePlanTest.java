@@ -142,22 +142,37 @@ class SetVolumePlanTest {
 
   private static final SourceIdentity DISK = new SourceIdentity("serial 1", "fs 1");
 
+  private static final VolumeRecord PLAIN =
+      VolumeRecord.builder()
+          .version(1)
+          .volume("vol0")
+          .kind(VolumeKind.PLAIN)
+          .sizeBytes(4096)
+          .device("/dev/x")
+          .storage("s0")
+          .archives(List.of("a0"))
+          .primary("a0")
+          .build()
+          .withSource("/dev/x", DISK);
+
+  @Test
+  void aMoveIsPlannedAgainUntilThePrimaryArchiveResponds() throws Exception {
+    var device = new DeviceInfo("/dev/y", Kind.BLOCK_DEVICE, 4096, "", false);
+    var found = new Reply.DeviceFound(device, DISK, Optional.empty());
+    SetVolumePlan move =
+        SetVolumePlan.forDeviceChange(
+            new Plan.Head(true), PLAIN, "s1", found, Map.of(), Optional.empty());
+
+    move.requireReachableRecipients(Set.of("s1", "a0"));
+    assertThatThrownBy(() -> move.requireReachableRecipients(Set.of("s1")))
+        .isInstanceOfSatisfying(
+            BackstayException.class,
+            e -> assertThat(e.error().code().retryAdvice()).isEqualTo(ErrorCode.RetryAdvice.RETRY));
+  }
+
   private static SetVolumePlan at(VolumeKind kind, SourceIdentity found, long sizeBytes)
       throws BackstayException {
-    VolumeRecord record =
-        kind == VolumeKind.LOGGED
-            ? RECORD.withSource("/dev/x", DISK)
-            : VolumeRecord.builder()
-                .version(1)
-                .volume("vol0")
-                .kind(kind)
-                .sizeBytes(4096)
-                .device("/dev/x")
-                .storage("s0")
-                .archives(List.of("a0"))
-                .primary("a0")
-                .build()
-                .withSource("/dev/x", DISK);
+    VolumeRecord record = kind == VolumeKind.LOGGED ? RECORD.withSource("/dev/x", DISK) : PLAIN;
     DeviceInfo info =
         sizeBytes == 0
             ? DeviceInfo.absent("/dev/y")
