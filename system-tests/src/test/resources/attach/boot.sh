@@ -73,7 +73,6 @@ has_more_lines() { [[ -e /srv/db/lines ]] && (($(lines) > $1)); }
 guest_runs() { [[ $(virsh domstate guest) == running ]]; }
 
 set_up() {
-  await is_served db
   for volume in db guest manual; do backstay volume attach $volume; done
   for volume in db manual; do mkfs.ext4 -q /dev/backstay/$volume; done
   backstay volume attach db --mount /srv/db
@@ -107,7 +106,6 @@ check_after_boot() {
 
 resize_and_roll_back() {
   step "the kernel's device grows, and is replaced by a restore"
-  await is_served db
   backstay backup full db
   backstay volume resize db --size 96M
   [[ $(blockdev --getsize64 /dev/backstay/db) == $((96 << 20)) ]]
@@ -140,12 +138,13 @@ next_boot() {
   if ((boot == 1)); then
     await systemctl -q is-active backstay
     convert_disk
-    check_hidden
-    set_up
   else
     check_after_boot
-    check_hidden
   fi
+  check_hidden
+  await is_served db
+  await is_served converted
+  if ((boot == 1)); then set_up; fi
   if ((boot == 2)); then
     if dmesg | grep "nbd.*recovery complete"; then fail "the shutdown did not unmount the volume"; fi
     mount /dev/backstay/manual /mnt
@@ -153,7 +152,6 @@ next_boot() {
     resize_and_roll_back
   fi
   if ((boot == 3)); then
-    await is_served converted
     check_revealed
     check_lvm
   fi

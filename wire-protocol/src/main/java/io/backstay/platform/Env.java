@@ -21,13 +21,13 @@ public interface Env {
 
   void sleep(Duration duration) throws InterruptedException;
 
-  /** Creates a signal that is not raised. */
+  /** Creates an object that one thread can use to wake another. */
   WakeSignal newSignal();
 
   /** Starts a virtual thread. An exception from the body is logged, and ends only that thread. */
   Thread startVirtualThread(String name, Runnable body);
 
-  /** Starts a thread for each task. The signal is raised when all have ended. */
+  /** Starts a thread for each task. The result wakes a waiting thread when all have ended. */
   default WakeSignal startVirtualThreads(String name, List<Runnable> tasks) {
     WakeSignal ended = newSignal();
     AtomicInteger running = new AtomicInteger(tasks.size());

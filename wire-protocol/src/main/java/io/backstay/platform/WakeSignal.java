@@ -4,7 +4,7 @@ import java.time.Duration;
 
 /**
  * Lets a thread wait for an event, with a timeout: {@link #await} waits until another thread calls
- * {@link #signal()}. Signals are not counted: raising one twice wakes only one thread.
+ * {@link #signal()}. While no thread is waiting, repeated signals count as one.
  */
 public interface WakeSignal {
   /** Lets one current or future {@link #await} return. */

@@ -399,13 +399,13 @@ public final class CopyExaminer {
           "%s is missing the changes made after %s, but %s has them"
               .formatted(archive, time(until), ahead.get()));
     Optional<Reply.LogInfo> log = storage().flatMap(Reply.VolumeInfo::log);
+    boolean retainsLog = storage().filter(Reply.VolumeInfo::retainsLog).isPresent();
     Optional<Integer> followed = info.diffChainInfo().flatMap(Reply.DiffChainInfo::session);
-    if (log.filter(Reply.LogInfo::protectedNow).isPresent()
-        && followed.filter(session -> session < log.get().session()).isPresent())
+    if (retainsLog && followed.filter(session -> session < log.get().session()).isPresent())
       return Optional.of(
           "%s is not receiving new data because a new log session has started".formatted(archive));
     boolean isSwitched = record.standbys().stream().noneMatch(StandbyServer::successor);
-    if (log.filter(Reply.LogInfo::protectedNow).isPresent()
+    if (retainsLog
         && isSwitched
         && followed.filter(session -> session > log.get().session()).isPresent())
       return Optional.of(

@@ -25,8 +25,8 @@ public enum RequiredBackupKind {
   /** The archive has no restore point yet. */
   FULL,
   /**
-   * The volume has no write log, the archive is missing a part of the log, its copy is damaged, or
-   * the caller named the archive.
+   * The volume has no write log, the archive is missing a part of the log, the archive's copy of
+   * the volume is damaged, or the caller named the archive.
    */
   HASH,
   /** The archive receives every write, and would refuse a hash backup. */
@@ -88,8 +88,8 @@ public enum RequiredBackupKind {
             .flatMap(Reply.DiffChainInfo::missing)
             .isPresent();
     if (!isLogRetained || isDiffMissing) return false;
-    // The archive detects a missing diff only when a later one arrives. Its copy may also be
-    // damaged.
+    // The archive detects a missing diff only when a later one arrives. The diagnoser finds
+    // such a gap sooner, by comparing the servers, and also knows about damaged files.
     var otherArchives = record.allArchivesExcept(record.primary());
     var diagnoser = new VolumeDiagnoser(evidence, RemedyHostInfo.UNKNOWN);
     return Stream.concat(

@@ -173,7 +173,7 @@ final class Spool {
     return Optional.empty();
   }
 
-  /** A signal that is raised when a new diff arrives that the archive may need. */
+  /** Wakes a waiting thread when a new diff arrives that the archive may need. */
   WakeSignal arrivalSignal(String archive) {
     return locked(() -> recipient(archive).arrivalSignal);
   }

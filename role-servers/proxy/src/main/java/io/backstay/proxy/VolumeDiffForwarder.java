@@ -86,7 +86,7 @@ final class VolumeDiffForwarder {
     return spool;
   }
 
-  /** A signal that is raised when an archive accepts a diff. */
+  /** Wakes a waiting thread when an archive accepts a diff. */
   WakeSignal progressSignal() {
     return progressSignal;
   }

@@ -60,7 +60,7 @@ public final class CutFeed {
         () -> cuts.markRolledBack(session, found, tail.markBoundary().time()));
   }
 
-  /** A signal that is raised when there are new cuts. */
+  /** Wakes a waiting thread when there is a new {@link Cut}. */
   public WakeSignal newCutSignal() {
     return cutScheduler.newCutSignal();
   }
