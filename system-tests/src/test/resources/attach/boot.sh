@@ -58,7 +58,7 @@ on_host() {
   umount -R root disk
   truncate -s 64M extra.img
   for boot in 1 2 3; do
-    EXTRA_DISK=extra.img timeout 38m "$scripts/guest" disk.img "$ROOT" /sbin/init 3G | tee console
+    EXTRA_DISK=extra.img timeout 50m "$scripts/guest" disk.img "$ROOT" /sbin/init 3G | tee console
     grep -q "boot $boot passed" console
   done
   mount -o loop disk.img disk
@@ -121,6 +121,27 @@ resize_and_roll_back() {
   await has_more_lines "$(lines)"
 }
 
+# Temporal stops serving when its database operations time out, which happens if emulated JVMs compete with it for the CPU.
+prioritize_temporal() {
+  local pid
+  pid=$(pgrep -x temporal) && renice -n -15 -p $(ls "/proc/$pid/task") >/dev/null
+}
+
+has_no_open_runs() { [[ $(backstay run list --open -o json 2>&1 | tr -d '[:space:]') == "[]" ]]; }
+
+# Under emulation, the applications and the automatic runs after a power failure use all of the CPU, and commands time out.
+pause_applications() {
+  virsh suspend guest
+  systemctl stop application
+  poll_interval=20 await has_no_open_runs
+}
+
+resume_applications() {
+  virsh resume guest
+  systemctl start application
+  await has_more_lines "$(lines)"
+}
+
 # The shutdown that follows must not wait for the volumes. A unit that stops late records whether they were disconnected.
 stop_before_shutdown() {
   systemctl stop backstay
@@ -135,6 +156,7 @@ next_boot() {
   local boot
   boot=$(wc -l <boots)
   step "boot $boot"
+  await prioritize_temporal
   if ((boot == 1)); then
     await systemctl -q is-active backstay
     convert_disk
@@ -152,8 +174,10 @@ next_boot() {
     resize_and_roll_back
   fi
   if ((boot == 3)); then
+    pause_applications
     check_revealed
     check_lvm
+    resume_applications
   fi
   lines >lines
   sync lines boots /srv/db/lines

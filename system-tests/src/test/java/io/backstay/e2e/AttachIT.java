@@ -87,7 +87,7 @@ class AttachIT {
 
   /** Rules AT6 and AT10. */
   @Test
-  @Timeout(value = 120, unit = TimeUnit.MINUTES)
+  @Timeout(value = 160, unit = TimeUnit.MINUTES)
   void aPackagedHostRebootsLosesPowerAndBacksUpLogicalVolumes() throws Exception {
     String packages =
         "udev kmod e2fsprogs libvirt-daemon-system libvirt-clients qemu-system-x86 lvm2 mdadm fdisk";
