@@ -4,6 +4,7 @@ import io.backstay.platform.DeviceStack;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -28,6 +29,8 @@ final class DeviceStackResolver {
 
   /** Maximum depth of stacked devices, to detect a cycle. */
   private static final int LAYERS_MAX = 32;
+
+  private static final int READ_ATTEMPTS = 3;
 
   private DeviceStackResolver() {}
 
@@ -159,14 +162,28 @@ final class DeviceStackResolver {
   private static Optional<String> loopDeviceOf(KernelFileId file) throws IOException {
     for (Path device : listDirectory(Path.of("/sys/block"))) {
       if (!device.getFileName().toString().startsWith("loop")) continue;
-      Optional<Path> backing = backingFile(device);
-      if (backing.isEmpty() || !KernelFileId.of(backing.get()).inode().equals(file.inode()))
-        continue;
+      if (!isBackedBy(device, file)) continue;
+
       String user =
           userOf(readText(device.resolve("dev"))).map(value -> ", which is " + value).orElse("");
       return Optional.of("attached as /dev/" + device.getFileName() + user);
     }
     return Optional.empty();
+  }
+
+  /** Other programs may detach the loop device, or delete its file, at any moment. */
+  private static boolean isBackedBy(Path loopDevice, KernelFileId file) throws IOException {
+    for (int attempt = 1; ; attempt++) {
+      try {
+        Optional<Path> backing = backingFile(loopDevice);
+        return backing.isPresent() && KernelFileId.of(backing.get()).inode().equals(file.inode());
+      } catch (NoSuchFileException e) {
+        return false;
+      } catch (IOException e) {
+        // Detaching during the read causes ENODEV, which Java cannot tell from a lasting error.
+        if (attempt == READ_ATTEMPTS) throw e;
+      }
+    }
   }
 
   private static Optional<String> mountOf(String device) throws IOException {

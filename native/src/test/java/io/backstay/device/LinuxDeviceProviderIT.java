@@ -25,6 +25,8 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -156,6 +158,26 @@ class LinuxDeviceProviderIT extends DeviceProviderContract {
     String before = devices().examine(path("a")).identity();
     Files.move(directory.resolve("a"), directory.resolve("b"));
     assertThat(devices().examine(path("b")).identity()).as("rule K6").isEqualTo(before);
+  }
+
+  @Test
+  void loopDevicesThatComeAndGoDoNotAffectOtherFiles() throws Exception {
+    assumeThat(blockDevice()).isPresent();
+    Path unrelated = Files.createFile(directory.resolve("unrelated"));
+    Path backing = directory.resolve("temporary");
+    try (var executor = Executors.newSingleThreadExecutor()) {
+      Future<?> churn =
+          executor.submit(() -> {
+            for (int round = 0; round < 100; round++) {
+              try (var _ = LoopDevice.attach(backing, 1 << 20).orElseThrow()) {
+                Files.delete(backing);
+              }
+            }
+            return null;
+          });
+      while (!churn.isDone()) assertThat(DeviceStackResolver.userOf(unrelated)).isEmpty();
+      churn.get();
+    }
   }
 
   @Test
