@@ -40,7 +40,7 @@ final class DeviceIdResolver {
     Optional<Path> file = DeviceStackResolver.backingFile(real);
     if (file.isPresent()) {
       String offset = DeviceStackResolver.readText(real.resolve("loop/offset"));
-      return "loop device over %s from byte %s".formatted(ofFile(file.get().toRealPath()), offset);
+      return "loop device over %s from byte %s".formatted(ofFile(file.get()), offset);
     }
     if (Files.exists(real.resolve("partition"))) {
       String disk = ofDevice(DeviceStackResolver.readText(real.resolveSibling("dev")));

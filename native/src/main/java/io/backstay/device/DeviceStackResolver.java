@@ -30,8 +30,6 @@ final class DeviceStackResolver {
   /** Maximum depth of stacked devices, to detect a cycle. */
   private static final int LAYERS_MAX = 32;
 
-  private static final int READ_ATTEMPTS = 3;
-
   private DeviceStackResolver() {}
 
   static DeviceStack resolve(Path path) throws IOException {
@@ -80,7 +78,7 @@ final class DeviceStackResolver {
     for (Path slave : listDirectory(real.resolve("slaves")))
       addDevice(bytes, containers, readText(slave.resolve("dev")), layer + 1);
     Optional<Path> file = backingFile(real);
-    if (file.isPresent()) addTo(bytes, containers, file.get().toRealPath(), layer + 1);
+    if (file.isPresent()) addTo(bytes, containers, file.get(), layer + 1);
   }
 
   /**
@@ -104,14 +102,9 @@ final class DeviceStackResolver {
     return new KernelDisk(sys.getFileName().toString()).attachmentId().isPresent();
   }
 
-  /**
-   * A loop device's backing file. Empty if the device is not configured, if the file has no name,
-   * or if it belongs to an attached volume, where even a stat could block.
-   */
+  /** The {@link KernelDisk#backingFile} of the device with this directory in /sys. */
   static Optional<Path> backingFile(Path sys) throws IOException {
-    Path file = sys.resolve("loop/backing_file");
-    if (!Files.isReadable(file) || isAttachedVolume(sys)) return Optional.empty();
-    return Optional.of(Path.of(readText(file))).filter(Files::exists);
+    return new KernelDisk(sys.getFileName().toString()).backingFile();
   }
 
   /** Uses the mount table if the file system has a device number of its own, as btrfs does. */
@@ -171,18 +164,12 @@ final class DeviceStackResolver {
     return Optional.empty();
   }
 
-  /** Other programs may detach the loop device, or delete its file, at any moment. */
   private static boolean isBackedBy(Path loopDevice, KernelFileId file) throws IOException {
-    for (int attempt = 1; ; attempt++) {
-      try {
-        Optional<Path> backing = backingFile(loopDevice);
-        return backing.isPresent() && KernelFileId.of(backing.get()).inode().equals(file.inode());
-      } catch (NoSuchFileException e) {
-        return false;
-      } catch (IOException e) {
-        // Detaching during the read causes ENODEV, which Java cannot tell from a lasting error.
-        if (attempt == READ_ATTEMPTS) throw e;
-      }
+    Optional<Path> backing = backingFile(loopDevice);
+    try {
+      return backing.isPresent() && KernelFileId.of(backing.get()).inode().equals(file.inode());
+    } catch (NoSuchFileException e) {
+      return false; // Another program has just deleted its own loop device's file.
     }
   }
 

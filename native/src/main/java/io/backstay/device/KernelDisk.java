@@ -2,6 +2,7 @@ package io.backstay.device;
 
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,6 +20,8 @@ public record KernelDisk(String name) {
   public static final String BACKEND_PREFIX = "backstay:";
 
   private static final Path DISKS = Path.of("/sys/block");
+  private static final String BACKING_FILE = "loop/backing_file";
+  private static final int READ_ATTEMPTS = 3;
   private static final int SECTOR_BYTES = 512;
 
   /** The columns of the stat file that count completed reads, writes, discards and flushes. */
@@ -44,11 +47,34 @@ public record KernelDisk(String name) {
    */
   public Optional<String> attachmentId() {
     try {
-      String value = read(isLoop() ? "loop/backing_file" : "backend");
-      return Optional.of(value.substring(value.lastIndexOf('/') + 1))
-          .filter(backend -> backend.startsWith(BACKEND_PREFIX));
+      return parseAttachmentId(read(isLoop() ? BACKING_FILE : "backend"));
     } catch (IOException e) {
       return Optional.empty(); // The attribute exists only while the device is configured.
+    }
+  }
+
+  private static Optional<String> parseAttachmentId(String value) {
+    return Optional.of(value.substring(value.lastIndexOf('/') + 1))
+        .filter(backend -> backend.startsWith(BACKEND_PREFIX));
+  }
+
+  /**
+   * The real path of a loop device's backing file. Empty if this is not a configured loop device,
+   * if the file has no name, or if it belongs to an attached volume, where even a stat could block.
+   */
+  Optional<Path> backingFile() throws IOException {
+    for (int attempt = 1; ; attempt++) {
+      try {
+        String file = read(BACKING_FILE);
+        if (file.isEmpty() || parseAttachmentId(file).isPresent() || !Files.exists(Path.of(file)))
+          return Optional.empty();
+        return Optional.of(Path.of(file).toRealPath());
+      } catch (NoSuchFileException e) {
+        return Optional.empty();
+      } catch (IOException e) {
+        // Detaching during the read causes ENODEV, which Java cannot tell from a lasting error.
+        if (attempt == READ_ATTEMPTS) throw e;
+      }
     }
   }
 
