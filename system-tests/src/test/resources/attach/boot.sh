@@ -104,6 +104,11 @@ check_after_boot() {
   if journalctl -b | grep "ordering cycle"; then false; fi
 }
 
+start_application() {
+  systemctl start application
+  await has_more_lines "$(lines)"
+}
+
 resize_and_roll_back() {
   step "the kernel's device grows, and is replaced by a restore"
   backstay backup full db
@@ -117,8 +122,7 @@ resize_and_roll_back() {
   systemctl stop application
   backstay restore db --in-place --label good --yes
   [[ -s /srv/db/lines && ! -e /srv/db/mistake ]]
-  systemctl start application
-  await has_more_lines "$(lines)"
+  start_application
 }
 
 # Temporal stops serving when its database operations time out, which happens if emulated JVMs compete with it for the CPU.
@@ -138,8 +142,7 @@ pause_applications() {
 
 resume_applications() {
   virsh resume guest
-  systemctl start application
-  await has_more_lines "$(lines)"
+  start_application
 }
 
 # The shutdown that follows must not wait for the volumes. A unit that stops late records whether they were disconnected.

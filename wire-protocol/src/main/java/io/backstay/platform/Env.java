@@ -27,7 +27,7 @@ public interface Env {
   /** Starts a virtual thread. An exception from the body is logged, and ends only that thread. */
   Thread startVirtualThread(String name, Runnable body);
 
-  /** Starts a thread for each task. The result wakes a waiting thread when all have ended. */
+  /** Starts a thread for each task, and returns the object to wait on until all have ended. */
   default WakeSignal startVirtualThreads(String name, List<Runnable> tasks) {
     WakeSignal ended = newSignal();
     AtomicInteger running = new AtomicInteger(tasks.size());

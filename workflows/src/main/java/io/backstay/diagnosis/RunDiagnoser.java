@@ -102,7 +102,7 @@ public final class RunDiagnoser {
             new Problem(
                 Kind.RUN_BLOCKED,
                 problem.subject(),
-                "%s cannot be backed up until run %s has moved it to its new storage server"
+                "%s cannot be backed up: its storage server has no such volume, and run %s, which may be moving it there, has not finished"
                     .formatted(held.volume(), held.workflowId()),
                 Remedy.manual(
                     "if the run was terminated, repeat its command. To see what it is waiting for: backstay run show "

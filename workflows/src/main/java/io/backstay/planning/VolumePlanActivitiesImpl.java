@@ -106,6 +106,7 @@ public final class VolumePlanActivitiesImpl implements VolumePlanActivities {
     String storage = SetVolumePlan.storageOnHost(view, record, hostPath.host());
     Map<String, Reply.VolumeInfo> info =
         new TreeMap<>(queries.volumeInfo(volume, List.of(storage)));
+    // A reachable server that does not have the volume yet is absent from info.
     Map<String, Optional<Reply.VolumeInfo>> replies = Map.of();
     if (record.kind() == VolumeKind.PLAIN
         && (info.isEmpty() || !storage.equals(record.storage()))) {

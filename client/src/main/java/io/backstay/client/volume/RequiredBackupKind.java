@@ -88,7 +88,7 @@ public enum RequiredBackupKind {
             .flatMap(Reply.DiffChainInfo::missing)
             .isPresent();
     if (!isLogRetained || isDiffMissing) return false;
-    // The archive detects a missing diff only when a later one arrives. The diagnoser finds
+    // The archive detects a missing diff only when a later one arrives. VolumeDiagnoser finds
     // such a gap sooner, by comparing the servers, and also knows about damaged files.
     var otherArchives = record.allArchivesExcept(record.primary());
     var diagnoser = new VolumeDiagnoser(evidence, RemedyHostInfo.UNKNOWN);

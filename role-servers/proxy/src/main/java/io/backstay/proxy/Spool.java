@@ -173,7 +173,7 @@ final class Spool {
     return Optional.empty();
   }
 
-  /** Wakes a waiting thread when a new diff arrives that the archive may need. */
+  /** Returns the object to wait on for a new diff that the archive may need. */
   WakeSignal arrivalSignal(String archive) {
     return locked(() -> recipient(archive).arrivalSignal);
   }

@@ -86,7 +86,7 @@ final class VolumeDiffForwarder {
     return spool;
   }
 
-  /** Wakes a waiting thread when an archive accepts a diff. */
+  /** Returns the object to wait on until an archive accepts a diff. */
   WakeSignal progressSignal() {
     return progressSignal;
   }

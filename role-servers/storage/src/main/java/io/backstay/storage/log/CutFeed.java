@@ -60,7 +60,7 @@ public final class CutFeed {
         () -> cuts.markRolledBack(session, found, tail.markBoundary().time()));
   }
 
-  /** Wakes a waiting thread when there is a new {@link Cut}. */
+  /** Returns the object to wait on for a new {@link Cut}. */
   public WakeSignal newCutSignal() {
     return cutScheduler.newCutSignal();
   }
