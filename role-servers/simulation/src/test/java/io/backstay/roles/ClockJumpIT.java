@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** The clock of an archive's host is changed (rule X10). */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-class ClockJumpTest {
+class ClockJumpIT {
   private static final String RUN = "export-of-somebody";
 
   private final JumpingClockEnv time = new JumpingClockEnv(AcceleratedEnv.withFactor(2));

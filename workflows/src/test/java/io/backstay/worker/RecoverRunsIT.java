@@ -23,7 +23,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** A recovery does what each finding requires, and nothing else (rule P6, rule P9). */
-class RecoverRunsTest {
+class RecoverRunsIT {
   private final TestGroup group = TestGroup.start();
   private final RecoveryApprovalClient recoveries = new RecoveryApprovalClient(group.runs);
 

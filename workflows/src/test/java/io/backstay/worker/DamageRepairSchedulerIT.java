@@ -16,7 +16,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Rule Q2: what the scrub has found is repaired without a command, but not forever. */
-class DamageRepairSchedulerTest {
+class DamageRepairSchedulerIT {
   private final TestGroup group = TestGroup.start();
   private final Instant found = group.time.now();
   private final String id = new RepairDamageWorkflow.Input("vol0", "a0", found).workflowId();

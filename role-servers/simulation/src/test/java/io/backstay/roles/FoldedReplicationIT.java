@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Rule R2: neighbouring diffs are sent as one if requested. */
 @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-class FoldedReplicationTest extends ReplicationFixture {
+class FoldedReplicationIT extends ReplicationFixture {
   /** Automatic points, as the storage makes them every few seconds. */
   private void cuts(int many) throws Exception {
     for (int i = 0; i < many; i++) {

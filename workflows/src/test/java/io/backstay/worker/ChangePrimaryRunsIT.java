@@ -14,7 +14,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** The ChangePrimary run (rule R6). */
-class ChangePrimaryRunsTest {
+class ChangePrimaryRunsIT {
   private final TestGroup group = TestGroup.start();
 
   @BeforeEach
