@@ -87,7 +87,7 @@ class ServingCommandsIT {
 
     JsonNode set = set("vol1", "--compression", "zstd:3", "--cut-interval", "30s");
     assertThat(set.path("changes")).hasSize(2);
-    assertThat(set.path("changes").path(0).path("from").asText()).isEqualTo("snappy");
+    assertThat(set.path("changes").path(0).path("from").asText()).isEqualTo("zstd:1");
     assertThat(set("vol1", "--compression", "zstd:3").path("changes")).isEmpty();
     assertThat(group.backstay("volume", "set", "vol1", "--proxy", "p7").exitCode()).isEqualTo(6);
     assertThat(group.backstay("volume", "set", "vol1", "--compression", "zip").exitCode())

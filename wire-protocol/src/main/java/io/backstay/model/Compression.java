@@ -13,7 +13,7 @@ import java.util.Objects;
  */
 public record Compression(Type type, int level) {
   public static final Compression NONE = new Compression(Type.NONE, 0);
-  public static final Compression DEFAULT = new Compression(Type.SNAPPY, 0);
+  public static final Compression DEFAULT = new Compression(Type.ZSTD, 1);
   private static final int LEVEL_MAX = 9;
 
   /** The ordinals are the numbers used in walb's formats. */

@@ -67,7 +67,7 @@ class SetVolumeRunsTest {
     assertThat(result.changes())
         .containsExactly(
             new Change("release-on", "proxy", "archive"),
-            new Change("compression", "snappy", "zstd:3"),
+            new Change("compression", "zstd:1", "zstd:3"),
             new Change("log-rate-limit", "none", "100.0 MiB/s"),
             new Change("cut-interval", "5s", "1m"),
             new Change("on-log-full", "block", "overflow"));

@@ -16,11 +16,10 @@ final class DiffFormatOptions {
   @Option(
       names = "--compression",
       paramLabel = "C",
-      defaultValue = "snappy",
       description =
           "Compression: none, gzip, snappy, lzma, lz4 or zstd, with an optional level "
               + "from 0 to 9, such as zstd:3. Default: ${DEFAULT-VALUE}.")
-  private String compression;
+  private String compression = Compression.DEFAULT.toString();
 
   DiffEncoder toEncoder(CliContext cliContext) {
     return new DiffEncoder(

@@ -180,7 +180,7 @@ public final class AddVolumeCommand extends CliCommand {
       names = "--compression",
       paramLabel = "HOW",
       description =
-          "Compression for changes sent to the archive: snappy (default), zstd:3, none ...")
+          "Compression for changes sent to the archive: zstd:1 (default), snappy, none ...")
   private String compression;
 
   @Option(

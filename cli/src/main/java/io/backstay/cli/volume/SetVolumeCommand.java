@@ -55,7 +55,7 @@ public final class SetVolumeCommand extends SingleVolumeCommand {
   @Option(
       names = "--compression",
       paramLabel = "HOW",
-      description = "Compression for new changes sent to the archive: snappy, zstd:3, none ...")
+      description = "Compression for new changes sent to the archive: zstd:1, snappy, none ...")
   private String compression;
 
   @Option(

@@ -7,7 +7,7 @@ import java.nio.ByteBuffer;
 
 /** One zstd frame that includes its length but no checksum. */
 final class ZstdCodec implements Codec {
-  /** The xz level that corresponds to walb's level 0. */
+  /** The zstd level that corresponds to walb's level 0. */
   private static final int LEVEL_DEFAULT = 1;
 
   private final ZstdCompressCtx compressor = new ZstdCompressCtx();

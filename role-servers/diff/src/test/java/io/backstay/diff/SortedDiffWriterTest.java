@@ -94,7 +94,7 @@ class SortedDiffWriterTest {
   @Test
   void anIncompressiblePayloadIsStoredUncompressed() throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    try (SortedDiffWriter writer = WdiffFixtures.writer(out, Compression.parse("zstd"))) {
+    try (SortedDiffWriter writer = WdiffFixtures.writer(out, Compression.DEFAULT)) {
       writer.add(0, 8, Kind.NORMAL, random(4096));
       writer.add(8, 8, Kind.NORMAL, ByteBuffer.allocateDirect(4096).put(17, (byte) 1));
       writer.finish();

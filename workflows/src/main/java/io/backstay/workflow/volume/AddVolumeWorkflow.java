@@ -43,7 +43,7 @@ public interface AddVolumeWorkflow {
    *     sorted by name
    * @param releaseOn servers that must have stored the log before the storage server discards it:
    *     "proxy" (default if null) or "archive"
-   * @param compression compression of the diffs: "snappy" (default if null), "zstd:3" and so on
+   * @param compression compression of the diffs: "zstd:1" (default if null), "snappy" and so on
    * @param rateLimit maximum rate of the log to the proxy, see {@link RateParser}; null for none
    * @param diffRateLimit maximum rate of the diffs from a proxy to an archive; null for none
    * @param cutInterval time between cuts in whole seconds, see {@link DurationParser}; null for 5 s

@@ -23,6 +23,8 @@ final class PayloadReader implements AutoCloseable {
   /** Idle instances; at most one per concurrent reader. */
   private final ConcurrentLinkedQueue<DecompressionBuffers> idle = new ConcurrentLinkedQueue<>();
 
+  private volatile boolean closed;
+
   record CacheKey(int rank, long position) {}
 
   private static final class DecompressionBuffers {
@@ -90,7 +92,7 @@ final class PayloadReader implements AutoCloseable {
       raw.flip().get(whole);
       return whole;
     } finally {
-      idle.add(decompressionBuffers);
+      releaseWorkspace(decompressionBuffers);
     }
   }
 
@@ -100,7 +102,7 @@ final class PayloadReader implements AutoCloseable {
     try {
       unpack(decompressionBuffers, extent, payload, into);
     } finally {
-      idle.add(decompressionBuffers);
+      releaseWorkspace(decompressionBuffers);
     }
   }
 
@@ -138,8 +140,15 @@ final class PayloadReader implements AutoCloseable {
     return decompressionBuffers == null ? new DecompressionBuffers() : decompressionBuffers;
   }
 
+  private void releaseWorkspace(DecompressionBuffers decompressionBuffers) {
+    idle.add(decompressionBuffers);
+    // A read that ends after close() must free its own native zstd contexts.
+    if (closed) close();
+  }
+
   @Override
   public void close() {
+    closed = true;
     for (DecompressionBuffers decompressionBuffers; (decompressionBuffers = idle.poll()) != null; )
       decompressionBuffers.codecs.close();
   }
