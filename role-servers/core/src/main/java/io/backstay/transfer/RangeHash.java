@@ -11,8 +11,11 @@ import net.openhft.hashing.LongTupleHashFunction;
 
 /**
  * The XXH3-128 of a range, as {@code xxhsum -H2} prints it, computed at the source. It detects all
- * accidental changes and needs a third of the time of SHA-256. It does not need to detect forged
- * data, because certificates decide who may send.
+ * accidental changes and needs a third of the time of SHA-256.
+ *
+ * <p>It is not collision-resistant: someone who knows a range's bytes and can write to it can
+ * change them without changing the hash. Hash backups and comparisons with the source then miss the
+ * change (decision 0006). Never share data between volumes just because their hashes are equal.
  */
 public final class RangeHash {
   private static final LongTupleHashFunction XXH3 = LongTupleHashFunction.xx128();
