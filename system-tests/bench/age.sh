@@ -86,7 +86,7 @@ age() {
   settle
   # The newest point is made of the second image and the last nine tenths of the diffs.
   timed_shell "read the image and the diffs once" \
-    "{ echo $files/image-000001.raw; find $files/diffs -maxdepth 1 -type f | awk -F '[-.]' '\$(NF - 1) > $((points / 10))'; } | xargs cat | wc -c"
+    "{ find $files/image-000001* -type f; find $files/diffs -maxdepth 1 -type f | awk -F '[-.]' '\$(NF - 1) > $((points / 10))'; } | xargs cat | wc -c"
   settle
   restored "$volume" "$last" "$last"
   for volume in "${aged_volumes[@]}"; do

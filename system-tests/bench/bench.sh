@@ -4,6 +4,7 @@
 bench_help() {
   cat <<'EOF'
 Usage: backstay bench WHAT [--size 4G] [--rounds 3] [--seconds 6] [--volumes 500] [--points 120960] [--dir DIRECTORY]
+       backstay bench fleet [--guests 10] [--days 30] [--scale 1] [--independent] [--dir DIRECTORY]
 
   full-backup  beside nbdkit and nbdcopy, dd, qemu-img, restic; peak memory of the servers
   restore      beside a download through the gateway, nbdkit and nbdcopy, dd, qemu-img
@@ -16,6 +17,8 @@ Usage: backstay bench WHAT [--size 4G] [--rounds 3] [--seconds 6] [--volumes 500
   console      the first screen with --volumes in Chromium, also while an archive hangs; memory with 50 viewers
   pool         an archive with a 4+2 pool beside a plain one: backup, restore, rebuild, apply and scrub
   bucket       upload to SeaweedFS and restore from it, beside restic; space and changes
+  fleet        disk usage and inodes after daily backups of guests of --scale GiB each, beside restic; needs root.
+               The guests are clones of one template, or with --independent, separate installations
   thin         every job on a plain and a logged volume of 8 TiB (or --size) with 64 MiB of data
   age          --volumes (1) with a generated history of --points (a week), with 96 MiB of heap
   age-pool     the same history in a 4+2 pool: space, inodes, start, memory, rebuild and retention
@@ -145,7 +148,9 @@ restore() {
   contender "backstay restore" "$launcher restore vol0 --to $work/copy --dir $work/group" "$copied"
   open_api
   contender "download through the gateway" "$api/volumes/vol0/download -d '' -o $work/copy; sync $work/copy" "$copied"
-  copies "$(find "$work/group/servers" -path '*/volumes/vol0/image-*.raw' | sort | tail -n 1)"
+  # Like the archive, the other programs need not read the zeroes.
+  cp --sparse=always "$image" "$work/source"
+  copies "$work/source"
   race "restore of $size bytes"
   peaks
 }
@@ -388,7 +393,7 @@ run_bench() {
   [[ $what == [a-z]* ]] || { bench_help; return; }
   shift
   size=4G rounds=3 seconds_each=6 volumes=500 writer= work=$app_root/bench names=() commands=() checks=()
-  points=120960
+  points=120960 guests=10 days=30 scale=1 independent=
   case $what in
     thin) size=8T ;;
     age | age-pool | age-real) size=1G volumes=1 ;;
@@ -400,6 +405,10 @@ run_bench() {
       --seconds) seconds_each=$2 ;;
       --volumes) volumes=$2 ;;
       --points) points=$2 ;;
+      --guests) guests=$2 ;;
+      --days) days=$2 ;;
+      --scale) scale=$2 ;;
+      --independent) independent=independent; shift; continue ;;
       --dir) work=$(realpath -m -- "$2") ;;
       *) die 2 "there is no option $1; see backstay bench" ;;
     esac
@@ -423,6 +432,11 @@ run_bench() {
       # shellcheck source=system-tests/bench/console.sh
       source "$root/system-tests/bench/console.sh"
       console
+      ;;
+    fleet)
+      # shellcheck source=system-tests/bench/fleet.sh
+      source "$root/system-tests/bench/fleet.sh"
+      fleet
       ;;
     pool)
       # shellcheck source=system-tests/bench/pool.sh
