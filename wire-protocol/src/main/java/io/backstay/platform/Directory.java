@@ -84,6 +84,25 @@ public interface Directory {
    */
   void rename(String from, String to) throws IOException;
 
+    /**
+   * Creates a hard link: a second name for a file in this or another directory of the same disk or
+   * pool. The file exists until its last name is deleted. The name is durable after {@link #sync()}
+   * on this directory.
+   *
+   * @throws java.nio.file.NoSuchFileException if the source is missing
+   * @throws java.nio.file.FileAlreadyExistsException if the name is taken
+   * @throws IOException if the file cannot have another link, as at ext4's limit of 65,000, or the
+   *     directories are on different disks. Nothing is changed
+   */
+  default void link(String name, Directory source, String sourceName) throws IOException {
+    throw new IOException(description() + " does not support hard links");
+  }
+
+  /** The number of names that a file has. Throws NoSuchFileException if it is missing. */
+  default int linkCount(String name) throws IOException {
+    return 1;
+  }
+
   /**
    * Deletes a file, or a directory with its content. Does nothing if there is no such name.
    * Deleting a directory is not atomic: after a crash, part of its content may still be there.
