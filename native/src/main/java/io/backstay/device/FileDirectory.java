@@ -203,6 +203,25 @@ public final class FileDirectory implements Directory {
   }
 
   @Override
+  public void link(String name, Directory source, String sourceName) throws IOException {
+    if (!(source.unwrap() instanceof FileDirectory from))
+      throw new IOException(
+          "cannot link %s: %s is on another disk".formatted(pathOf(name), source.description()));
+    root.requireNotReplaced();
+    from.requireNotReplaced();
+    try {
+      Files.createLink(pathOf(name), from.pathOf(sourceName));
+    } catch (FileSystemException e) {
+      throw translateNoSpace(e);
+    }
+  }
+
+  @Override
+  public int linkCount(String name) throws IOException {
+    return (int) Files.getAttribute(pathOf(name), "unix:nlink", LinkOption.NOFOLLOW_LINKS);
+  }
+
+  @Override
   public void delete(String name) throws IOException {
     root.requireNotReplaced();
     try {

@@ -10,10 +10,11 @@ import java.util.function.BooleanSupplier;
  * A directory of Backstay's own files. Tests use an in-memory implementation. Names are plain file
  * names: no slash, no leading dot, at most 200 characters.
  *
- * <p>Directory changes (create, rename, delete) survive a power loss only after {@link #sync()}. In
- * a file system they always survive a process crash. In a pool of disks, a process crash may lose
- * as much as a power loss: unsynced names, and whatever was not flushed or synced in a file. So
- * files that must survive a process crash without a flush belong in a server's own directory.
+ * <p>Directory changes (create, link, rename, delete) survive a power loss only after {@link
+ * #sync()}. In a file system they always survive a process crash. In a pool of disks, a process
+ * crash may lose as much as a power loss: unsynced names, and whatever was not flushed or synced in
+ * a file. So files that must survive a process crash without a flush belong in a server's own
+ * directory.
  */
 public interface Directory {
   int NAME_CHARACTERS_MAX = 200;
@@ -80,11 +81,11 @@ public interface Directory {
   /**
    * Renames a file atomically, even across a power loss. Replaces any file that already has the new
    * name. Throws NoSuchFileException if the file is missing, and FileAlreadyExistsException if the
-   * new name belongs to a directory.
+   * new name belongs to a directory. As in POSIX, does nothing if both names are links to one file.
    */
   void rename(String from, String to) throws IOException;
 
-    /**
+  /**
    * Creates a hard link: a second name for a file in this or another directory of the same disk or
    * pool. The file exists until its last name is deleted. The name is durable after {@link #sync()}
    * on this directory.
@@ -94,13 +95,17 @@ public interface Directory {
    * @throws IOException if the file cannot have another link, as at ext4's limit of 65,000, or the
    *     directories are on different disks. Nothing is changed
    */
-  default void link(String name, Directory source, String sourceName) throws IOException {
-    throw new IOException(description() + " does not support hard links");
-  }
+  void link(String name, Directory source, String sourceName) throws IOException;
 
   /** The number of names that a file has. Throws NoSuchFileException if it is missing. */
-  default int linkCount(String name) throws IOException {
-    return 1;
+  int linkCount(String name) throws IOException;
+
+  /**
+   * For implementations of {@link #link}: the directory beneath all wrappers. A wrapper overrides
+   * this, so that it can be the source of a link in a directory that is wrapped differently.
+   */
+  default Directory unwrap() throws IOException {
+    return this;
   }
 
   /**
@@ -109,7 +114,7 @@ public interface Directory {
    */
   void delete(String name) throws IOException;
 
-  /** Makes earlier creations, renames and deletions in this directory durable. */
+  /** Makes earlier creations, links, renames and deletions in this directory durable. */
   void sync() throws IOException;
 
   /** Free space for files in this directory, in bytes. */

@@ -184,7 +184,7 @@ final class MemoryDeviceProvider implements DeviceProvider {
         () -> {
           MemoryFile file = get(from);
           if (parent(to).has(nameOf(to))) throw new FileAlreadyExistsException(to);
-          parent(to).bind(nameOf(to), file);
+          parent(to).rename(nameOf(from), nameOf(to));
           parent(to).sync();
           return file;
         });

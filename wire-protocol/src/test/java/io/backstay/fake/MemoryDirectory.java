@@ -4,6 +4,7 @@ import io.backstay.platform.AppendFile;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.Directory;
 import io.backstay.platform.InodeCounts;
+import io.backstay.platform.NoSpaceException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.DirectoryNotEmptyException;
@@ -115,9 +116,37 @@ final class MemoryDirectory implements Directory {
           if (!folder.has(from)) throw new NoSuchFileException(pathOf(from));
           if (folder.has(to) && folder.get(to) instanceof MemoryFolder)
             throw new FileAlreadyExistsException(pathOf(to));
-          if (!from.equals(to)) folder.bind(to, folder.get(from));
+          folder.rename(from, to);
           return folder;
         });
+  }
+
+  @Override
+  public void link(String name, Directory source, String sourceName) throws IOException {
+    Directory.requireValidName(sourceName);
+    if (!(source.unwrap() instanceof MemoryDirectory from) || !from.disk.equals(disk))
+      throw new IOException("cannot link " + pathOf(name) + ": Invalid cross-device link");
+    operate(
+        "link to " + from.pathOf(sourceName),
+        name,
+        () -> {
+          MemoryFile file = from.file(sourceName);
+          if (folder.isRemoved()) throw new NoSuchFileException(pathOf(name));
+          if (folder.has(name)) throw new FileAlreadyExistsException(pathOf(name));
+          if (disk.root().linkCount(file) >= disk.linksMax())
+            throw new IOException("cannot link " + pathOf(name) + ": Too many links");
+          // A link needs space in its directory, but no inode.
+          if (disk.freeBytes() == 0)
+            throw new NoSpaceException("cannot link " + pathOf(name) + ": No space left on device");
+          file.markLinked();
+          folder.bind(name, file);
+          return folder;
+        });
+  }
+
+  @Override
+  public int linkCount(String name) throws IOException {
+    return operate("count-links", name, () -> disk.root().linkCount(file(name)));
   }
 
   @Override

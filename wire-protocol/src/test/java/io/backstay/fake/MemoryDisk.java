@@ -49,6 +49,7 @@ public final class MemoryDisk {
   private long boots = 1;
   private long capacityBytes = Long.MAX_VALUE;
   private volatile long inodesMax = Long.MAX_VALUE;
+  private int linksMax = 65_000;
   private long fileSystemBytes = Long.MAX_VALUE;
   private boolean reflinks;
   private volatile Optional<FrozenDisk.ChangedExtents> bitmap = Optional.empty();
@@ -198,6 +199,7 @@ public final class MemoryDisk {
       copy.stamps = stamps;
       copy.capacityBytes = capacityBytes;
       copy.inodesMax = inodesMax;
+      copy.linksMax = linksMax;
       copy.fileSystemBytes = fileSystemBytes;
     });
     return copy;
@@ -343,6 +345,15 @@ public final class MemoryDisk {
    */
   public void setFileSystemBytes(long bytes) {
     locked(() -> fileSystemBytes = bytes);
+  }
+
+  /** Limits the number of names of one file. The default is ext4's limit. */
+  public void setLinksMax(int links) {
+    locked(() -> linksMax = links);
+  }
+
+  int linksMax() {
+    return linksMax;
   }
 
   /** Limits the number of files and directories. */

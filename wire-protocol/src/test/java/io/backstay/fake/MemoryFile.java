@@ -55,6 +55,7 @@ final class MemoryFile implements MemoryInode {
   private long sizeBytes;
   private long durableSizeBytes;
   private long changes;
+  private boolean everLinked;
   private Optional<MemoryOpenFile> writer = Optional.empty();
   private final List<MemoryOpenFile> writers = new ArrayList<>();
 
@@ -80,16 +81,17 @@ final class MemoryFile implements MemoryInode {
     return copy;
   }
 
-  @Override
-  public MemoryFile durableCopy() {
+  /** A copy with the same inode, in which everything is durable. */
+  MemoryFile durableCopy() {
     MemoryFile copy = new MemoryFile(inode, blockDevice, sizeBytes);
     copy.chunks.putAll(chunks);
     copy.changes = changes;
+    copy.everLinked = everLinked;
     return copy;
   }
 
-  @Override
-  public MemoryFile copyAfterPowerLoss(RandomGenerator random) {
+  /** A copy that has lost its power. This file does not change. */
+  MemoryFile copyAfterPowerLoss(RandomGenerator random) {
     MemoryFile copy = durableCopy();
     copy.unflushed.putAll(unflushed);
     copy.durableSizeBytes = durableSizeBytes;
@@ -100,6 +102,15 @@ final class MemoryFile implements MemoryInode {
   @Override
   public long inode() {
     return inode;
+  }
+
+  /** If false, the file has at most one name, which saves searching for others. */
+  boolean wasEverLinked() {
+    return everLinked;
+  }
+
+  void markLinked() {
+    everLinked = true;
   }
 
   boolean isBlockDevice() {
@@ -135,8 +146,7 @@ final class MemoryFile implements MemoryInode {
     return changes;
   }
 
-  @Override
-  public long usedBytes() {
+  long usedBytes() {
     return blockDevice ? 0 : (long) chunks.size() * CHUNK_BYTES;
   }
 

@@ -2,15 +2,20 @@ package io.backstay.fake;
 
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.function.ToLongFunction;
+import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
 
 /**
  * Names of files and folders, and their possible states after a loss of power: none, all, the first
  * few or any of the changes since the last sync are kept, each one completely. A rename is one
- * change: a node never has two names, and a durable node does not disappear because a rename was
+ * change: it never leaves both names, and a durable node does not disappear because a rename was
  * lost.
  *
  * <p>Not thread-safe: {@link MemoryDisk} holds its lock during every call.
@@ -20,43 +25,52 @@ final class MemoryFolder implements MemoryInode {
     void applyTo(NameTable names);
   }
 
-  /** Nodes by name. Each node has only one name. */
-  private static final class NameTable {
-    private final TreeMap<String, MemoryInode> nodes = new TreeMap<>();
-    private final Map<Long, String> byInode = new HashMap<>();
+  /** One hard link to a node. It keeps its identity when it is renamed. */
+  private static final class Link {
+    final MemoryInode node;
 
-    void put(String name, MemoryInode node) {
-      remove(node);
-      MemoryInode before = nodes.put(name, node);
-      if (before != null) byInode.remove(before.inode());
-      byInode.put(node.inode(), name);
+    Link(MemoryInode node) {
+      this.node = node;
+    }
+  }
+
+  /** Links by name. Each link has only one name. */
+  private static final class NameTable {
+    private final TreeMap<String, Link> links = new TreeMap<>();
+    private final Map<Link, String> byLink = new HashMap<>();
+
+    void put(String name, Link link) {
+      remove(link);
+      Link before = links.put(name, link);
+      if (before != null) byLink.remove(before);
+      byLink.put(link, name);
     }
 
-    void remove(MemoryInode node) {
-      String name = byInode.remove(node.inode());
-      if (name != null) nodes.remove(name);
+    void remove(Link link) {
+      String name = byLink.remove(link);
+      if (name != null) links.remove(name);
     }
 
     void replaceWith(NameTable others) {
-      nodes.clear();
-      nodes.putAll(others.nodes);
-      byInode.clear();
-      byInode.putAll(others.byInode);
+      links.clear();
+      links.putAll(others.links);
+      byLink.clear();
+      byLink.putAll(others.byLink);
     }
   }
 
-  /** A node was created or renamed: it has this name and no other one. */
-  private record Bind(String name, MemoryInode node) implements Change {
+  /** A link was created or renamed: it has this name and no other one. */
+  private record Bind(String name, Link link) implements Change {
     @Override
     public void applyTo(NameTable names) {
-      names.put(name, node);
+      names.put(name, link);
     }
   }
 
-  private record Unbind(MemoryInode node) implements Change {
+  private record Unbind(Link link) implements Change {
     @Override
     public void applyTo(NameTable names) {
-      names.remove(node);
+      names.remove(link);
     }
   }
 
@@ -70,21 +84,39 @@ final class MemoryFolder implements MemoryInode {
     this.inode = inode;
   }
 
-  @Override
-  public MemoryFolder durableCopy() {
-    MemoryFolder copy = new MemoryFolder(inode);
-    names.nodes.forEach((name, node) -> copy.bind(name, node.durableCopy()));
-    copy.sync();
-    return copy;
+  /** A copy with the same inodes, in which everything is durable. */
+  MemoryFolder durableCopy() {
+    return copy(folder -> folder.names, MemoryFile::durableCopy, new HashMap<>());
   }
 
-  @Override
-  public MemoryFolder copyAfterPowerLoss(RandomGenerator random) {
+  /** A copy that has lost its power. This folder does not change. */
+  MemoryFolder copyAfterPowerLoss(RandomGenerator random) {
+    return copy(
+        folder -> folder.survivingNames(random),
+        file -> file.copyAfterPowerLoss(random),
+        new HashMap<>());
+  }
+
+  private NameTable survivingNames(RandomGenerator random) {
     NameTable left = new NameTable();
     left.replaceWith(durable);
     survivingChanges(random).forEach(change -> change.applyTo(left));
+    return left;
+  }
+
+  /** Copies each file once, so that hard links are preserved. */
+  private MemoryFolder copy(
+      Function<MemoryFolder, NameTable> namesOf,
+      UnaryOperator<MemoryFile> copier,
+      Map<MemoryFile, MemoryFile> copies) {
     MemoryFolder copy = new MemoryFolder(inode);
-    left.nodes.forEach((name, node) -> copy.bind(name, node.copyAfterPowerLoss(random)));
+    for (Map.Entry<String, Link> entry : namesOf.apply(this).links.entrySet())
+      copy.bind(
+          entry.getKey(),
+          switch (entry.getValue().node) {
+            case MemoryFolder folder -> folder.copy(namesOf, copier, copies);
+            case MemoryFile file -> copies.computeIfAbsent(file, copier);
+          });
     copy.sync();
     return copy;
   }
@@ -100,30 +132,39 @@ final class MemoryFolder implements MemoryInode {
   }
 
   List<String> list() {
-    return List.copyOf(names.nodes.keySet());
+    return List.copyOf(names.links.keySet());
   }
 
   boolean has(String name) {
-    return names.nodes.containsKey(name);
+    return names.links.containsKey(name);
   }
 
   /**
    * @throws IllegalArgumentException if there is no such name; check with {@link #has} first
    */
   MemoryInode get(String name) {
-    MemoryInode node = names.nodes.get(name);
-    if (node == null) throw new IllegalArgumentException("nothing is called " + name);
-    return node;
+    return link(name).node;
   }
 
-  /** Gives the node this name instead of its old one. Another node with this name is removed. */
+  private Link link(String name) {
+    Link link = names.links.get(name);
+    if (link == null) throw new IllegalArgumentException("nothing is called " + name);
+    return link;
+  }
+
+  /** Adds a name for the node, replacing any link with that name. */
   void bind(String name, MemoryInode node) {
-    change(new Bind(name, node));
+    change(new Bind(name, new Link(node)));
+  }
+
+  /** Does nothing if both names refer to the same node. */
+  void rename(String from, String to) {
+    if (!has(to) || !get(to).equals(get(from))) change(new Bind(to, link(from)));
   }
 
   void remove(String name) {
     if (get(name) instanceof MemoryFolder child) child.removed = true;
-    change(new Unbind(get(name)));
+    change(new Unbind(link(name)));
   }
 
   void sync() {
@@ -137,18 +178,37 @@ final class MemoryFolder implements MemoryInode {
     survivingChanges(random).forEach(change -> change.applyTo(durable));
     unsynced.clear();
     names.replaceWith(durable);
-    names.nodes.values().forEach(node -> node.losePower(random));
+    names.links.values().forEach(link -> link.node.losePower(random));
   }
 
-  @Override
-  public long usedBytes() {
-    return names.nodes.values().stream().mapToLong(MemoryInode::usedBytes).sum();
+  long usedBytes() {
+    return sumOverNodes(node -> node instanceof MemoryFile file ? file.usedBytes() : 0);
   }
 
   long usedInodes() {
-    return names.nodes.values().stream()
-        .mapToLong(node -> node instanceof MemoryFolder folder ? 1 + folder.usedInodes() : 1)
-        .sum();
+    return sumOverNodes(_ -> 1);
+  }
+
+  /** The number of names that an existing file has in and below this folder. */
+  int linkCount(MemoryFile file) {
+    return file.wasEverLinked() ? (int) sumOverLinks(node -> node.equals(file) ? 1 : 0) : 1;
+  }
+
+  private long sumOverNodes(ToLongFunction<MemoryInode> value) {
+    Set<MemoryFile> seen = new HashSet<>();
+    return sumOverLinks(node ->
+        node instanceof MemoryFile file && file.wasEverLinked() && !seen.add(file)
+            ? 0
+            : value.applyAsLong(node));
+  }
+
+  private long sumOverLinks(ToLongFunction<MemoryInode> value) {
+    long sum = 0;
+    for (Link link : names.links.values()) {
+      sum += value.applyAsLong(link.node);
+      if (link.node instanceof MemoryFolder folder) sum += folder.sumOverLinks(value);
+    }
+    return sum;
   }
 
   private List<Change> survivingChanges(RandomGenerator random) {

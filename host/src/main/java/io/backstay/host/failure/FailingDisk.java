@@ -84,6 +84,7 @@ public final class FailingDisk {
                       : real,
                   method.getName()));
     Object result = invoke(real, method, arguments);
+    if (method.getName().equals("unwrap")) return result;
     if (result instanceof Optional<?> some && some.orElse(null) instanceof Directory found)
       return Optional.of(wrap(found));
     Class<?> type = method.getReturnType();

@@ -128,6 +128,24 @@ public final class ReserveBackedDirectory implements Directory {
   }
 
   @Override
+  public void link(String name, Directory source, String sourceName) throws IOException {
+    reserve.write(() -> {
+      directory.link(name, source, sourceName);
+      return directory;
+    });
+  }
+
+  @Override
+  public int linkCount(String name) throws IOException {
+    return directory.linkCount(name);
+  }
+
+  @Override
+  public Directory unwrap() throws IOException {
+    return directory.unwrap();
+  }
+
+  @Override
   public void delete(String name) throws IOException {
     reserve.write(() -> {
       directory.delete(name);

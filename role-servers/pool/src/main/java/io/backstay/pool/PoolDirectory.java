@@ -99,6 +99,21 @@ final class PoolDirectory implements Directory {
   }
 
   @Override
+  public void link(String name, Directory source, String sourceName) throws IOException {
+    if (!(source.unwrap() instanceof PoolDirectory from) || !from.pool.equals(pool))
+      throw new IOException(
+          "cannot link %s in %s: %s is not in this pool"
+              .formatted(name, this, source.description()));
+    tree.link(
+        path, Directory.requireValidName(name), from.path, Directory.requireValidName(sourceName));
+  }
+
+  @Override
+  public int linkCount(String name) throws IOException {
+    return tree.linkCount(path, Directory.requireValidName(name));
+  }
+
+  @Override
   public void delete(String name) throws IOException {
     tree.delete(path, Directory.requireValidName(name));
   }

@@ -31,10 +31,12 @@ import java.util.stream.Stream;
  * <pre>
  *   "n" DIRECTORY-ID NAME  ->  1 byte: 1 for a directory, 0 for a file | 8 its id
  *   "f" FILE-ID            ->  the {@link Inode}
+ *   "l" FILE-ID            ->  4 bytes: its link count; absent if the file has one name
  * </pre>
  *
- * Ids are 16 hexadecimal digits, and are never used twice. The shards of a deleted file are removed
- * only after its deletion is durable.
+ * Ids are 16 hexadecimal digits, and are never used twice. A name and its file's link count change
+ * in one journal record, and a file is deleted with its last name. The shards of a deleted file are
+ * removed only after its deletion is durable.
  */
 final class PoolNamespace {
   private static final String INODES = "f";
@@ -98,6 +100,10 @@ final class PoolNamespace {
     return INODES + Shard.name(file);
   }
 
+  private static String linkCountKey(long file) {
+    return "l" + Shard.name(file);
+  }
+
   private static String nameKey(long directory, String name) {
     return "n" + Shard.name(directory) + name;
   }
@@ -138,6 +144,12 @@ final class PoolNamespace {
     return find(path, name).orElseThrow(() -> new NoSuchFileException(formatPath(path, name)));
   }
 
+  private long requireFile(List<String> path, String name) throws IOException {
+    DirEntry dirEntry = require(path, name);
+    if (dirEntry.isDirectory()) throw new IOException(formatPath(path, name) + " is a directory");
+    return dirEntry.id();
+  }
+
   static String formatPath(List<String> path, String name) {
     return Stream.concat(path.stream(), Stream.of(name)).collect(Collectors.joining("/"));
   }
@@ -158,8 +170,8 @@ final class PoolNamespace {
   }
 
   /**
-   * Visits the files below a directory in the order of their names. A file that is renamed
-   * meanwhile may be missed.
+   * Visits the files below a directory in the order of their names, once for each name. A file that
+   * is renamed meanwhile may be missed.
    *
    * @param after the walk begins after this path, which is relative to the directory
    * @return false if the visitor has ended the walk
@@ -216,9 +228,7 @@ final class PoolNamespace {
 
   PoolFile open(List<String> path, String name) throws IOException {
     try (var _ = lock.acquire()) {
-      DirEntry dirEntry = require(path, name);
-      if (dirEntry.isDirectory()) throw new IOException(formatPath(path, name) + " is a directory");
-      return open(dirEntry.id()).orElseThrow();
+      return open(requireFile(path, name)).orElseThrow();
     }
   }
 
@@ -275,7 +285,7 @@ final class PoolNamespace {
   void rename(List<String> path, String from, String to) throws IOException {
     try (var _ = lock.acquire()) {
       DirEntry dirEntry = require(path, from);
-      if (from.equals(to)) return;
+      if (find(path, to).equals(Optional.of(dirEntry))) return;
       bind(
           path,
           to,
@@ -285,7 +295,34 @@ final class PoolNamespace {
     }
   }
 
-  /** Gives a name to a node, deletes the file that had it, and makes other changes, atomically. */
+  void link(List<String> path, String name, List<String> sourcePath, String sourceName)
+      throws IOException {
+    try (var _ = lock.acquire()) {
+      long file = requireFile(sourcePath, sourceName);
+      if (find(path, name).isPresent())
+        throw new FileAlreadyExistsException(formatPath(path, name));
+      byte[] count = encodeLinkCount(Math.incrementExact(linkCount(file)));
+      bind(path, name, new DirEntry(file, false), Map.of(linkCountKey(file), count));
+    }
+  }
+
+  int linkCount(List<String> path, String name) throws IOException {
+    try (var _ = lock.acquire()) {
+      return linkCount(requireFile(path, name));
+    }
+  }
+
+  private int linkCount(long file) throws IOException {
+    return names.get(linkCountKey(file)).map(value -> ByteBuffer.wrap(value).getInt()).orElse(1);
+  }
+
+  private static byte[] encodeLinkCount(int count) {
+    return count == 1
+        ? MirroredMetadataStore.DELETED
+        : ByteBuffer.allocate(Integer.BYTES).putInt(count).array();
+  }
+
+  /** Gives a name to a node, unlinks the file that had it, and makes other changes, atomically. */
   private void bind(List<String> path, String name, DirEntry dirEntry, Map<String, byte[]> others)
       throws IOException {
     Optional<DirEntry> former = find(path, name);
@@ -293,13 +330,20 @@ final class PoolNamespace {
       throw new FileAlreadyExistsException(formatPath(path, name), null, "it is a directory");
     Map<String, byte[]> changes = new TreeMap<>(others);
     changes.put(nameKey(directory(path), name), dirEntry.encode());
-    if (former.isPresent()) deleteFile(former.get().id(), changes);
+    if (former.isPresent()) unlink(former.get().id(), changes);
     else names.apply(changes);
   }
 
-  private void deleteFile(long file, Map<String, byte[]> others) throws IOException {
-    Optional<Inode> inode = inode(file);
+  /** Applies changes that remove one name of a file. Deletes the file if that was its last. */
+  private void unlink(long file, Map<String, byte[]> others) throws IOException {
     Map<String, byte[]> changes = new TreeMap<>(others);
+    int remaining = linkCount(file) - 1;
+    if (remaining > 0) {
+      changes.put(linkCountKey(file), encodeLinkCount(remaining));
+      names.apply(changes);
+      return;
+    }
+    Optional<Inode> inode = inode(file);
     changes.put(inodeKey(file), MirroredMetadataStore.DELETED);
     names.apply(changes);
     shardCounts.replace(inode, Optional.empty());
@@ -326,7 +370,7 @@ final class PoolNamespace {
       Map<String, byte[]> change =
           Map.of(nameKey(directory(path), name), MirroredMetadataStore.DELETED);
       if (!dirEntry.get().isDirectory()) {
-        deleteFile(dirEntry.get().id(), change);
+        unlink(dirEntry.get().id(), change);
         return true;
       }
       if (!namesAfter(dirEntry.get().id(), "").isEmpty()) return false;

@@ -272,7 +272,7 @@ final class ShardRepairer {
     if (lost.files() > 0)
       tree.walkAll((path, file) -> {
         if (layoutOf(file).filter(this::isLost).isPresent()) paths.add(path);
-        return paths.size() < Math.min(lost.files(), LOST_PATHS_MAX);
+        return paths.size() < LOST_PATHS_MAX;
       });
     if (!paths.isEmpty()) LOG.error("{} files have too few shards: {}", lost.files(), paths);
     lostPaths = List.copyOf(paths);

@@ -9,6 +9,8 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.nio.file.NotDirectoryException;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -22,7 +24,7 @@ final class PoolMirror implements InvocationHandler {
   private static final String VOLUMES = "volumes";
 
   /** Default methods that must call the proxy, so that their changes are repeated too. */
-  static final Set<String> INHERITED = Set.of("writeAtomically", "withReserveAccess");
+  static final Set<String> INHERITED = Set.of("writeAtomically", "withReserveAccess", "unwrap");
 
   /** The methods that change a directory or a file, or open one. */
   static final Set<String> REPEATED =
@@ -33,6 +35,7 @@ final class PoolMirror implements InvocationHandler {
           "createDevice",
           "openDevice",
           "rename",
+          "link",
           "delete",
           "sync",
           "write",
@@ -56,20 +59,37 @@ final class PoolMirror implements InvocationHandler {
   static Directory wrap(Directory root, SimulatedHost host) throws IOException {
     // The process may die while it reads, so the old mirror is replaced only afterwards.
     Directory read = new MemoryDisk().directory("/");
-    if (root.exists(VOLUMES)) copy(root.child(VOLUMES), read.child(VOLUMES));
+    if (root.exists(VOLUMES)) copy(root.child(VOLUMES), read.child(VOLUMES), new HashMap<>());
     return host.inspect(mount -> {
       Directory state = mount.directory(SimulatedHost.STATE);
       state.delete(VOLUMES);
-      copy(read, state);
+      copy(read, state, new HashMap<>());
       return (Directory) proxy(Directory.class, new PoolMirror(host, root, state));
     });
   }
 
-  private static void copy(Directory from, Directory to) throws IOException {
+  /** Directory exposes no inode numbers, so hard links are recognised by content and link count. */
+  private record FileKey(ByteBuffer content, int linkCount) {}
+
+  private record CopiedFile(Directory directory, String name) {}
+
+  /**
+   * @param incomplete the copied files that do not have all their links yet
+   */
+  private static void copy(Directory from, Directory to, Map<FileKey, CopiedFile> incomplete)
+      throws IOException {
     for (String name : from.list()) {
       Optional<Directory> folder = folder(from, name);
-      if (folder.isPresent()) copy(folder.get(), to.child(name));
-      else to.writeAtomically(name, from.read(name));
+      if (folder.isPresent()) {
+        copy(folder.get(), to.child(name), incomplete);
+        continue;
+      }
+      byte[] content = from.read(name);
+      FileKey key = new FileKey(ByteBuffer.wrap(content), from.linkCount(name));
+      CopiedFile copied = incomplete.remove(key);
+      if (copied == null) to.writeAtomically(name, content);
+      else to.link(name, copied.directory(), copied.name());
+      if (to.linkCount(name) < key.linkCount()) incomplete.put(key, new CopiedFile(to, name));
     }
     to.sync();
   }
@@ -97,6 +117,12 @@ final class PoolMirror implements InvocationHandler {
             .flatMap(Stream::of)
             .map(argument -> argument instanceof ByteBuffer bytes ? bytes.duplicate() : argument)
             .toArray();
+    if (method.getName().equals("link")) {
+      PoolMirror source =
+          (PoolMirror) Proxy.getInvocationHandler(((Directory) arguments[1]).unwrap());
+      arguments[1] = source.real;
+      same[1] = source.mirror;
+    }
     Object result;
     try {
       result = method.invoke(real, arguments);

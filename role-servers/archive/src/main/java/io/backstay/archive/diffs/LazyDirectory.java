@@ -104,6 +104,21 @@ final class LazyDirectory implements Directory {
   }
 
   @Override
+  public void link(String file, Directory source, String sourceName) throws IOException {
+    ensureCreated().link(file, source, sourceName);
+  }
+
+  @Override
+  public int linkCount(String file) throws IOException {
+    return existing(file).linkCount(file);
+  }
+
+  @Override
+  public Directory unwrap() throws IOException {
+    return created.orElseThrow(() -> new NoSuchFileException(description())).unwrap();
+  }
+
+  @Override
   public void delete(String file) throws IOException {
     if (created.isPresent()) created.get().delete(file);
   }
