@@ -126,6 +126,8 @@ public record PoolInfo(
       Optional<Long> secondsLeft,
       long lostFiles,
       List<String> lostPaths) {
+    public static final int LOST_PATHS_MAX = 20;
+
     public RepairProgress {
       lostPaths = List.copyOf(lostPaths);
     }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.MemoryDisk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.FileAlreadyExistsException;
@@ -252,6 +253,91 @@ public abstract class DirectoryContract {
     });
     assertThat(visited).containsExactlyInAnyOrderElementsOf(names);
     assertThat(directory.list()).isEmpty();
+  }
+
+  @Test
+  void hardLinksShareTheirContent() throws IOException {
+    Directory directory = create();
+    directory.writeAtomically("file", bytes("old"));
+    directory.link("link", directory, "file");
+    try (AppendFile file = directory.openForAppend("link")) {
+      file.append(ByteBuffer.wrap(bytes("er")));
+    }
+    assertThat(directory.read("file")).isEqualTo(bytes("older"));
+    assertThat(directory.linkCount("file")).isEqualTo(2);
+  }
+
+  @Test
+  void renamingOverALinkedNameKeepsTheOtherLink() throws IOException {
+    Directory directory = create();
+    directory.writeAtomically("file", bytes("old"));
+    directory.link("link", directory, "file");
+    directory.sync();
+    directory.writeAtomically("file", bytes("new"));
+    assertThat(directory.read("file")).isEqualTo(bytes("new"));
+    assertThat(directory.linkCount("file")).isEqualTo(1);
+    assertThat(directory.read("link")).isEqualTo(bytes("old"));
+    assertThat(directory.linkCount("link")).isEqualTo(1);
+  }
+
+  @Test
+  void creatingADeviceOverALinkedNameKeepsTheOtherLink() throws IOException {
+    Directory directory = create();
+    directory.writeAtomically("file", bytes("old"));
+    directory.link("link", directory, "file");
+    directory.createDevice("file", 4096).close();
+    assertThat(directory.read("link")).isEqualTo(bytes("old"));
+    assertThat(directory.linkCount("link")).isEqualTo(1);
+  }
+
+  @Test
+  void renamingALinkKeepsTheOtherNamesOfItsFile() throws IOException {
+    Directory directory = create();
+    directory.writeAtomically("file", bytes("old"));
+    directory.link("link", directory, "file");
+    directory.rename("link", "moved");
+    directory.rename("moved", "file");
+    assertThat(directory.list()).containsExactly("file", "moved");
+    assertThat(directory.read("moved")).isEqualTo(bytes("old"));
+    assertThat(directory.linkCount("moved")).isEqualTo(2);
+  }
+
+  @Test
+  void aLinkOutlivesTheDirectoryOfItsSource() throws IOException {
+    Directory directory = create();
+    Directory first = directory.child("first");
+    Directory second = directory.child("second");
+    first.writeAtomically("file", bytes("old"));
+    first.link("link", first, "file");
+    second.link("link", first, "file");
+    assertThat(second.read("link")).isEqualTo(bytes("old"));
+    assertThat(second.linkCount("link")).isEqualTo(3);
+    directory.delete("first");
+    assertThat(second.read("link")).isEqualTo(bytes("old"));
+    assertThat(second.linkCount("link")).isEqualTo(1);
+  }
+
+  @Test
+  void aRefusedLinkChangesNothing() throws IOException {
+    Directory directory = create();
+    directory.writeAtomically("file", bytes("old"));
+    directory.writeAtomically("taken", bytes("other"));
+    directory.child("child");
+    Directory otherDisk = new MemoryDisk().directory("/");
+    otherDisk.writeAtomically("file", bytes("old"));
+    assertThatThrownBy(() -> directory.link("link", directory, "missing"))
+        .isInstanceOf(NoSuchFileException.class);
+    assertThatThrownBy(() -> directory.link("taken", directory, "file"))
+        .isInstanceOf(FileAlreadyExistsException.class);
+    assertThatThrownBy(() -> directory.link("link", directory, "child"))
+        .isInstanceOf(IOException.class);
+    assertThatThrownBy(() -> directory.link("link", otherDisk, "file"))
+        .isInstanceOf(IOException.class);
+    assertThatThrownBy(() -> directory.linkCount("link")).isInstanceOf(NoSuchFileException.class);
+    assertThat(directory.read("file")).isEqualTo(bytes("old"));
+    assertThat(directory.linkCount("file")).isEqualTo(1);
+    assertThat(directory.read("taken")).isEqualTo(bytes("other"));
+    assertThat(directory.linkCount("taken")).isEqualTo(1);
   }
 
   @Test

@@ -172,7 +172,11 @@ record PoolDiagnoser(List<PoolStatus> pools, UnaryOperator<Problem> adaptToHost)
   private static Optional<Problem> otherLosses(PoolStatus pool, List<VolumeRecord> volumes) {
     long total = pool.info().repair().lostFiles();
     long named = volumes.stream().mapToLong(record -> lost(pool, record).size()).sum();
-    if (pool.isUnavailable() || total <= named) return Optional.empty();
+    // A file is listed once for each hard link, so the counts alone do not show that all are named.
+    int listed = pool.info().repair().lostPaths().size();
+    boolean allNamed =
+        total <= named && named == listed && listed < PoolInfo.RepairProgress.LOST_PATHS_MAX;
+    if (pool.isUnavailable() || allNamed) return Optional.empty();
     return Optional.of(
         new Problem(
             Kind.POOL_FILES_LOST,

@@ -20,6 +20,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -81,6 +82,7 @@ final class PoolNamespace {
   private final CloseableLock collectLock = new CloseableLock();
   private final Map<Long, OpenFile> opened = new ConcurrentHashMap<>();
   private final Map<List<String>, Long> directories = new HashMap<>();
+  private final AtomicLong linkChanges = new AtomicLong();
   private final Queue<Long> garbage = new LinkedBlockingQueue<>();
 
   /** Reads every inode once, for the census. */
@@ -94,6 +96,11 @@ final class PoolNamespace {
 
   FileCountsByLayout shardCounts() {
     return shardCounts;
+  }
+
+  /** Increases when a file gains or loses a link, which {@link #shardCounts} does not reflect. */
+  long linkChanges() {
+    return linkChanges.get();
   }
 
   private static String inodeKey(long file) {
@@ -303,6 +310,7 @@ final class PoolNamespace {
         throw new FileAlreadyExistsException(formatPath(path, name));
       byte[] count = encodeLinkCount(Math.incrementExact(linkCount(file)));
       bind(path, name, new DirEntry(file, false), Map.of(linkCountKey(file), count));
+      linkChanges.incrementAndGet();
     }
   }
 
@@ -341,6 +349,7 @@ final class PoolNamespace {
     if (remaining > 0) {
       changes.put(linkCountKey(file), encodeLinkCount(remaining));
       names.apply(changes);
+      linkChanges.incrementAndGet();
       return;
     }
     Optional<Inode> inode = inode(file);

@@ -45,7 +45,6 @@ final class ShardRepairer {
 
   private static final int SMALL_FILE_CONCURRENCY = 16;
   private static final Duration PAUSE_MAX = Duration.ofMillis(200);
-  private static final int LOST_PATHS_MAX = 20;
   private static final Logger LOG = LoggerFactory.getLogger(ShardRepairer.class);
 
   /** What a file needs. */
@@ -75,6 +74,7 @@ final class ShardRepairer {
   private volatile Optional<Progress> progress = Optional.empty();
   private volatile List<String> lostPaths = List.of();
   private FileCountsByLayout.Count lostWhenListed = FileCountsByLayout.Count.NONE;
+  private long linkChangesWhenListed;
 
   ShardRepairer(PoolContext context, PoolNamespace tree) {
     this.context = context;
@@ -267,16 +267,19 @@ final class ShardRepairer {
 
   private void listLost() throws IOException {
     FileCountsByLayout.Count lost = tree.shardCounts().count(this::isLost);
-    if (lost.equals(lostWhenListed)) return;
+    long linkChanges = tree.linkChanges();
+    if (lost.equals(lostWhenListed) && linkChanges == linkChangesWhenListed) return;
     List<String> paths = new ArrayList<>();
     if (lost.files() > 0)
       tree.walkAll((path, file) -> {
         if (layoutOf(file).filter(this::isLost).isPresent()) paths.add(path);
-        return paths.size() < LOST_PATHS_MAX;
+        return paths.size() < PoolInfo.RepairProgress.LOST_PATHS_MAX;
       });
-    if (!paths.isEmpty()) LOG.error("{} files have too few shards: {}", lost.files(), paths);
+    if (!paths.isEmpty() && !(lost.equals(lostWhenListed) && paths.equals(lostPaths)))
+      LOG.error("{} files have too few shards: {}", lost.files(), paths);
     lostPaths = List.copyOf(paths);
     lostWhenListed = lost;
+    linkChangesWhenListed = linkChanges;
   }
 
   /**

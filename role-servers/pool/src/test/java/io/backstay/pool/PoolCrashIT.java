@@ -36,6 +36,7 @@ class PoolCrashIT {
   private static final int BLOCK_BYTES = 4096;
   private static final int BLOCKS = 700;
   private static final int LIVES = 8;
+  private static final List<String> LINK_OWNERS = List.of("a", "b");
   private static final List<String> SCHEMES = List.of("4+2", "4+2", "2+1", "3+2", "8+3", "1+0");
 
   static LongStream seeds() {
@@ -47,6 +48,10 @@ class PoolCrashIT {
 
   private final long[] latest = new long[BLOCKS];
   private final Set<Long> possibleNote = new HashSet<>();
+
+  /** The paths of the links to notes that must survive a crash. */
+  private final Set<String> durableLinks = new HashSet<>();
+
   private long stamps;
 
   @ParameterizedTest
@@ -147,7 +152,10 @@ class PoolCrashIT {
         for (int block = 0; block < BLOCKS; block++)
           possible.get(block).retainAll(Set.of(latest[block]));
       }
-      case 2 -> publishNote(root);
+      case 2 -> {
+        for (int i = 0; i < 3; i++) changeLinks(root, random);
+        publishNote(root);
+      }
       case 3 -> {
         expect(from, count, 0);
         image.zero((long) from * BLOCK_BYTES, (long) count * BLOCK_BYTES);
@@ -162,6 +170,43 @@ class PoolCrashIT {
         image.write((long) from * BLOCK_BYTES, filled(count * BLOCK_BYTES, stamps));
       }
     }
+  }
+
+  /**
+   * Rule Z3. Links the current note into a directory, under its stamp, or deletes the directory.
+   */
+  private void changeLinks(Directory root, Random random) throws IOException {
+    String owner = LINK_OWNERS.get(random.nextInt(LINK_OWNERS.size()));
+    if (random.nextInt(4) == 0) {
+      durableLinks.removeIf(path -> path.startsWith(owner + "/"));
+      root.delete(owner);
+      return;
+    }
+    Directory directory = root.child(owner);
+    String name = possibleNote.iterator().next().toString();
+    if (!directory.exists(name)) directory.link(name, root, "note");
+    if (random.nextBoolean()) return;
+    root.sync();
+    directory.sync();
+    durableLinks.add(owner + "/" + name);
+  }
+
+  private void verifyLinks(Directory root, long noteStamp, String when) throws IOException {
+    Map<Long, Integer> names = new HashMap<>(Map.of(noteStamp, 1));
+    Map<Long, Integer> counts = new HashMap<>(Map.of(noteStamp, root.linkCount("note")));
+    Set<String> missing = new HashSet<>(durableLinks);
+    for (String owner : LINK_OWNERS) {
+      Directory directory = root.child(owner);
+      for (String name : directory.list()) {
+        long stamp = Long.parseLong(name);
+        assertThat(stampOf(ByteBuffer.wrap(directory.read(name)), 0)).as(when).isEqualTo(stamp);
+        names.merge(stamp, 1, Integer::sum);
+        counts.put(stamp, directory.linkCount(name));
+        missing.remove(owner + "/" + name);
+      }
+    }
+    assertThat(missing).as(when).isEmpty();
+    assertThat(counts).as(when).isEqualTo(names);
   }
 
   private void expect(int from, int count, long stamp) {
@@ -202,6 +247,7 @@ class PoolCrashIT {
     ByteBuffer note = ByteBuffer.wrap(root.read("note"));
     long stamp = stampOf(note, note.limit() / BLOCK_BYTES - 1);
     assertThat(stamp).as(when).isIn(possibleNote);
+    verifyLinks(root, stamp, when);
     possibleNote.retainAll(Set.of(stamp));
   }
 }

@@ -60,6 +60,37 @@ class PoolFaultsIT {
     pool.pool.addDisk(path);
   }
 
+  /** Rule Z3. */
+  @Test
+  void aLinkedFileIsRepairedAndKeepsItsShardsUntilItsLastNameIsDeleted() throws Exception {
+    MemoryDisk unreachable = pool.unplug("/d0").getFirst();
+    byte[] image = pool.write("image", MIB);
+    pool.root.link("link", pool.root, "image");
+    pool.root.child("other").link("link", pool.root, "image");
+    pool.root.delete("image");
+    pool.root.sync();
+    pool.mounts.mount("/d0", unreachable);
+    pool.restart().awaitHealthy();
+    assertThat(pool.root.linkCount("link")).isEqualTo(2);
+
+    pool.root.delete("other");
+    pool.root.sync();
+    assertThat(pool.restart().scrub().lostStripes()).isZero();
+    assertContent("link", image);
+    assertThat(pool.shards("/d0")).hasSize(1);
+
+    pool.root.delete("link");
+    pool.await(
+        "the shards to be removed",
+        _ -> {
+          try {
+            return pool.shards("/d0").isEmpty();
+          } catch (IOException e) {
+            throw new UncheckedIOException(e);
+          }
+        });
+  }
+
   @Test
   void aRepairThatKeepsFailingReportsTheReasonUntilItSucceeds() throws Exception {
     MemoryDisk unreachable = pool.unplug("/d0").getFirst();
@@ -377,6 +408,11 @@ class PoolFaultsIT {
     assertThat(pool.pool.repairFile("image", FAST).lostStripes()).isEqualTo(1);
     assertThatThrownBy(() -> pool.root.read("image")).hasMessageContaining("pool:/image");
     pool.restart().await("the report", info -> info.repair().lostPaths().equals(List.of("image")));
+    pool.root.link("link", pool.root, "image");
+    pool.await("both names", info -> info.repair().lostPaths().equals(List.of("image", "link")));
+    assertThat(pool.pool.info().repair().lostFiles()).isOne();
+    pool.root.delete("link");
+    pool.await("one name", info -> info.repair().lostPaths().equals(List.of("image")));
 
     overwrite("image", image, 0, 4 * StripeUnitBuffer.BYTES);
     pool.awaitHealthy();

@@ -275,11 +275,11 @@ class ExclusivePathClaimTest {
   /** Regression test: the storage refused the volume's own file as being in use. */
   @Test
   void aVolumeFindsItsOwnFileAtAnotherPath() throws Exception {
-    group.storage.disk.devices().rename(SOURCE, "/moved");
-    Reply.DeviceFound found = examined("vol0", "/moved");
+    group.storage.disk.devices().rename(SOURCE, "/dev/moved");
+    Reply.DeviceFound found = examined("vol0", "/dev/moved");
     assertThat(found.user()).isEmpty();
     VolumeRecord moved =
-        plain(2, found.source()).withVersion(1).withSource("/moved", found.source());
+        plain(2, found.source()).withVersion(1).withSource("/dev/moved", found.source());
     group.storage.start("r2/set", 3, InMemoryGroup.setVolumeWork(moved));
     assertThat(group.storage.await("r2/set").state()).isEqualTo(State.DONE);
     group.backUp("r3/backup", 4);
