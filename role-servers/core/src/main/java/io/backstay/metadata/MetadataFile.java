@@ -16,12 +16,12 @@ import java.util.zip.CRC32C;
  * rest, followed by JSON.
  *
  * <pre>
- *   backstay-metadata 2 crc32c=0f1e2d3c bytes=532
+ *   backstay-metadata 3 crc32c=0f1e2d3c bytes=532
  *   { ... }
  * </pre>
  */
 public final class MetadataFile<T> {
-  private static final int VERSION = 2;
+  private static final int VERSION = 3;
   private static final Pattern FIRST_LINE =
       Pattern.compile("backstay-metadata " + VERSION + " crc32c=([0-9a-f]{8}) bytes=(\\d{1,9})");
 

@@ -19,7 +19,7 @@ class MetadataFileTest {
 
   private static final String GOLDEN =
       """
-      backstay-metadata 2 crc32c=d1b9e896 bytes=54
+      backstay-metadata 3 crc32c=d1b9e896 bytes=54
       {
         "volume" : "vol0",
         "gid" : 7,
@@ -53,7 +53,7 @@ class MetadataFileTest {
   @CsvSource(
       quoteCharacter = '~',
       value = {
-        "backstay-metadata 2, backstay-metadata 2x, first line",
+        "backstay-metadata 3, backstay-metadata 3x, first line",
         "crc32c=d1b9e896, crc32c=d1b9e897, checksum",
         "bytes=54, bytes=55, 55",
         "\"gid\" : 7, \"gid\" : 8, checksum",
@@ -69,9 +69,9 @@ class MetadataFileTest {
 
   /** The file is intact and must not count as lost. */
   @ParameterizedTest
-  @ValueSource(ints = {1, 3, 20})
+  @ValueSource(ints = {1, 2, 4, 30})
   void aFileFromAnotherReleaseDoesNotCountAsDamaged(int version) throws Exception {
-    put(GOLDEN.replace("backstay-metadata 2", "backstay-metadata " + version));
+    put(GOLDEN.replace("backstay-metadata 3", "backstay-metadata " + version));
     assertThatThrownBy(file::load)
         .isNotInstanceOf(DamagedMetadataException.class)
         .hasMessageContaining("Nothing was changed. Use the release that wrote the file");
