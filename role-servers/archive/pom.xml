@@ -38,6 +38,10 @@
       <artifactId>backstay-bucket</artifactId>
     </dependency>
     <dependency>
+      <groupId>com.github.luben</groupId>
+      <artifactId>zstd-jni</artifactId>
+    </dependency>
+    <dependency>
       <groupId>io.backstay</groupId>
       <artifactId>backstay-diff</artifactId>
       <type>test-jar</type>

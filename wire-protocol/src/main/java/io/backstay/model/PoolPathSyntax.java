@@ -27,14 +27,14 @@ public final class PoolPathSyntax {
 
   /**
    * Checks the name of an object, and returns it without repeated or trailing slashes. An object is
-   * a file such as {@code vol0/image-1.raw}. A volume's name alone means all its files.
+   * a file such as {@code vol0/image-000000/000003}. A volume's name alone means all its files.
    *
    * @throws IllegalArgumentException if the name is not of this form
    */
   public static String normalizeObject(String name) {
     if (!isPlain(name) || name.startsWith("/"))
       throw new IllegalArgumentException(
-          "'%s' is not a valid object: give a volume, or one of its files such as vol0/image-1.raw"
+          "'%s' is not a valid object: give a volume, or one of its files such as vol0/image-000000/000003"
               .formatted(name));
     Names.requireValid("volume", volumeOf(name));
     return String.join("/", pathSegments(name));

@@ -26,7 +26,7 @@ import picocli.CommandLine.Parameters;
     description = "List, verify and repair the files in an archive's pool, shard by shard.",
     footer = {
       "  backstay object list vol0",
-      "  backstay object verify vol0/image-000000.raw",
+      "  backstay object verify vol0/image-000000/000003",
       "  backstay object repair vol0"
     })
 public final class PoolFileCommands {
@@ -99,7 +99,10 @@ public final class PoolFileCommands {
           "Read every shard, check its checksums and the parity, and say whether the data is"
               + " recoverable. Changes nothing. For a volume, only faulty files are shown in"
               + " detail. Exit code 9: shards are damaged or missing.",
-      footer = {"  backstay object verify vol0/image-000000.raw", "  backstay object verify vol0"})
+      footer = {
+        "  backstay object verify vol0/image-000000/000003",
+        "  backstay object verify vol0"
+      })
   static final class Verify extends ShardCheckCommand {
     @Override
     public Integer call() throws Exception {
@@ -113,7 +116,10 @@ public final class PoolFileCommands {
           "Read every shard, and rebuild what is damaged from the other shards. Missing shards"
               + " go to spare disks. Deletes nothing. Exit code 9: shards are still damaged or"
               + " missing.",
-      footer = {"  backstay object repair vol0/image-000000.raw", "  backstay object repair vol0"})
+      footer = {
+        "  backstay object repair vol0/image-000000/000003",
+        "  backstay object repair vol0"
+      })
   static final class Repair extends ShardCheckCommand {
     @Override
     public Integer call() throws Exception {

@@ -135,7 +135,7 @@ record PoolDiagnoser(List<PoolStatus> pools, UnaryOperator<Problem> adaptToHost)
 
   /** The name of a diff contains its gids. The name of an image does not. */
   private static Optional<String> points(List<String> paths) {
-    if (paths.stream().anyMatch(path -> path.endsWith(".raw")))
+    if (paths.stream().anyMatch(path -> path.matches(".*/image-\\d+/.*")))
       return Optional.of("every point that is based on that image may be damaged");
     return paths.stream()
         .flatMap(path -> Diff.parseFileName(path.substring(path.lastIndexOf('/') + 1)).stream())

@@ -6,6 +6,7 @@ import io.backstay.archive.export.PointExportRegistry;
 import io.backstay.archive.export.VmRestoreReadService;
 import io.backstay.archive.files.FileDownloadService;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
+import io.backstay.archive.images.ImageCompactor;
 import io.backstay.archive.ingest.DiffIngest;
 import io.backstay.archive.ingest.ImageIngestService;
 import io.backstay.archive.ingest.SessionNegotiator;
@@ -80,6 +81,7 @@ public final class ArchiveService implements RoleService {
   private final StaleVolumeDetector staleVolumes;
   private final TrashPurger trashPurger;
   private final Scrubber scrubber;
+  private final ImageCompactor compactor;
   private final BucketRegistry buckets;
   private final DiffIngest diffs;
   private final PointResolver points;
@@ -147,6 +149,7 @@ public final class ArchiveService implements RoleService {
     this.pointCommands = new PointCommandHandler(context, store, diffStores, points);
     VolumeTrash deleted = new VolumeTrash(context, store, diffStores, points);
     this.scrubber = new Scrubber(new ArchiveContext(context, store, diffStores, points));
+    this.compactor = new ImageCompactor(context, store, diffStores.imageStore());
     this.buckets = new BucketRegistry(new ArchiveContext(context, store, diffStores, points));
     this.role =
         new ArchiveOperations(
@@ -213,6 +216,7 @@ public final class ArchiveService implements RoleService {
     if (files.isPresent()) files.get().start();
     remoteReads.releaseHoldsAtStartup();
     scrubber.start(pool);
+    compactor.start();
     buckets.start();
     operations.resume();
     staleVolumes.start();
@@ -321,6 +325,7 @@ public final class ArchiveService implements RoleService {
     if (exports.isPresent()) exports.get().stop();
     operations.suspendAllOperations();
     scrubber.stop();
+    compactor.stop();
     buckets.stop();
     for (ArchiveVolumeMetadata volume : store.all())
       ingestService.stopTransferAndWait(volume.volume());

@@ -3,13 +3,14 @@ package io.backstay.transfer;
 import io.backstay.wire.Payload;
 import java.nio.ByteBuffer;
 
-final class BlockMasks {
+/** Operations on the 64 KiB blocks of a range, which are selected by the bits of a mask. */
+public final class BlockMasks {
   private static final ByteBuffer ZERO_BLOCK = ByteBuffer.allocateDirect(Payload.CHECKSUM_BLOCK);
 
   private BlockMasks() {}
 
   /** Bit i is set if block i of the buffer's remaining bytes is not all zero. */
-  static int nonZeroMask(ByteBuffer bytes) {
+  public static int nonZeroMask(ByteBuffer bytes) {
     int blocks = 0;
     for (int i = 0; i < Payload.blockCount(bytes.remaining()); i++) {
       if (!isZero(block(bytes, i))) blocks |= 1 << i;
@@ -18,7 +19,7 @@ final class BlockMasks {
   }
 
   /** Moves the blocks whose bits are set to the start of the buffer, in order. */
-  static void compact(ByteBuffer bytes, int dataBlocks) {
+  public static void compact(ByteBuffer bytes, int dataBlocks) {
     int to = bytes.position();
     for (int i = 0; i < Payload.blockCount(bytes.remaining()); i++) {
       if ((dataBlocks >>> i & 1) == 0) continue;

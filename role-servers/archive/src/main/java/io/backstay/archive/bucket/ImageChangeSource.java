@@ -1,7 +1,7 @@
 package io.backstay.archive.bucket;
 
-import io.backstay.archive.images.ImageSidecar;
 import io.backstay.archive.images.PointImage;
+import io.backstay.archive.images.RangeChecksums;
 import io.backstay.bucket.ChangeSource;
 import io.backstay.bucket.ExtentSink;
 import io.backstay.platform.BufferPool;
@@ -79,11 +79,11 @@ final class ImageChangeSource implements ChangeSource {
 
   private boolean isKnownSame(PointImage earlier, long offset) throws IOException {
     try {
-      Optional<ImageSidecar.RangeChecksums> now =
+      Optional<RangeChecksums> now =
           image.storedChecksums(offset).filter(rangeChecksums -> rangeChecksums.dataBlocks() != 0);
       return now.isPresent()
-          && now.map(ImageSidecar.RangeChecksums::sourceHash)
-              .equals(earlier.storedChecksums(offset).map(ImageSidecar.RangeChecksums::sourceHash));
+          && now.map(RangeChecksums::sourceHash)
+              .equals(earlier.storedChecksums(offset).map(RangeChecksums::sourceHash));
     } catch (DamagedDataException e) {
       return false;
     }

@@ -17,8 +17,8 @@ import java.util.function.Predicate;
  * value's reusable memory is released once the value has been evicted and no thread {@link
  * #withValue uses} it.
  */
-final class SharedCache<K, V> {
-  interface Loader<V> {
+public final class SharedCache<K, V> {
+  public interface Loader<V> {
     V load() throws IOException;
   }
 
@@ -32,7 +32,12 @@ final class SharedCache<K, V> {
     void accept(V value);
   }
 
-  interface Weigher<V> {
+  /** Like {@link ValueConsumer}, with a result. */
+  public interface ValueFunction<V, T> {
+    T apply(V value) throws IOException;
+  }
+
+  public interface Weigher<V> {
     long bytes(V value);
   }
 
@@ -55,24 +60,29 @@ final class SharedCache<K, V> {
   }
 
   /** Creates a cache for values that the garbage collector frees. */
-  SharedCache(long bytesMax, Weigher<V> weigher) {
+  public SharedCache(long bytesMax, Weigher<V> weigher) {
     this(bytesMax, weigher, value -> {});
   }
 
   /**
    * @param onEvicted called with each loaded value once it is no longer in use
    */
-  SharedCache(long bytesMax, Weigher<V> weigher, Consumer<V> onEvicted) {
+  public SharedCache(long bytesMax, Weigher<V> weigher, Consumer<V> onEvicted) {
     this.bytesMax = bytesMax;
     this.weigher = weigher;
     this.onEvicted = onEvicted;
   }
 
   /** Returns the value from the cache, or loads it. Failures are not cached. */
-  V get(K key, Loader<V> loader) throws IOException {
+  public V get(K key, Loader<V> loader) throws IOException {
+    return apply(key, loader, value -> value);
+  }
+
+  /** Calls a function with the value, which is not released during the call. */
+  public <T> T apply(K key, Loader<V> loader, ValueFunction<V, T> function) throws IOException {
     Slot<V> slot = acquire(key, loader);
     try {
-      return await(slot.future);
+      return function.apply(await(slot.future));
     } finally {
       release(slot);
     }
@@ -157,7 +167,7 @@ final class SharedCache<K, V> {
   }
 
   /** Removes all matching values, including those still being loaded. */
-  void invalidateIf(Predicate<K> which) {
+  public void invalidateIf(Predicate<K> which) {
     try (var _ = lock.acquire()) {
       slots
           .entrySet()

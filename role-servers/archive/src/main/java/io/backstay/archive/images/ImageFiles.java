@@ -1,252 +1,356 @@
 package io.backstay.archive.images;
 
-import io.backstay.platform.BlockDevice;
-import io.backstay.platform.BufferPool;
+import io.backstay.archive.images.ScratchPool.Scratch;
+import io.backstay.platform.AppendFile;
 import io.backstay.platform.Directory;
-import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
-import java.util.HashSet;
+import java.util.BitSet;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The files of an image in its volume's directory: the sparse {@code image-SERIAL.raw}, which is
- * readable without Backstay, and the {@link ImageSidecar}, which consists of {@code
- * image-SERIAL.sums} and a copy. A complete image also has an {@link ImageNoteFile}.
+ * The directory of an image, {@code image-SERIAL}, in its volume's directory. A complete image also
+ * has an {@link ImageNoteFile} next to it.
+ *
+ * <pre>
+ *   map-N, map-N-copy   a {@link SectionMap} for each 256 GiB
+ *   000007              section 7 (see {@link SectionTable}), unless it is all zero
+ *   000007.ID           a hard link to its base, if the section is a patch
+ *   editing             exists while files may be left over from an {@link ImageEditor}
+ *   incomplete          exists while a lost image is being healed
+ * </pre>
  */
-public record ImageFiles(BlockDevice image, ImageSidecar sidecar, long sizeBytes)
-    implements Closeable {
+public final class ImageFiles {
+  static final String EDITING = "editing";
+  static final String TEMPORARY = ".tmp";
+
   private static final Logger LOG = LoggerFactory.getLogger(ImageFiles.class);
-  private static final String TEMPORARY = ".tmp";
-  private static final int COPIED_BYTES = 64 << 10;
-  private static final Pattern NAME = Pattern.compile("image-(\\d{6,18})\\.");
+  private static final String INCOMPLETE = "incomplete";
+  private static final Pattern NAME = Pattern.compile("image-(\\d{6,18})(\\.|$)");
 
-  public static String rawFileName(long serial) {
-    return "image-%06d.raw".formatted(serial);
+  /** Higher than any version that a section reaches by being rewritten. */
+  private static final int UNREACHED_VERSION = 1 << 30;
+
+  private final Directory directory;
+  private final ImageRef ref;
+
+  private ImageFiles(Directory directory, ImageRef ref) {
+    this.directory = directory;
+    this.ref = ref;
   }
 
-  private static String sumsFileName(long serial) {
-    return "image-%06d.sums".formatted(serial);
+  public static String directoryName(long serial) {
+    return "image-%06d".formatted(serial);
   }
 
-  private static String copy(long serial) {
-    return sumsFileName(serial) + "-copy";
+  public static String sectionName(long section) {
+    return "%06d".formatted(section);
   }
 
-  /** Creates both files, empty. Their names are durable when this returns. */
-  public static ImageFiles create(Directory directory, long serial, long sizeBytes)
-      throws IOException {
-    BlockDevice image = directory.createDevice(rawFileName(serial), sizeBytes);
-    try {
-      long sumsBytes = ImageSidecar.sizeBytes(sizeBytes);
-      ImageSidecar sidecar =
-          ImageSidecar.format(
-              new ImageSidecar.FilePair(
-                  directory.withReserveAccess().createDevice(sumsFileName(serial), sumsBytes),
-                  directory.withReserveAccess().createDevice(copy(serial), sumsBytes)),
-              sizeBytes);
-      image.flush();
-      sidecar.flush();
-      directory.sync();
-      return new ImageFiles(image, sidecar, sizeBytes);
-    } catch (IOException | RuntimeException e) {
-      image.close();
-      throw e;
-    }
+  static String baseName(long section, long baseId) {
+    return "%06d.%016x".formatted(section, baseId);
   }
 
-  public static ImageFiles open(Directory directory, long serial, long sizeBytes)
-      throws IOException {
-    return open(directory, serial, sizeBytes, sizeBytes);
+  /** Durably creates an image of zeroes, replacing any files with its serial number. */
+  public static ImageFiles create(Directory volume, ImageRef ref) throws IOException {
+    volume.delete(directoryName(ref.serial()));
+    ImageFiles files = new ImageFiles(volume.child(directoryName(ref.serial())), ref);
+    files.createMapsFrom(0);
+    volume.sync();
+    return files;
   }
 
   /**
-   * @param grownBytes the target size of an unfinished apply; the file may have any size up to this
-   *     value
+   * @throws CorruptImageException if the directory is missing, or the image is only partly healed
    */
-  public static ImageFiles open(Directory directory, long serial, long sizeBytes, long grownBytes)
-      throws IOException {
-    BlockDevice image = open(directory, rawFileName(serial));
-    try {
-      if (image.sizeBytes() < sizeBytes || image.sizeBytes() > grownBytes) {
-        throw new CorruptImageException(
-            0,
-            "%s in %s has %d bytes, but its restore point specifies %d"
-                .formatted(
-                    rawFileName(serial), directory.description(), image.sizeBytes(), sizeBytes));
+  public static ImageFiles open(Directory volume, ImageRef ref) throws IOException {
+    String name = directoryName(ref.serial());
+    if (!volume.exists(name))
+      throw new CorruptImageException(
+          0, "%s is missing from %s".formatted(name, volume.description()));
+    Directory directory = volume.child(name);
+    if (directory.exists(INCOMPLETE))
+      throw new CorruptImageException(
+          0, directory.description() + " has not been healed completely");
+    return new ImageFiles(directory, ref);
+  }
+
+  /**
+   * Opens a lost image, which stays lost, even after a crash, until {@link #endHealing}. A lost map
+   * is replaced by one that lists every section, so that its holes count as damage.
+   */
+  public static ImageFiles beginHealing(Directory volume, ImageRef ref) throws IOException {
+    Directory directory = volume.child(directoryName(ref.serial()));
+    directory.writeAtomically(INCOMPLETE, new byte[0]);
+    volume.sync();
+    ImageFiles files = new ImageFiles(directory, ref);
+    // An interrupted edit may have left the file of a section that is now zero.
+    int version = directory.exists(EDITING) ? UNREACHED_VERSION : 0;
+    for (long index = 0; index < files.mapCount(); index++) {
+      try {
+        files.readMap(index);
+      } catch (CorruptImageException e) {
+        SectionMap map = SectionMap.ofHoles(ref.id(), index);
+        SortedMap<Long, SectionMap.Entry> all = new TreeMap<>();
+        for (long section = map.firstSection();
+            section < Math.min(map.endSection(), ref.sectionCount());
+            section++) all.put(section, new SectionMap.Entry(version, Pages.BYTES, 0, 0, true));
+        files.writeMap(map.with(all));
       }
-      restoreSums(directory, serial, sizeBytes, grownBytes);
-      ImageSidecar.FilePair sums =
-          new ImageSidecar.FilePair(
-              open(directory.withReserveAccess(), sumsFileName(serial)),
-              open(directory.withReserveAccess(), copy(serial)));
-      return new ImageFiles(image, ImageSidecar.open(sums, sizeBytes, grownBytes), sizeBytes);
-    } catch (IOException | RuntimeException e) {
-      image.close();
-      throw e;
     }
+    directory.sync();
+    return files;
   }
 
-  /** If one checksum file is missing, truncated or has no header, restores it from the other. */
-  private static void restoreSums(Directory directory, long serial, long sizeBytes, long grownBytes)
-      throws IOException {
-    Optional<IOException> first = damage(directory, sumsFileName(serial), sizeBytes, grownBytes);
-    Optional<IOException> copy = damage(directory, copy(serial), sizeBytes, grownBytes);
-    if (first.isPresent() && copy.isPresent()) throw first.get();
-    if (first.isPresent()) copy(directory, copy(serial), sumsFileName(serial));
-    if (copy.isPresent()) copy(directory, sumsFileName(serial), copy(serial));
-  }
-
-  private static Optional<IOException> damage(
-      Directory directory, String name, long sizeBytes, long grownBytes) {
-    try (BlockDevice device = open(directory, name)) {
-      ImageSidecar.requireValidHeader(device, sizeBytes, grownBytes);
-      return Optional.empty();
-    } catch (IOException e) {
-      return Optional.of(e);
-    }
-  }
-
-  private static void copy(Directory directory, String from, String to) throws IOException {
-    LOG.warn("{} in {} is damaged and will be replaced by {}", to, directory.description(), from);
-    String temporary = to + TEMPORARY;
-    ByteBuffer buffer = BufferPool.allocateAligned(COPIED_BYTES);
-    try (BlockDevice source = directory.openDevice(from);
-        BlockDevice target = directory.createDevice(temporary, source.sizeBytes())) {
-      for (long at = 0; (at = source.nextDataOffset(at)) < source.sizeBytes(); ) {
-        int length = (int) Math.min(buffer.capacity(), source.sizeBytes() - at);
-        source.read(at, buffer.clear().limit(length));
-        target.write(at, withoutEmptyPages(buffer.flip()));
-        at += length;
-      }
-      target.flush();
-    }
-    directory.rename(temporary, to);
+  public void endHealing() throws IOException {
+    directory.delete(INCOMPLETE);
     directory.sync();
   }
 
-  /** Drops trailing pages of zeroes, so that the copy is as sparse as its source. */
-  private static ByteBuffer withoutEmptyPages(ByteBuffer bytes) {
-    int used = bytes.limit();
-    while (used > 0 && bytes.get(used - 1) == 0) used--;
-    int pages = Math.ceilDiv(used, SidecarSlots.PAGE_BYTES);
-    return bytes.limit(Math.min(bytes.limit(), pages * SidecarSlots.PAGE_BYTES));
+  public Directory directory() {
+    return directory;
+  }
+
+  public ImageRef ref() {
+    return ref;
+  }
+
+  /** Whether an editor is at work, or was interrupted. */
+  public boolean hasUnfinishedEdit() throws IOException {
+    return directory.exists(EDITING);
+  }
+
+  // ---- maps
+
+  long mapCount() {
+    return Math.ceilDiv(ref.sectionCount(), SectionMap.SECTIONS);
+  }
+
+  /** Durably creates the missing maps that start at or after this offset, as all holes. */
+  void createMapsFrom(long offset) throws IOException {
+    for (long index = new ImageFiles(directory, ref.withSize(offset)).mapCount();
+        index < mapCount();
+        index++) {
+      try {
+        writeMap(readMap(index)); // A crash may have left only one copy.
+      } catch (CorruptImageException e) {
+        writeMap(SectionMap.ofHoles(ref.id(), index));
+      }
+    }
+    directory.sync();
   }
 
   /**
-   * @throws CorruptImageException if a file of the image is missing or truncated
+   * @throws CorruptImageException if both copies are missing or damaged
    */
-  public static void requireComplete(Directory directory, ImageRecord image) throws IOException {
-    long sizeBytes = image.point().sizeBytes();
-    long grown = image.applying().map(ApplyProgress::sizeBytes).orElse(sizeBytes);
-    open(directory, image.serial(), sizeBytes, grown).close();
+  SectionMap readMap(long index) throws IOException {
+    return readMapCopies(index).getLast();
   }
 
-  /**
-   * Creates the missing files. The image is treated as lost, even after a crash, until all its
-   * checksums exist and {@link ImageSidecar#endHealing} is called.
-   */
-  public static ImageFiles openToHeal(Directory directory, long serial, long sizeBytes)
-      throws IOException {
-    ImageSidecar.FilePair sums =
-        new ImageSidecar.FilePair(
-            openOrCreate(directory, sumsFileName(serial), ImageSidecar.HEADER_BYTES),
-            openOrCreate(directory, copy(serial), ImageSidecar.HEADER_BYTES));
-    ImageSidecar sidecar = ImageSidecar.beginHealing(sums, sizeBytes);
-    try {
-      BlockDevice image = openOrCreate(directory, rawFileName(serial), sizeBytes);
+  /** The intact copies, oldest first. */
+  private List<SectionMap> readMapCopies(long index) throws IOException {
+    List<SectionMap> copies = new ArrayList<>();
+    Optional<IOException> failure = Optional.empty();
+    for (String name : SectionMap.fileNames(index)) {
+      try {
+        SectionMap.decode(directory.read(name), ref.id(), index).ifPresent(copies::add);
+      } catch (NoSuchFileException e) {
+        // The other copy may exist.
+      } catch (IOException e) {
+        failure = Optional.of(e);
+      }
+    }
+    if (copies.isEmpty())
+      throw failure.orElseGet(() ->
+          new CorruptImageException(
+              index * SectionMap.SECTIONS * ImageRef.SECTION_BYTES,
+              "both copies of map-%d in %s are missing or damaged"
+                  .formatted(index, directory.description())));
+    copies.sort(Comparator.comparingLong(SectionMap::generation));
+    return copies;
+  }
+
+  /** Durable after a sync of the directory. */
+  private void writeMap(SectionMap map) throws IOException {
+    byte[] content = map.encode();
+    for (String name : SectionMap.fileNames(map.index())) {
+      directory.delete(name + TEMPORARY);
+      try (AppendFile file = directory.openForAppend(name + TEMPORARY)) {
+        file.append(ByteBuffer.wrap(content));
+        file.sync();
+      }
+      directory.rename(name + TEMPORARY, name);
+    }
+  }
+
+  /** Makes the names of flushed section files durable, and then their entries in the maps. */
+  void updateMaps(SortedMap<Long, SectionMap.Entry> changes) throws IOException {
+    if (changes.isEmpty()) return;
+    directory.sync();
+    for (long index :
+        changes.keySet().stream().map(section -> section / SectionMap.SECTIONS).distinct().toList())
+      writeMap(readMap(index).with(changes));
+    directory.sync();
+  }
+
+  /** Rewrites the maps that lack a current second copy. Returns whether there were any. */
+  boolean repairMaps() throws IOException {
+    boolean isRepaired = false;
+    for (long index = 0; index < mapCount(); index++) {
+      List<SectionMap> copies = readMapCopies(index);
+      if (copies.size() == 2 && copies.getFirst().generation() == copies.getLast().generation())
+        continue;
+      writeMap(copies.getLast());
       directory.sync();
-      return new ImageFiles(image, sidecar, sizeBytes);
+      isRepaired = true;
+    }
+    return isRepaired;
+  }
+
+  interface SectionVisitor {
+    void visit(long section, SectionMap.Entry entry) throws IOException;
+  }
+
+  /** Visits the sections that have files, in order, with one map in memory at a time. */
+  void forEachSection(SectionVisitor visitor) throws IOException {
+    for (long index = 0; index < mapCount(); index++) {
+      SectionMap map = readMap(index);
+      for (long section = map.firstSection();
+          (section = map.nextStored(section)) < map.endSection();
+          section++) visitor.visit(section, map.get(section));
+    }
+  }
+
+  /** The uncompressed size of all data blocks. */
+  public long dataBytes() throws IOException {
+    return sum(SectionMap.Entry::dataBytes);
+  }
+
+  /** The size of all sections and their bases. */
+  public long fileBytes() throws IOException {
+    return sum(entry -> entry.fileBytes() + entry.baseBytes());
+  }
+
+  private long sum(ToLongFunction<SectionMap.Entry> value) throws IOException {
+    AtomicLong sum = new AtomicLong();
+    forEachSection((_, entry) -> sum.addAndGet(value.applyAsLong(entry)));
+    return sum.get();
+  }
+
+  /** The sections that {@link ImageEditor#rewrite} would make smaller. */
+  public BitSet sectionsToCompact() throws IOException {
+    BitSet sections = new BitSet();
+    forEachSection(
+        (section, entry) -> sections.set(Math.toIntExact(section), entry.needsCompaction()));
+    return sections;
+  }
+
+  // ---- sections
+
+  /**
+   * Opens a section that the map lists, with its base if that is usable.
+   *
+   * @throws CorruptImageException if its file is missing, has no intact table, is outdated, or was
+   *     written for another place
+   */
+  Section openSection(long number, SectionMap.Entry listed, Scratch scratch) throws IOException {
+    Predicate<SectionTable> isCurrent =
+        table ->
+            table.imageId() == ref.id()
+                && table.number() == number
+                && table.version() >= listed.version();
+    SectionFile file =
+        SectionFile.open(directory, sectionName(number), listed.fileBytes(), isCurrent, scratch)
+            .orElseThrow(() -> unusableSection(number));
+    if (!file.table().isPatch()) return new Section(file, Optional.empty());
+    try {
+      return new Section(
+          file, openBase(number, file.table().baseId(), listed.baseBytes(), scratch));
     } catch (IOException | RuntimeException e) {
-      sidecar.close();
+      file.close();
       throw e;
     }
   }
 
-  private static BlockDevice openOrCreate(Directory directory, String name, long sizeBytes)
+  /** Opens a base through this image's own link. */
+  Optional<SectionFile> openBase(long number, long baseId, long expectedEnd, Scratch scratch)
       throws IOException {
-    if (!directory.exists(name)) return directory.createDevice(name, sizeBytes);
-    BlockDevice device = directory.openDevice(name);
-    if (device.sizeBytes() < sizeBytes) device.extend(sizeBytes);
-    return device;
+    return SectionFile.open(
+        directory,
+        baseName(number, baseId),
+        expectedEnd,
+        table -> table.fileId() == baseId,
+        scratch);
   }
 
-  private static BlockDevice open(Directory directory, String name) throws IOException {
+  CorruptImageException unusableSection(long number) {
+    return new CorruptImageException(
+        number * ImageRef.SECTION_BYTES,
+        "section %s in %s is missing, damaged or outdated"
+            .formatted(sectionName(number), directory.description()));
+  }
+
+  /** Whether the section's file exists and has at least this size. */
+  private boolean hasFile(long section, long bytesMin) throws IOException {
     try {
-      return directory.openDevice(name);
+      return directory.sizeBytes(sectionName(section)) >= bytesMin;
     } catch (NoSuchFileException e) {
-      throw new CorruptImageException(0, e.getMessage());
+      return false;
     }
   }
 
-  private static List<String> names(long serial) {
-    return List.of(
-        rawFileName(serial), sumsFileName(serial), copy(serial), ImageNoteFile.name(serial));
+  /**
+   * Checks that no file of a partial image is missing or truncated.
+   *
+   * @throws CorruptImageException if the transfer cannot be resumed
+   */
+  public void requireResumable() throws IOException {
+    forEachSection((section, entry) -> {
+      if (!hasFile(section, entry.fileBytes())) throw unusableSection(section);
+    });
   }
+
+  // ---- all images of a volume
 
   /**
    * Quarantines the files by renaming them, so that they are no longer treated as an image. An
    * operator may examine or delete them.
    */
-  public static void quarantine(Directory directory, long serial) throws IOException {
-    for (String name : names(serial)) {
-      if (!directory.exists(name)) continue;
-      directory.rename(name, "lost-" + name);
+  static void quarantine(Directory volume, long serial) throws IOException {
+    for (String name : List.of(directoryName(serial), ImageNoteFile.name(serial))) {
+      if (!volume.exists(name)) continue;
+      // A heal that is repeated after a crash has created the directory again.
+      String target = "lost-" + name;
+      for (int copy = 2; volume.exists(target); copy++) target = "lost-%d-%s".formatted(copy, name);
+      volume.rename(name, target);
       LOG.warn(
           "{} in {} was quarantined because it is not part of a complete image",
           name,
-          directory.description());
+          volume.description());
     }
-    directory.sync();
+    volume.sync();
   }
 
-  /** The serial numbers of all image files in the directory. */
-  public static Set<Long> listSerials(Directory directory) throws IOException {
-    Set<Long> serials = new HashSet<>();
-    for (String name : directory.list()) {
+  /** The directories and notes of images in a volume's directory, with their serial numbers. */
+  public static SortedMap<String, Long> listSerials(Directory volume) throws IOException {
+    SortedMap<String, Long> serials = new TreeMap<>();
+    for (String name : volume.list()) {
       Matcher image = NAME.matcher(name);
-      if (image.lookingAt()) serials.add(Long.parseLong(image.group(1)));
+      if (image.lookingAt()) serials.put(name, Long.parseLong(image.group(1)));
     }
     return serials;
-  }
-
-  /**
-   * Deletes image files that are not in the metadata, and returns their names.
-   *
-   * <p>Files with the next serial number or higher are kept. Such files may belong to a backup that
-   * started after the metadata was read, because a backup creates its files before recording them
-   * in the metadata.
-   */
-  public static List<String> deleteOrphans(Directory directory, ArchiveVolumeMetadata volume)
-      throws IOException {
-    Set<Long> named = new HashSet<>();
-    volume.images().forEach(image -> named.add(image.serial()));
-    volume.partial().ifPresent(partial -> named.add(partial.serial()));
-    List<String> deleted = new ArrayList<>();
-    for (String name : directory.list()) {
-      Matcher image = NAME.matcher(name);
-      if (!image.lookingAt()) continue;
-      long serial = Long.parseLong(image.group(1));
-      if (serial >= volume.nextSerial() || named.contains(serial)) continue;
-      directory.delete(name);
-      deleted.add(name);
-    }
-    if (!deleted.isEmpty()) directory.sync();
-    return deleted;
-  }
-
-  @Override
-  public void close() throws IOException {
-    try (image) {
-      sidecar.close();
-    }
   }
 }

@@ -8,7 +8,7 @@ import java.util.Optional;
 
 /**
  * Tracks which images this process is reading. A hold protects a point durably; this class covers
- * short reads that take no hold, and lets readers detect that an apply has changed their image.
+ * short reads that take no hold. Readers open sections on demand, so an image must outlive them.
  */
 public final class ImageReadTracker {
   private final CloseableLock lock = new CloseableLock();
@@ -19,7 +19,7 @@ public final class ImageReadTracker {
     private final String volume;
     private final long serial;
     private final long gid;
-    private volatile boolean rewritten;
+    private Runnable afterClose = () -> {};
 
     private ReadLease(String volume, long serial, long gid) {
       this.volume = volume;
@@ -27,34 +27,33 @@ public final class ImageReadTracker {
       this.gid = gid;
     }
 
-    /** Whether an apply has changed the image since this reader began. */
-    public boolean wasImageRewritten() {
-      return rewritten;
-    }
-
     @Override
     public void close() {
       try (var _ = lock.acquire()) {
-        leases.remove(this);
+        if (!leases.remove(this)) return;
       }
+      afterClose.run();
     }
   }
 
   public ReadLease register(String volume, ImageRecord image, long gid) {
     ReadLease readLease = new ReadLease(volume, image.serial(), gid);
-    readLease.rewritten = image.applying().isPresent();
+
     try (var _ = lock.acquire()) {
       leases.add(readLease);
     }
     return readLease;
   }
 
-  /** Call before an apply writes to the image. */
-  public void markRewritten(String volume, long serial) {
+  /** Returns whether the image is being read. If so, the action runs when one reader closes it. */
+  boolean deferIfRead(String volume, long serial, Runnable action) {
     try (var _ = lock.acquire()) {
-      for (ReadLease readLease : leases)
-        if (readLease.volume.equals(volume) && readLease.serial == serial)
-          readLease.rewritten = true;
+      Optional<ReadLease> reader =
+          leases.stream()
+              .filter(lease -> lease.volume.equals(volume) && lease.serial == serial)
+              .findFirst();
+      reader.ifPresent(lease -> lease.afterClose = action);
+      return reader.isPresent();
     }
   }
 

@@ -9,6 +9,7 @@ import java.util.Optional;
  * A point and the files that contain its data.
  *
  * @param serial the number used in its file names
+ * @param id see {@link ImageRef#id}
  * @param operation the operation that sent the image; used to recognise a repeated commit
  * @param point for a plain volume, the original point; for a logged one, the point at the end cut
  *     of the transfer
@@ -21,18 +22,32 @@ import java.util.Optional;
  */
 public record ImageRecord(
     long serial,
+    long id,
     String operation,
     Point point,
     ImageCutInterval base,
     Optional<ApplyProgress> applying,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> rewrittenSince,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> sourceRead) {
-  public ImageRecord(long serial, String operation, Point point, ImageCutInterval base) {
-    this(serial, operation, point, base, Optional.empty(), Optional.empty(), Optional.empty());
+  public ImageRecord(ImageRef files, String operation, Point point, ImageCutInterval base) {
+    this(
+        files.serial(),
+        files.id(),
+        operation,
+        point,
+        base,
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty());
+  }
+
+  public ImageRef ref() {
+    return new ImageRef(serial, id, point.sizeBytes());
   }
 
   public ImageRecord withApplyProgress(Optional<ApplyProgress> newApplying) {
-    return new ImageRecord(serial, operation, point, base, newApplying, rewrittenSince, sourceRead);
+    return new ImageRecord(
+        serial, id, operation, point, base, newApplying, rewrittenSince, sourceRead);
   }
 
   /** When the whole source was last read for this image. Applying a log does not change this. */

@@ -10,9 +10,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Tracks images with a missing or truncated file. Points that need such an image are not listed.
- */
+/** Tracks images that are unusable as a whole. Points that need such an image are not listed. */
 public final class LostImageTracker {
 
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(30);
@@ -20,6 +18,7 @@ public final class LostImageTracker {
   private static final Logger LOG = LoggerFactory.getLogger(LostImageTracker.class);
 
   private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
+  private final ImageStore images;
   private final Env env;
   private final Map<String, LastCheck> lastChecks = new ConcurrentHashMap<>();
 
@@ -28,9 +27,10 @@ public final class LostImageTracker {
    */
   private record LastCheck(Map<Long, String> lost, long nanos) {}
 
-  public LostImageTracker(VolumeMetadataStore<ArchiveVolumeMetadata> store, Env env) {
+  public LostImageTracker(VolumeMetadataStore<ArchiveVolumeMetadata> store, ImageStore images) {
     this.store = store;
-    this.env = env;
+    this.images = images;
+    this.env = images.env;
   }
 
   /** For each lost image, the reason it is lost, keyed by serial number. */
@@ -51,7 +51,7 @@ public final class LostImageTracker {
     Map<Long, String> lost = new TreeMap<>();
     for (ImageRecord image : store.get(volume).images()) {
       try {
-        ImageFiles.requireComplete(store.ensureVolumeDirectory(volume), image);
+        images.requireUsable(store.ensureVolumeDirectory(volume), image.ref());
       } catch (CorruptImageException e) {
         lost.put(image.serial(), e.getMessage());
       } catch (IOException e) {

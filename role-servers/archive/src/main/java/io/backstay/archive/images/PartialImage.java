@@ -9,6 +9,7 @@ import java.util.Optional;
  * An image whose transfer is not complete. It belongs to the volume, not to a run.
  *
  * @param serial the number used in its file names
+ * @param id see {@link ImageRef#id}
  * @param operation the operation that is currently sending it
  * @param stamp the source's change stamp when reading started; only a transfer with the same stamp
  *     may resume the image
@@ -21,6 +22,7 @@ import java.util.Optional;
  */
 public record PartialImage(
     long serial,
+    long id,
     String operation,
     long sizeBytes,
     ChangeStamp stamp,
@@ -31,9 +33,10 @@ public record PartialImage(
     long olderBelow) {
 
   /** The first pass, without any data yet. */
-  public static PartialImage initial(long serial, Message.OpenImage open, Instant now) {
+  public static PartialImage initial(long serial, long id, Message.OpenImage open, Instant now) {
     return new PartialImage(
         serial,
+        id,
         open.operation(),
         open.sizeBytes(),
         open.stamp(),
@@ -44,9 +47,14 @@ public record PartialImage(
         0L);
   }
 
+  public ImageRef ref() {
+    return new ImageRef(serial, id, sizeBytes);
+  }
+
   PartialImage withProgress(String newOperation, long newDurable, long newStoredBytes) {
     return new PartialImage(
         serial,
+        id,
         newOperation,
         sizeBytes,
         stamp,
@@ -64,6 +72,7 @@ public record PartialImage(
   public PartialImage nextPass(Message.OpenImage open, Instant now) {
     return new PartialImage(
         serial,
+        id,
         open.operation(),
         sizeBytes,
         open.stamp(),

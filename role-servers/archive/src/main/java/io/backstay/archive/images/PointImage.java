@@ -9,7 +9,7 @@ import java.util.Optional;
 
 /** The image of a point, open for reading. */
 public interface PointImage extends RangeSource, Closeable {
-  /** Default search distance: covers four sidecar maps, or 8 MiB of a version 1 sidecar. */
+  /** Default search distance: 1,024 sections. */
   long SCAN_BYTES = 64L << 30;
 
   /**
@@ -44,7 +44,7 @@ public interface PointImage extends RangeSource, Closeable {
    *
    * @param offset a multiple of 1 MiB
    */
-  default Optional<ImageSidecar.RangeChecksums> storedChecksums(long offset) throws IOException {
+  default Optional<RangeChecksums> storedChecksums(long offset) throws IOException {
     return Optional.empty();
   }
 }

@@ -1,11 +1,12 @@
 package io.backstay.archive.ingest;
 
 import io.backstay.archive.images.ArchiveVolumeMetadata;
+import io.backstay.archive.images.CorruptImageException;
 import io.backstay.archive.images.ImageCutInterval;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageRecord;
+import io.backstay.archive.images.ImageRef;
 import io.backstay.archive.images.PartialImage;
-import io.backstay.archive.images.SidecarWriter;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.RestorablePoints;
 import io.backstay.model.BackstayException;
@@ -35,14 +36,14 @@ import java.util.Optional;
  *
  * <pre>
  *   create the image's files, and note them as the volume's partial image
- *   download the point into the image; an interrupted attempt resumes here
- *   compute the checksums from the finished image
+ *   download the point into a raw file; an interrupted attempt resumes here
+ *   move the data from that file into sections; an interrupted attempt resumes here too
  *   commit the image, and hold its point
  * </pre>
  *
- * <p>The download writes all over the image, so the partial image's {@code durable} stays 0, and
- * its {@code storedBytes} counts the downloaded bytes. No backup ever continues this image, because
- * it has no log origin, and its stamp names the upload.
+ * <p>The download writes all over the file, so the partial image's {@code durable} stays 0 until it
+ * ends, and its {@code storedBytes} counts the downloaded bytes. No backup ever continues this
+ * image, because it has no log origin, and its stamp names the upload.
  */
 public final class BucketFetchIngest implements TransferListener {
   /** Gives the operator time to restore from an old point before retention removes it again. */
@@ -52,6 +53,7 @@ public final class BucketFetchIngest implements TransferListener {
   private static final int HELD_MAX = 8;
 
   private static final long FLUSH_INTERVAL_BYTES = 256L << 20;
+  private static final String DOWNLOAD = "download.raw";
 
   /**
    * @param upload identifies the data in the bucket, so that only the same data is resumed
@@ -92,19 +94,25 @@ public final class BucketFetchIngest implements TransferListener {
     requireFits();
     requireHoldQuota();
     PartialImage partial = continueOrBegin();
-    directory.requireSpace(request.downloadBytes - partial.storedBytes());
+    ImageFiles files = ImageFiles.open(directory, partial.ref());
     long storedBytes;
-    try (ImageFiles files = ImageFiles.open(directory, partial.serial(), partial.sizeBytes())) {
-      image = Optional.of(files.image());
-      flushedAt = partial.storedBytes();
-      downloadAction.download(files.image(), flushedAt, this);
-      throwIfStopped();
-      storedBytes = computeChecksums(files);
+    try (BlockDevice raw = files.directory().openDevice(DOWNLOAD)) {
+      if (partial.durable() == 0) {
+        directory.requireSpace(request.downloadBytes - partial.storedBytes());
+        image = Optional.of(raw);
+        flushedAt = partial.storedBytes();
+        downloadAction.download(raw, flushedAt, this);
+        throwIfStopped();
+        raw.flush();
+      }
+      storedBytes = moveToSections(raw, files, partial);
     }
+    files.directory().delete(DOWNLOAD);
+    files.directory().sync();
     Point point = PointBuilder.builder(request.point).storedBytes(storedBytes).build();
     ImageRecord complete =
         new ImageRecord(
-            partial.serial(), operation.operationId(), point, ImageCutInterval.of(request.origin));
+            partial.ref(), operation.operationId(), point, ImageCutInterval.of(request.origin));
     Hold hold =
         new Hold(
             Hold.holdIdForFetchedPoint(point.gid()),
@@ -167,13 +175,13 @@ public final class BucketFetchIngest implements TransferListener {
     ArchiveVolumeMetadata now = archive.store().get(volume);
     ChangeStamp stamp = new ChangeStamp("upload " + request.upload);
     Optional<PartialImage> old = now.partial().filter(image -> image.stamp().equals(stamp));
-    if (old.isPresent() && directory.exists(ImageFiles.rawFileName(old.get().serial())))
-      return old.get();
+    if (old.isPresent() && hasFiles(old.get())) return old.get();
     long sizeBytes = request.point.sizeBytes();
-    ImageFiles.create(directory, now.nextSerial(), sizeBytes).close();
+
     var begun =
         new PartialImage(
             now.nextSerial(),
+            archive.images().newId(),
             operation.operationId(),
             sizeBytes,
             stamp,
@@ -182,39 +190,71 @@ public final class BucketFetchIngest implements TransferListener {
             archive.context().env().now(),
             Optional.empty(),
             0L);
-    ImageFiles.deleteOrphans(
-        directory, archive.store().update(volume, before -> before.withPartialImage(begun)));
+    Directory created = ImageFiles.create(directory, begun.ref()).directory();
+    created.createDevice(DOWNLOAD, sizeBytes).close();
+    created.sync();
+    archive
+        .diffStores()
+        .deleteOrphanedImages(
+            archive.store().update(volume, before -> before.withPartialImage(begun)));
     return begun;
   }
 
-  /** Returns the size of the image's data. */
-  private long computeChecksums(ImageFiles files)
+  private boolean hasFiles(PartialImage partial) throws IOException {
+    try {
+      ImageFiles files = ImageFiles.open(directory, partial.ref());
+      files.requireResumable();
+      return files.directory().exists(DOWNLOAD);
+    } catch (CorruptImageException e) {
+      return false;
+    }
+  }
+
+  /** Frees each part of the raw file once its sections are durable. Returns the data's size. */
+  private long moveToSections(BlockDevice raw, ImageFiles files, PartialImage partial)
       throws BackstayException, IOException, InterruptedException {
-    operation.setStep("computing checksums", files.sizeBytes());
-    operation.beginAttemptAtOffset(0);
-    long storedBytes = 0;
-    try (RangePrefetcher ranges =
+    long durable = partial.durable();
+    operation.setStep("storing the image", partial.sizeBytes());
+    operation.beginAttemptAtOffset(durable);
+    try (ImageSink sink =
+            new ImageSink(
+                archive.images(),
+                files,
+                durable == 0 ? 0 : partial.storedBytes(),
+                this::recordProgress);
+        RangePrefetcher ranges =
             new RangePrefetcher(
                 archive.context().env(),
                 archive.context().bufferPool(),
-                new SparseFileSource(files.image()),
-                0);
-        SidecarWriter entries = new SidecarWriter(files.sidecar())) {
+                new SparseFileSource(raw),
+                durable)) {
+      long pendingBytes = 0;
       for (Optional<ImageRange> next; (next = ranges.next()).isPresent(); throwIfStopped()) {
-        long first = next.get().offset() / Message.ImageChunk.RANGE_BYTES;
         if (next.get() instanceof ImageRange.Chunk data) {
           try (Payload payload = data.payload()) {
-            entries.putRange(first, data.chunk(), payload.checksums());
-            storedBytes += payload.sizeBytes();
+            sink.write(data.chunk(), payload.checksums(), payload.bytes());
+            pendingBytes += payload.sizeBytes();
           }
-        } else {
-          entries.putHoles(first, Math.ceilDiv(next.get().end(), Message.ImageChunk.RANGE_BYTES));
         }
-        operation.onDurable(next.get().end());
+        long end = next.get().end();
+        if (pendingBytes < ImageRef.SECTION_BYTES && end < partial.sizeBytes()) continue;
+        sink.makeDurable(end);
+        raw.zero(durable, end - durable);
+        operation.onDurable(end);
+        durable = end;
+        pendingBytes = 0;
       }
+      return sink.storedBytes();
     }
-    files.sidecar().flush();
-    return storedBytes;
+  }
+
+  private void recordProgress(long durable, long storedBytes) throws IOException {
+    archive
+        .store()
+        .update(
+            volume,
+            before ->
+                before.withPartialImageProgress(operation.operationId(), durable, storedBytes));
   }
 
   @Override
@@ -229,10 +269,7 @@ public final class BucketFetchIngest implements TransferListener {
     if (upTo - flushedAt < FLUSH_INTERVAL_BYTES || failure.isPresent()) return;
     try {
       image.orElseThrow().flush();
-      archive
-          .store()
-          .update(
-              volume, before -> before.withPartialImageProgress(operation.operationId(), 0, upTo));
+      recordProgress(0, upTo);
       flushedAt = upTo;
     } catch (IOException e) {
       failure = Optional.of(e);

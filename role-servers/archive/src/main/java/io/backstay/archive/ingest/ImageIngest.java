@@ -60,29 +60,18 @@ abstract class ImageIngest {
   Point receive(Channel channel, ArchiveVolumeMetadata volume)
       throws BackstayException, IOException, InterruptedException {
     PartialImage partial = continueOrBegin(volume);
-    try (ImageFiles files = ImageFiles.open(directory, partial.serial(), partial.sizeBytes())) {
-      // An earlier attempt may have left incomplete writes beyond the durable offset. Zero that
-      // part, except for ranges that will be compared.
-      long written = Math.max(partial.durable(), partial.olderBelow());
-      long behind = partial.sizeBytes() - written;
-      if (behind > 0) {
-        // Make the metadata durable first. Otherwise, if an earlier metadata write failed, a crash
-        // could bring back an older value that overstates the progress.
-        archive.store().ensureDurableAndGet(open.volume());
-        files.image().zero(written, behind);
-      }
-      ImageSink sink =
-          new ImageSink(
-              directory,
-              files,
-              partial,
-              (upTo, stored) ->
-                  archive
-                      .store()
-                      .update(
-                          open.volume(),
-                          before ->
-                              before.withPartialImageProgress(open.operation(), upTo, stored)));
+    // If an earlier metadata write failed, a crash could otherwise bring back an older value that
+    // claims the ranges which are about to be replaced.
+    archive.store().ensureDurableAndGet(open.volume());
+    ImageSink.ProgressRecorder progress =
+        (upTo, stored) ->
+            archive
+                .store()
+                .update(
+                    open.volume(),
+                    before -> before.withPartialImageProgress(open.operation(), upTo, stored));
+    try (ImageSink sink =
+        new ImageSink(archive.images(), files(partial), partial.storedBytes(), progress)) {
       Message.ImageEnd end = receive(channel, partial, sink);
       return commit(complete(partial, sink.storedBytes(), end));
     }
@@ -108,15 +97,11 @@ abstract class ImageIngest {
    * files but never a reference to missing files.
    */
   private PartialImage begin(ArchiveVolumeMetadata volume) throws IOException {
-    long serial = volume.nextSerial();
-    ImageFiles.create(directory, serial, open.sizeBytes()).close();
-    PartialImage begun = PartialImage.initial(serial, open, archive.context().env().now());
-    for (String deleted : ImageFiles.deleteOrphans(directory, store(begun)))
-      LOG.info(
-          "image of {}: discarded {}, which is replaced by image {}",
-          open.volume(),
-          deleted,
-          serial);
+    PartialImage begun =
+        PartialImage.initial(
+            volume.nextSerial(), archive.images().newId(), open, archive.context().env().now());
+    ImageFiles.create(directory, begun.ref());
+    archive.diffStores().deleteOrphanedImages(store(begun));
     return begun;
   }
 
@@ -147,9 +132,13 @@ abstract class ImageIngest {
                     .withPartialImage(partial));
   }
 
+  final ImageFiles files(PartialImage partial) throws IOException {
+    return ImageFiles.open(directory, partial.ref());
+  }
+
   private boolean hasFiles(PartialImage partial) throws IOException {
     try {
-      ImageFiles.open(directory, partial.serial(), partial.sizeBytes()).close();
+      files(partial).requireResumable();
       return true;
     } catch (CorruptImageException e) {
       LOG.warn("restarting image-{} from the beginning: {}", partial.serial(), e.getMessage());
@@ -179,7 +168,8 @@ abstract class ImageIngest {
       throws BackstayException, IOException, InterruptedException {
     Message.ImageResume resume = resume(partial, partial.olderBelow());
     try (RangeHashSender older =
-        RangeHashSender.ofEarlierPass(archive.context(), channel, resume, directory, partial)) {
+        RangeHashSender.ofEarlierPass(
+            archive.context(), channel, resume, archive.images().openReader(files(partial)))) {
       return receiver.receiveAfterResume(
           channel, sink, resume, partial.sizeBytes(), older::onSenderProgress);
     }

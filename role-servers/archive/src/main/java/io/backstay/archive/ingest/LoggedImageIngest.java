@@ -46,7 +46,7 @@ class LoggedImageIngest extends ImageIngest {
     ImageCutInterval base = cutRange(partial.origin().orElseThrow(), end);
     ImageRecord image =
         new ImageRecord(
-            partial.serial(),
+            partial.ref(),
             open.operation(),
             point(base, partial.sizeBytes(), storedBytes, end.proof()),
             base);

@@ -2,17 +2,14 @@ package io.backstay.archive.ingest;
 
 import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageCutInterval;
-import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.PartialImage;
 import io.backstay.archive.images.PlainVolumeCutFactory;
 import io.backstay.archive.images.PointImage;
-import io.backstay.archive.images.StoredImageReader;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.RansomwareAlert;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Point;
-import io.backstay.platform.Directory;
 import io.backstay.wire.Message;
 import java.io.IOException;
 import java.time.Instant;
@@ -61,6 +58,7 @@ final class PlainImageIngest extends ImageIngest {
               end.proof());
       return new ImageRecord(
           partial.serial(),
+          partial.id(),
           open.operation(),
           point,
           ImageCutInterval.of(PlainVolumeCutFactory.forPlainVolumePoint(point)),
@@ -78,11 +76,9 @@ final class PlainImageIngest extends ImageIngest {
     try {
       Optional<Point> newest = archive.points().restorablePoints(open.volume()).newest();
       if (newest.isEmpty()) return Optional.empty();
-      Directory directory = archive.store().ensureVolumeDirectory(open.volume());
+
       try (PointImage old = archive.points().open(open.volume(), newest.get().gid());
-          PointImage now =
-              new StoredImageReader(
-                  ImageFiles.open(directory, partial.serial(), partial.sizeBytes()))) {
+          PointImage now = archive.images().openReader(files(partial))) {
         boolean isRewritten =
             RansomwareAlert.isIncompressibleRewrite(newest.get(), old, partial.begun(), now);
         return isRewritten ? newest.map(Point::time) : Optional.empty();

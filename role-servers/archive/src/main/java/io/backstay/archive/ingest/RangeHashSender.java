@@ -1,13 +1,9 @@
 package io.backstay.archive.ingest;
 
 import io.backstay.archive.images.CorruptImageException;
-import io.backstay.archive.images.ImageFiles;
-import io.backstay.archive.images.ImageSidecar;
-import io.backstay.archive.images.PartialImage;
 import io.backstay.archive.images.PointImage;
-import io.backstay.archive.images.StoredImageReader;
+import io.backstay.archive.images.RangeChecksums;
 import io.backstay.model.Bytes;
-import io.backstay.platform.Directory;
 import io.backstay.platform.WakeSignal;
 import io.backstay.server.ServerContext;
 import io.backstay.transfer.ImageRange;
@@ -59,7 +55,7 @@ final class RangeHashSender implements AutoCloseable {
   private enum HashSource {
     /** The data itself. It is reread because a crash may have left a range partly written. */
     BYTES,
-    /** The hash stored in the image's sidecar, if that hash covers exactly this range. */
+    /** The hash stored in the section's table, if that hash covers exactly this range. */
     STORED
   }
 
@@ -78,14 +74,9 @@ final class RangeHashSender implements AutoCloseable {
   }
 
   static RangeHashSender ofEarlierPass(
-      ServerContext context,
-      Channel channel,
-      Message.ImageResume resume,
-      Directory directory,
-      PartialImage partial)
+      ServerContext context, Channel channel, Message.ImageResume resume, PointImage image)
       throws IOException, InterruptedException {
-    StoredImageReader image =
-        new StoredImageReader(ImageFiles.open(directory, partial.serial(), partial.sizeBytes()));
+
     return new RangeHashSender(context, channel, image, HashSource.BYTES, false).begin(resume);
   }
 
@@ -192,7 +183,7 @@ final class RangeHashSender implements AutoCloseable {
     ByteBuffer hashes = ByteBuffer.allocate(ImageChunk.HASH_BYTES * ranges);
     ByteBuffer checksums = ByteBuffer.allocate(byBlocks ? BLOCKS * Integer.BYTES * ranges : 0);
     for (long at = from; at < end; at += ImageChunk.RANGE_BYTES) {
-      ImageSidecar.RangeChecksums range = range(at);
+      RangeChecksums range = range(at);
       hashes.put(range.sourceHash().toArray());
       for (int i = 0, next = 0; i < BLOCKS && byBlocks; i++)
         checksums.putInt((range.dataBlocks() >>> i & 1) == 0 ? 0 : range.checksums()[next++]);
@@ -200,29 +191,29 @@ final class RangeHashSender implements AutoCloseable {
     return new Message.ImageHashes(from, Bytes.of(hashes.array()), Bytes.of(checksums.array()));
   }
 
-  private ImageSidecar.RangeChecksums range(long at) throws IOException, InterruptedException {
+  private RangeChecksums range(long at) throws IOException, InterruptedException {
     try {
       if (image.nextDataOffset(at, Math.min(image.sizeBytes(), at + ImageChunk.RANGE_BYTES)) > at)
-        return ImageSidecar.RangeChecksums.EMPTY;
+        return RangeChecksums.EMPTY;
       if (hashSource == HashSource.STORED) {
-        Optional<ImageSidecar.RangeChecksums> stored = image.storedChecksums(at);
+        Optional<RangeChecksums> stored = image.storedChecksums(at);
         if (stored.isPresent()) return stored.get();
       }
       return switch (image.read(at, context.bufferPool().acquire())) {
         case ImageRange.Chunk data -> {
           try (var payload = data.payload()) {
-            yield new ImageSidecar.RangeChecksums(
+            yield new RangeChecksums(
                 data.chunk().dataBlocks(),
                 payload.checksums(),
                 RangeHash.of(data.chunk(), payload.bytes()));
           }
         }
-        case ImageRange.Zeroes _ -> ImageSidecar.RangeChecksums.EMPTY;
+        case ImageRange.Zeroes _ -> RangeChecksums.EMPTY;
         case ImageRange.Unchanged unchanged ->
             throw new IllegalStateException("unexpected range in a stored image: " + unchanged);
       };
     } catch (CorruptImageException e) {
-      return ImageSidecar.RangeChecksums.EMPTY;
+      return RangeChecksums.EMPTY;
     }
   }
 

@@ -1,6 +1,7 @@
 package io.backstay.archive.points;
 
 import io.backstay.archive.images.ArchiveVolumeMetadata;
+import io.backstay.archive.images.ImageStore;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.server.ServerContext;
 
@@ -9,4 +10,8 @@ public record ArchiveContext(
     ServerContext context,
     VolumeMetadataStore<ArchiveVolumeMetadata> store,
     DiffStoreRegistry diffStores,
-    PointResolver points) {}
+    PointResolver points) {
+  public ImageStore images() {
+    return diffStores.imageStore();
+  }
+}

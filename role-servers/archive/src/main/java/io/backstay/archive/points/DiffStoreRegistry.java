@@ -6,9 +6,9 @@ import io.backstay.archive.diffs.DiffOfferVerdict;
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.diffs.StoredDiff;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
-import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageNoteFile;
 import io.backstay.archive.images.ImageRecord;
+import io.backstay.archive.images.ImageStore;
 import io.backstay.archive.points.QuietTimeTracker.QuietReport;
 import io.backstay.chain.Snap;
 import io.backstay.diff.DiffDraft;
@@ -66,6 +66,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   private final ReentrantLock cleanUpLock = new ReentrantLock();
   private final Map<String, DiffStore> stores = new ConcurrentHashMap<>();
   private final QuietTimeTracker quietTimes;
+  private final ImageStore imageStore;
   private final ChainReadCache chainCache = new ChainReadCache();
   private final Map<String, PendingOpen> openings = new ConcurrentHashMap<>();
   private final Set<DiffStore> rereading = ConcurrentHashMap.newKeySet();
@@ -95,6 +96,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
     this.store = store;
     this.env = env;
     this.ended = env.newSignal();
+    this.imageStore = new ImageStore(env);
     this.quietTimes = new QuietTimeTracker(store, env);
   }
 
@@ -127,6 +129,10 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   /** The memory shared by all chain readers. */
   public ChainReadCache chainCache() {
     return chainCache;
+  }
+
+  public ImageStore imageStore() {
+    return imageStore;
   }
 
   Env env() {
@@ -399,8 +405,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
     try {
       ArchiveVolumeMetadata now = store.get(volume);
       if (now.hasNeverStoredData()) return;
-      for (String deleted : ImageFiles.deleteOrphans(store.ensureVolumeDirectory(volume), now))
-        LOG.info("{}: deleted {}, which no point uses", volume, deleted);
+      deleteOrphanedImages(now);
       // A diff may be deleted only after the note records that the image contains it.
       for (ImageRecord image : now.images())
         ImageNoteFile.write(store.ensureVolumeDirectory(volume), image);
@@ -419,6 +424,15 @@ public final class DiffStoreRegistry implements DiffIngestStore {
     } finally {
       cleanUpLock.unlock();
     }
+  }
+
+  /** Deletes the images that this metadata does not list, as soon as nobody reads them. */
+  public void deleteOrphanedImages(ArchiveVolumeMetadata now) throws IOException {
+    String volume = now.volume();
+    Runnable retry =
+        () -> env.startVirtualThread("delete images", () -> writeNotesAndPruneFiles(volume));
+    for (String deleted : imageStore.deleteOrphans(store.ensureVolumeDirectory(volume), now, retry))
+      LOG.info("{}: deleted {}, which no point uses", volume, deleted);
   }
 
   /**

@@ -5,15 +5,14 @@ import io.backstay.archive.diffs.DiffLayer;
 import io.backstay.archive.diffs.DiffList;
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.diffs.UnreadableDiff;
-import io.backstay.archive.images.ApplyProgress;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.CorruptImageException;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageReadTracker;
 import io.backstay.archive.images.ImageRecord;
-import io.backstay.archive.images.ImageSidecar;
 import io.backstay.archive.images.LostImageTracker;
 import io.backstay.archive.images.PointImage;
+import io.backstay.archive.images.RangeChecksums;
 import io.backstay.archive.images.StoredImageReader;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
@@ -39,7 +38,7 @@ public final class PointResolver {
   private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffStoreRegistry diffStores;
   private final LostImageTracker lostImageTracker;
-  private final ImageReadTracker readTracker = new ImageReadTracker();
+  private final ImageReadTracker readTracker;
   private final Map<String, CachedPoints> pointCache = new ConcurrentHashMap<>();
   private final Map<String, CachedRansomwareAlert> alertCache = new ConcurrentHashMap<>();
 
@@ -57,7 +56,8 @@ public final class PointResolver {
       VolumeMetadataStore<ArchiveVolumeMetadata> store, DiffStoreRegistry diffStores) {
     this.store = store;
     this.diffStores = diffStores;
-    this.lostImageTracker = new LostImageTracker(store, diffStores.env());
+    this.lostImageTracker = new LostImageTracker(store, diffStores.imageStore());
+    this.readTracker = diffStores.imageStore().readTracker();
     diffStores.startMaintenance(
         volume -> restorablePoints(volume).chains().stream().map(ImageChain::diffs).toList());
   }
@@ -242,13 +242,17 @@ public final class PointResolver {
   }
 
   private StoredImageReader openStored(String volume, ImageRecord image) throws IOException {
-    long sizeBytes = image.point().sizeBytes();
-    return new StoredImageReader(
-        ImageFiles.open(
-            store.ensureVolumeDirectory(volume),
-            image.serial(),
-            sizeBytes,
-            image.applying().map(ApplyProgress::sizeBytes).orElse(sizeBytes)));
+    StoredImageReader reader =
+        diffStores
+            .imageStore()
+            .openReader(ImageFiles.open(store.ensureVolumeDirectory(volume), image.ref()));
+    try {
+      reader.requireAnySection();
+      return reader;
+    } catch (IOException e) {
+      reader.close();
+      throw e;
+    }
   }
 
   /** An image that contains exactly this point, without diffs. */
@@ -277,8 +281,8 @@ public final class PointResolver {
     }
 
     @Override
-    public Optional<ImageSidecar.RangeChecksums> storedChecksums(long offset) throws IOException {
-      return readLease.wasImageRewritten() ? Optional.empty() : image.storedChecksums(offset);
+    public Optional<RangeChecksums> storedChecksums(long offset) throws IOException {
+      return image.storedChecksums(offset);
     }
 
     @Override

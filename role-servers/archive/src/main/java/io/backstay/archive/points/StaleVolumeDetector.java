@@ -147,7 +147,10 @@ public final class StaleVolumeDetector {
           .attempted("quarantine the points of %s".formatted(volume))
           .next("wait for operations on the earlier copy to finish, and close its exports");
     diffStores.evictBeforeRename(volume);
-    String name = store.quarantine(volume, label, _ -> next);
+    String name;
+    try (var _ = diffStores.imageStore().lockVolume(volume)) {
+      name = store.quarantine(volume, label, _ -> next);
+    }
     LOG.warn(
         "{}: the {} images on this archive belong to an earlier volume with the same name, or"
             + " to a diverged history of the group. They are kept as {}",

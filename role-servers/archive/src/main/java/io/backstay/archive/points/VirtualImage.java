@@ -4,8 +4,8 @@ import io.backstay.archive.diffs.DamagedDiffException;
 import io.backstay.archive.diffs.DiffLayer;
 import io.backstay.archive.images.CorruptImageException;
 import io.backstay.archive.images.ImageReadTracker;
-import io.backstay.archive.images.ImageSidecar;
 import io.backstay.archive.images.PointImage;
+import io.backstay.archive.images.RangeChecksums;
 import io.backstay.archive.images.StoredImageReader;
 import io.backstay.platform.BufferPool;
 import io.backstay.platform.Env;
@@ -19,9 +19,8 @@ import java.util.Optional;
  * Reads an image and its diffs as one image. Blocks that the diffs fully cover are not read from
  * the image. Hashes are computed from the combined data.
  *
- * <p>While an apply is writing some of these diffs into the image, the affected blocks and their
- * checksums may be old or new. These checksums are therefore not verified, which is safe because
- * all changed bytes are taken from the diffs.
+ * <p>While an apply is writing some of these diffs into the image, each section may be old or new.
+ * Both give the same result, because all changed bytes are taken from the diffs.
  */
 final class VirtualImage implements PointImage {
   private final StoredImageReader image;
@@ -103,12 +102,11 @@ final class VirtualImage implements PointImage {
   }
 
   @Override
-  public Optional<ImageSidecar.RangeChecksums> storedChecksums(long offset) throws IOException {
+  public Optional<RangeChecksums> storedChecksums(long offset) throws IOException {
     int length = (int) Math.min(ImageChunk.RANGE_BYTES, sizeBytes - offset);
     boolean isImage =
-        offset + length <= image.sizeBytes()
-            && !readLease.wasImageRewritten()
-            && diffs.overlayForRange(offset, length).isEmpty();
+        offset + length <= image.sizeBytes() && diffs.overlayForRange(offset, length).isEmpty();
+
     return isImage ? image.storedChecksums(offset) : Optional.empty();
   }
 
@@ -127,23 +125,7 @@ final class VirtualImage implements PointImage {
   /** Reads the blocks that the diffs do not fully cover. */
   private void readStored(long offset, ByteBuffer into, DiffLayer.Overlay overlay)
       throws IOException {
-    int wanted = ~overlay.fullyCoveredBlockMask();
-    int unsure = rewrittenMask(offset, into.remaining(), overlay);
-    try {
-      image.readInto(offset, into, wanted, unsure);
-    } catch (CorruptImageException e) {
-      // A mismatch is not damage if an apply started rewriting these blocks during the read.
-      int unsureNow = rewrittenMask(offset, into.remaining(), overlay);
-      if (unsureNow == unsure) throw e;
-      image.readInto(offset, into, wanted, unsureNow);
-    }
-  }
-
-  private int rewrittenMask(long offset, int lengthBytes, DiffLayer.Overlay overlay) {
-    if (!readLease.wasImageRewritten()) return 0;
-    // If the volume has grown, the apply makes the last block of the image longer.
-    boolean grows = sizeBytes > image.sizeBytes() && offset + lengthBytes > image.sizeBytes();
-    return grows ? ~0 : overlay.touchedBlockMask();
+    image.readInto(offset, into, ~overlay.fullyCoveredBlockMask());
   }
 
   @Override

@@ -1,7 +1,6 @@
 package io.backstay.archive.repair;
 
 import io.backstay.archive.images.ArchiveVolumeMetadata;
-import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.points.DiffStoreRegistry;
 import io.backstay.archive.points.PointResolver;
@@ -61,7 +60,7 @@ public final class HealTask implements OperationTask<ArchiveVolumeMetadata, Heal
     return scrubber;
   }
 
-  /** Refuses during an unfinished apply, because new data may not have its checksums yet. */
+  /** Refuses during an unfinished apply, because no other archive has the same mixture of data. */
   @Override
   public ArchiveVolumeMetadata admit(
       ArchiveVolumeMetadata before, Command.StartOperation start, HealRequest work)
@@ -81,7 +80,9 @@ public final class HealTask implements OperationTask<ArchiveVolumeMetadata, Heal
     if (run.supersededImages().isEmpty()) return new Completion<>(healed, before -> before);
     String volume = operation.volume();
     for (ImageRecord image : run.supersededImages())
-      ImageFiles.quarantine(store.ensureVolumeDirectory(volume), image.serial());
+      diffStores
+          .imageStore()
+          .quarantine(volume, store.ensureVolumeDirectory(volume), image.serial());
     Set<Long> gone =
         run.supersededImages().stream().map(ImageRecord::serial).collect(Collectors.toSet());
     return new Completion<>(

@@ -8,6 +8,7 @@ import io.backstay.archive.images.ArchiveVolumeMetadata.State;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageNoteFile;
 import io.backstay.archive.images.ImageRecord;
+import io.backstay.archive.images.ImageStore;
 import io.backstay.archive.images.RetentionPolicyHistory;
 import io.backstay.archive.images.VerificationResults;
 import io.backstay.model.LogSession;
@@ -16,6 +17,7 @@ import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.operation.OperationLedger;
 import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -93,13 +95,14 @@ public final class MetadataRebuilder {
 
   private static List<ImageRecord> images(Directory directory, List<String> skipped)
       throws IOException {
+    ImageStore store = new ImageStore(Env.system());
     List<ImageRecord> images = new ArrayList<>();
     for (String name : directory.list()) {
       Optional<Long> serial = ImageNoteFile.parseSerial(name);
       if (serial.isEmpty()) continue;
       try {
         ImageRecord image = ImageNoteFile.read(directory, serial.get()).orElseThrow();
-        ImageFiles.requireComplete(directory, image);
+        store.requireUsable(directory, image.ref());
         images.add(image);
       } catch (IOException e) {
         skipped.add("%s: %s".formatted(name, e.getMessage()));
@@ -110,7 +113,7 @@ public final class MetadataRebuilder {
   }
 
   private static long nextSerial(Directory directory) throws IOException {
-    return ImageFiles.listSerials(directory).stream()
+    return ImageFiles.listSerials(directory).values().stream()
         .mapToLong(serial -> serial + 1)
         .max()
         .orElse(0);

@@ -8,9 +8,7 @@ import io.backstay.archive.diffs.UnreadableDiff;
 import io.backstay.archive.images.CorruptImageException;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageRecord;
-import io.backstay.archive.images.ImageSidecar;
-import io.backstay.archive.images.SidecarWriter;
-import io.backstay.archive.images.StoredImageReader;
+import io.backstay.archive.images.ImageStore;
 import io.backstay.chain.Diff;
 import io.backstay.diff.DiffChecksums;
 import io.backstay.diff.DiffDraft;
@@ -22,11 +20,9 @@ import io.backstay.model.WorkResult;
 import io.backstay.operation.RunningOperation;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.BufferPool;
-import io.backstay.transfer.DeviceSink;
-import io.backstay.transfer.ImageRange;
+import io.backstay.platform.Directory;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.BlocksForHeal;
-import io.backstay.wire.Message.ImageChunk;
 import io.backstay.wire.Payload;
 import io.backstay.wire.ReadBlocksForHeal;
 import io.backstay.wire.Reply;
@@ -46,12 +42,10 @@ import org.slf4j.LoggerFactory;
  * <pre>
  *   ask the other archive for the block
  *   verify it against the local checksum: only a matching block is accepted
- *   a diff:    write a new file, make it durable, rename it over the damaged one
- *   an image:  write the block in place, flush
+ *   write a new file, make it durable, rename it over the damaged one
  * </pre>
  *
- * <p>If the checksums of an image are lost, the data comes from the same point at the other archive
- * ({@link ReplicaPointReader}).
+ * <p>{@link ImageHealer} does this for the sections of an image.
  */
 final class VolumeHealer {
   private static final Logger LOG = LoggerFactory.getLogger(VolumeHealer.class);
@@ -72,9 +66,6 @@ final class VolumeHealer {
   private long healed;
   private long received;
   private final List<ImageRecord> supersededImages = new ArrayList<>();
-
-  /** The other archive's point that corresponds to the image being healed. */
-  private Optional<ReplicaPointReader> replica = Optional.empty();
 
   VolumeHealer(HealTask owner, RunningOperation operation, HealRequest work) {
     this.owner = owner;
@@ -105,13 +96,18 @@ final class VolumeHealer {
     return new WorkResult.Healed(work.from(), healed, received, operation.elapsedSeconds());
   }
 
-  private void recordProgress(long bytes) throws BackstayException {
+  void recordProgress(long bytes) throws BackstayException {
     done += bytes;
     operation.onDurable(done);
     operation.throwIfStopped();
   }
 
-  private void recordUnhealed(String place) {
+  void recordHealed(int blocks, long receivedBytes) {
+    healed += blocks;
+    received += receivedBytes;
+  }
+
+  void recordUnhealed(String place) {
     unhealed++;
     if (unhealedPlaces.size() < NAMED_MAX) unhealedPlaces.add(place);
   }
@@ -146,7 +142,7 @@ final class VolumeHealer {
   }
 
   /** The blocks from the other archive that match the stored checksum, by offset. */
-  private TreeMap<Long, ByteBuffer> fetchBlocks(
+  TreeMap<Long, ByteBuffer> fetchBlocks(
       long gid, Optional<String> diff, TreeMap<Long, Integer> checksums)
       throws BackstayException, IOException, InterruptedException {
     TreeMap<Long, ByteBuffer> right = new TreeMap<>();
@@ -308,30 +304,23 @@ final class VolumeHealer {
   // ---- images
 
   private void heal(ImageRecord image) throws BackstayException, IOException, InterruptedException {
-    long sizeBytes = image.point().sizeBytes();
+
     boolean isLost = isLost(image);
     long before = unhealed;
     int named = unhealedPlaces.size();
-    ImageFiles files =
-        isLost
-            ? ImageFiles.openToHeal(
-                owner.store().ensureVolumeDirectory(volume), image.serial(), sizeBytes)
-            : ImageFiles.open(
-                owner.store().ensureVolumeDirectory(volume), image.serial(), sizeBytes);
-    try (StoredImageReader stored = new StoredImageReader(files)) {
-      for (long offset = 0; offset < sizeBytes; ) {
-        long next = stored.nextDataOffset(offset);
-        if (next == offset) next = heal(image, files, stored, offset);
-        recordProgress(next - offset);
-        offset = next;
-      }
-      files.image().flush();
-      files.sidecar().flush();
-      if (isLost && unhealed == before) files.sidecar().endHealing();
-    } finally {
-      if (replica.isPresent()) replica.get().close();
-      replica = Optional.empty();
+    ImageStore images = owner.diffStores().imageStore();
+    Directory directory = owner.store().ensureVolumeDirectory(volume);
+    ImageFiles files;
+    try (var _ = images.lockVolume(volume)) {
+      files =
+          isLost
+              ? ImageFiles.beginHealing(directory, image.ref())
+              : ImageFiles.open(directory, image.ref());
     }
+    try (ImageHealer healer = new ImageHealer(this, images, volume, image, files)) {
+      healer.heal();
+    }
+    if (isLost && unhealed == before) files.endHealing();
     owner.points().lostImageTracker().recheck(volume);
     if (unhealed == before) owner.scrubber().onHealed(volume, image);
     if (!isLost || unhealed == before) return;
@@ -351,7 +340,10 @@ final class VolumeHealer {
 
   private boolean isLost(ImageRecord image) throws IOException {
     try {
-      ImageFiles.requireComplete(owner.store().ensureVolumeDirectory(volume), image);
+      owner
+          .diffStores()
+          .imageStore()
+          .requireUsable(owner.store().ensureVolumeDirectory(volume), image.ref());
       return false;
     } catch (CorruptImageException e) {
       LOG.info("{}: {} is created again: {}", volume, image, e.getMessage());
@@ -359,105 +351,9 @@ final class VolumeHealer {
     }
   }
 
-  /** Heals the range at this offset, and returns the position to continue from. */
-  private long heal(ImageRecord image, ImageFiles files, StoredImageReader stored, long offset)
+  Optional<ReplicaPointReader> findReplica(ImageRecord image)
       throws BackstayException, IOException, InterruptedException {
-    long end = Math.min(offset + ImageChunk.RANGE_BYTES, stored.sizeBytes());
-    Optional<ImageSidecar.RangeChecksums> entry;
-    try {
-      entry = stored.storedChecksums(offset);
-    } catch (CorruptImageException e) {
-      if (isReplaced(image, files, offset)) return recordHoles(files, end);
-      recordUnhealed("image %d at byte %d".formatted(image.serial(), offset));
-      // Holes can be confirmed only if the other archive has the same point.
-      return replica.isEmpty() ? nextWritten(files, end, stored.sizeBytes()) : end;
-    }
-    if (entry.isPresent()) healBlocks(image, files, entry.get(), offset);
-    return end;
-  }
-
-  /**
-   * Records ranges as holes, starting at this offset, until either the other archive or the image
-   * file has data. Returns the offset where it stopped.
-   */
-  private long recordHoles(ImageFiles files, long offset) throws IOException {
-    long end = nextWritten(files, offset, replica.orElseThrow().endOfZeroes());
-    try (SidecarWriter entries = new SidecarWriter(files.sidecar())) {
-      entries.putHoles(
-          Math.ceilDiv(offset, ImageChunk.RANGE_BYTES), Math.ceilDiv(end, ImageChunk.RANGE_BYTES));
-    }
-    return end;
-  }
-
-  /** The first range with data in the image file, searching from {@code offset} to the limit. */
-  private static long nextWritten(ImageFiles files, long offset, long limit) throws IOException {
-    if (offset >= Math.min(limit, files.sizeBytes())) return offset;
-    long next = Math.min(limit, files.image().nextDataOffset(offset));
-    return next >= files.sizeBytes() ? files.sizeBytes() : next - next % ImageChunk.RANGE_BYTES;
-  }
-
-  private void healBlocks(
-      ImageRecord image, ImageFiles files, ImageSidecar.RangeChecksums rangeChecksums, long offset)
-      throws BackstayException, IOException, InterruptedException {
-    TreeMap<Long, Integer> damaged = new TreeMap<>();
-    for (int i = 0, next = 0; next < rangeChecksums.checksums().length; i++) {
-      if ((rangeChecksums.dataBlocks() >>> i & 1) == 0) continue;
-      long block = offset + (long) i * Payload.CHECKSUM_BLOCK;
-      int expected = rangeChecksums.checksums()[next++];
-      if (!matchesChecksum(files.image(), block, files.sizeBytes(), expected))
-        damaged.put(block, expected);
-    }
-    if (damaged.isEmpty()) return;
-    var right = fetchBlocks(image.base().begin().gid(), Optional.empty(), damaged);
-    right.forEach((at, block) -> LOG.info("{}: healed image {} at offset {}", volume, image, at));
-    for (var block : right.entrySet())
-      files.image().write(block.getKey(), buffer.clear().put(block.getValue()).flip());
-    healed += right.size();
-    damaged.keySet().removeAll(right.keySet());
-    // A dirty image contains some of the writes made during its transfer, so the images of two
-    // archives
-    // may differ there.
-    boolean mayDiffer = !image.base().begin().equals(image.base().end());
-    if (!damaged.isEmpty() && !(mayDiffer && isReplaced(image, files, offset)))
-      recordUnhealed("image %d at byte %s".formatted(image.serial(), damaged.keySet()));
-  }
-
-  /** Replaces a range and its checksums from the other archive's copy of the point. */
-  private boolean isReplaced(ImageRecord image, ImageFiles files, long offset)
-      throws BackstayException, IOException, InterruptedException {
-    if (replica.isEmpty())
-      replica =
-          ReplicaPointReader.find(
-              owner.context(), work.from(), volume, operation.operationId(), image);
-    if (replica.isEmpty()) return false;
-    int length = (int) Math.min(ImageChunk.RANGE_BYTES, image.point().sizeBytes() - offset);
-    owner.store().ensureVolumeDirectory(volume).requireSpace(length);
-    BufferPool.Lease lease = owner.context().bufferPool().acquire();
-    ByteBuffer bytes = lease.buffer().clear().limit(length);
-    ImageRange range = null;
-    try {
-      if (!replica.get().read(offset, bytes)) return false;
-      range = ImageRange.of(offset, bytes.flip(), lease);
-    } finally {
-      if (!(range instanceof ImageRange.Chunk)) lease.close();
-    }
-    received += length;
-    healed += Payload.blockCount(length);
-    long number = offset / ImageChunk.RANGE_BYTES;
-    DeviceSink sink = new DeviceSink(files.image(), DeviceSink.InitialContent.ANYTHING);
-    try (SidecarWriter entries = new SidecarWriter(files.sidecar())) {
-      if (range instanceof ImageRange.Chunk(ImageChunk chunk, Payload payload)) {
-        try (payload) {
-          sink.write(chunk, payload.bytes());
-          entries.putRange(number, chunk, payload.checksums());
-        }
-      } else {
-        sink.zero(offset, length);
-        entries.putHoles(number, number + 1);
-      }
-      // After a power loss, blocks that were not yet durable fail their checksums, so the damage is
-      // detected again.
-    }
-    return true;
+    return ReplicaPointReader.find(
+        owner.context(), work.from(), volume, operation.operationId(), image);
   }
 }

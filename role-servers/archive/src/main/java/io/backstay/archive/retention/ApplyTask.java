@@ -9,8 +9,6 @@ import io.backstay.archive.images.ApplyProgress;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.CorruptImageException;
 import io.backstay.archive.images.ImageCutInterval;
-import io.backstay.archive.images.ImageFiles;
-import io.backstay.archive.images.ImageNoteFile;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.BranchResolver;
@@ -35,7 +33,7 @@ import java.util.Optional;
 
 /**
  * Writes the oldest diffs of a volume into its image, so that a later point becomes the oldest one.
- * Earlier points are lost as soon as the work begins, because the image is changed in place. If an
+ * Earlier points are lost as soon as the work begins, because the image itself is changed. If an
  * apply is interrupted, the next apply resumes it.
  */
 public final class ApplyTask implements OperationTask<ArchiveVolumeMetadata, Work.Apply> {
@@ -201,25 +199,14 @@ public final class ApplyTask implements OperationTask<ArchiveVolumeMetadata, Wor
             .orElseThrow(() ->
                 new IOException("the diffs of %s changed during the operation".formatted(volume)));
     try (DiffLayer layer =
-            DiffLayer.openWithoutStoredIndexes(pin, chain, archive.diffStores().chainCache());
-        ImageFiles files =
-            ImageFiles.open(
-                archive.store().ensureVolumeDirectory(volume).withReserveAccess(),
-                image.serial(),
-                image.point().sizeBytes(),
-                applying.sizeBytes())) {
-      ImageNoteFile.write(archive.store().ensureVolumeDirectory(volume), image);
-      archive.points().readTracker().markRewritten(volume, image.serial());
-      return new InPlaceApplier(
-              archive.context(),
-              image,
-              files,
-              layer,
+        DiffLayer.openWithoutStoredIndexes(pin, chain, archive.diffStores().chainCache())) {
+      return new ImageApplier(archive, operation, image, layer)
+          .run(
+              chain.bytes(),
               (done, begun) ->
                   archive
                       .store()
-                      .update(volume, before -> withProgress(before, image, done, begun)))
-          .run(operation);
+                      .update(volume, before -> withProgress(before, image, done, begun)));
     } catch (CorruptImageException | DamagedDiffException e) {
       throw ErrorCode.CORRUPT
           .exception("the changes to apply are damaged")
@@ -249,6 +236,7 @@ public final class ApplyTask implements OperationTask<ArchiveVolumeMetadata, Wor
       Instant lastBackup) {
     return new ImageRecord(
         image.serial(),
+        image.id(),
         image.operation(),
         new Point(
             applying.to().gid(),

@@ -78,14 +78,17 @@ public final class VolumeTrash {
     store.update(volume, before -> before.withDeletionMarker(SoftDeleteMarker.of(operation, now)));
     diffStores.evictBeforeRename(volume);
     String day = now.atOffset(ZoneOffset.UTC).toLocalDate().toString();
-    String trashed =
-        store.quarantine(
-            volume,
-            day,
-            before -> {
-              requireUnused(before);
-              return before.withoutPoints();
-            });
+    String trashed;
+    try (var _ = diffStores.imageStore().lockVolume(volume)) {
+      trashed =
+          store.quarantine(
+              volume,
+              day,
+              before -> {
+                requireUnused(before);
+                return before.withoutPoints();
+              });
+    }
     // A transfer that was still running may have reopened the diffs.
     diffStores.onRenamed(volume);
     LOG.info("{}: deleted; its points are kept as {}", volume, trashed);
@@ -147,15 +150,18 @@ public final class VolumeTrash {
       requireUnused(retained.get());
       diffStores.evictBeforeRename(trashed);
       diffStores.evictBeforeRename(record.volume());
-      store.unquarantine(
-          trashed,
-          record.volume(),
-          (before, since) -> {
-            ArchiveVolumeMetadata again = before.withQuarantineName(record.volume()).orElseThrow();
-            return again
-                .withNewerRecord(signed, record)
-                .withLedger(again.ledger().mergeAfterUndelete(since.ledger()));
-          });
+      try (var _ = diffStores.imageStore().lockVolume(trashed)) {
+        store.unquarantine(
+            trashed,
+            record.volume(),
+            (before, since) -> {
+              ArchiveVolumeMetadata again =
+                  before.withQuarantineName(record.volume()).orElseThrow();
+              return again
+                  .withNewerRecord(signed, record)
+                  .withLedger(again.ledger().mergeAfterUndelete(since.ledger()));
+            });
+      }
       diffStores.onRenamed(trashed);
       LOG.info("{}: its points were undeleted from {}", record.volume(), trashed);
     }

@@ -191,7 +191,8 @@ final class ScrubDamageTracker {
     Instant now = archive.context().env().now();
     List<DamageLocation> lost = new ArrayList<>();
     for (long serial : archive.points().lostImageTracker().lostImages(volume).keySet())
-      lost.add(new DamageLocation(Kind.LOST_IMAGE, serial, ImageFiles.rawFileName(serial), 0, now));
+      lost.add(
+          new DamageLocation(Kind.LOST_IMAGE, serial, ImageFiles.directoryName(serial), 0, now));
     DiffStore diffs = archive.diffStores().diffStore(volume);
     for (UnreadableDiff diff : diffs.excludedDiffs()) {
       long gid = diff.diff().to().begin();

@@ -329,7 +329,7 @@ public final class Scrubber implements OperationTask<ArchiveVolumeMetadata, Scru
 
   /** Called by a heal that has left no damage in this image or diff. */
   public void onHealed(String volume, ImageRecord image) {
-    findings.onHealed(volume, ImageFiles.rawFileName(image.serial()));
+    findings.onHealed(volume, ImageFiles.directoryName(image.serial()));
   }
 
   public void onHealed(String volume, StoredDiff storedDiff) {

@@ -7,10 +7,11 @@ import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.diffs.StoredDiff;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.CorruptImageException;
+import io.backstay.archive.images.ImageEditor;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageNoteFile;
 import io.backstay.archive.images.ImageRecord;
-import io.backstay.archive.images.ImageSidecar;
+import io.backstay.archive.images.ImageRef;
 import io.backstay.archive.images.StoredImageReader;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.scrub.DamageLocation.Kind;
@@ -22,7 +23,7 @@ import io.backstay.model.OperationKind;
 import io.backstay.operation.LedgerEntry;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.BufferPool;
-import io.backstay.transfer.ImageRange;
+import io.backstay.platform.Directory;
 import io.backstay.wire.Message.ImageChunk;
 import io.backstay.wire.Payload;
 import java.io.IOException;
@@ -119,84 +120,68 @@ final class VolumeScrubber {
     Optional<LedgerEntry> heal = lastHeal(archive.store().get(volume));
     Optional<ImageFiles> opened = open(image, heal);
     if (opened.isEmpty()) return;
-    try (StoredImageReader stored = new StoredImageReader(opened.get())) {
+    if (repairMaps(opened.get(), image, heal)) scanListener.onProgress(start, Counts.REPAIRED);
+    try (StoredImageReader stored = archive.images().openReader(opened.get())) {
       if (!ImageNoteFile.isUpToDate(archive.store().ensureVolumeDirectory(volume), image)) {
         archive.diffStores().writeNotesAndPruneFiles(volume);
         scanListener.onProgress(start, Counts.REPAIRED);
       }
-      ImageSidecar sidecar = opened.get().sidecar();
-      for (long first = from / RANGE; first * RANGE < stored.sizeBytes(); ) {
+      for (long offset = from; offset < stored.sizeBytes(); ) {
+        long section = stored.nextSection(offset / ImageRef.SECTION_BYTES);
+        long end = image.ref().sectionEnd(section);
         throttler.throttle(FILE_COST_BYTES);
         Counts counts = Counts.NONE;
-        if (!sidecar.copiesMatch(first)) {
-          repair(image, heal, first);
-          counts = Counts.REPAIRED;
-        }
-        long offset = first * RANGE;
-        long end = Math.min(offset + ImageSidecar.ENTRIES_MAX * RANGE, stored.sizeBytes());
         List<DamageLocation> damage = new ArrayList<>();
-        for (long range = offset; range < end; range += RANGE)
+        for (long range = section * ImageRef.SECTION_BYTES; range < end; range += RANGE)
           counts = counts.plus(Counts.ofRead(read(image, stored, range, damage)));
-        first += ImageSidecar.ENTRIES_MAX;
-        if (end < stored.sizeBytes()) first = skipHoles(sidecar, first);
         requireUnchanged(archive.store().get(volume), image, heal);
-        recordDamage(ImageFiles.rawFileName(image.serial()), offset, first * RANGE, damage);
-        scanListener.onProgress(
-            new ScrubPosition(Stage.IMAGES, image.serial(), "", first * RANGE), counts);
+        if (section < image.ref().sectionCount()
+            && damage.isEmpty()
+            && !stored.hasBothTables(section)) {
+          repairTables(opened.get(), image, heal, section);
+          counts = counts.plus(Counts.REPAIRED);
+        }
+        recordDamage(ImageFiles.directoryName(image.serial()), offset, end, damage);
+        scanListener.onProgress(new ScrubPosition(Stage.IMAGES, image.serial(), "", end), counts);
+        offset = end;
       }
     }
   }
 
-  private static long skipHoles(ImageSidecar sidecar, long first) {
-    try {
-      long next = sidecar.nextRangeToScrub(first);
-      return next - next % ImageSidecar.ENTRIES_MAX;
-    } catch (IOException e) {
-      return first; // Reading these ranges will report the damage.
-    }
-  }
-
-  /** Empty if the image is lost. Opening may replace a checksum file, so it excludes writers. */
+  /** Empty if the image is lost. */
   private Optional<ImageFiles> open(ImageRecord image, Optional<LedgerEntry> heal)
-      throws BackstayException, IOException {
-    try {
-      whileUnchanged(image, heal, _ -> {});
-      return Optional.of(files(image));
-    } catch (CorruptImageException e) {
+      throws IOException {
+    try (var _ = archive.images().lockVolume(volume)) {
       requireUnchanged(archive.store().get(volume), image, heal);
+      Directory directory = archive.store().ensureVolumeDirectory(volume);
+      archive.images().requireUsable(directory, image.ref());
+      return Optional.of(ImageFiles.open(directory, image.ref()));
+    } catch (CorruptImageException e) {
       return Optional.empty();
     }
   }
 
-  private void repair(ImageRecord image, Optional<LedgerEntry> heal, long first)
-      throws BackstayException, IOException {
-    whileUnchanged(image, heal, sidecar -> sidecar.repair(first));
-    LOG.warn("{}: rewrote damaged checksums of {}", volume, ImageFiles.rawFileName(image.serial()));
+  private boolean repairMaps(ImageFiles files, ImageRecord image, Optional<LedgerEntry> heal)
+      throws IOException {
+    try (ImageEditor editor = archive.images().openEditor(volume, files)) {
+      requireUnchanged(archive.store().get(volume), image, heal);
+      return editor.repairMaps();
+    }
   }
 
-  private interface RepairAction {
-    void repair(ImageSidecar sidecar) throws IOException;
-  }
-
-  /** No operation can begin during this call, because it locks the metadata. */
-  private void whileUnchanged(ImageRecord image, Optional<LedgerEntry> heal, RepairAction action)
-      throws BackstayException, IOException {
-    archive
-        .store()
-        .updateOrRefuse(
-            volume,
-            now -> {
-              requireUnchanged(now, image, heal);
-              try (ImageFiles files = files(image)) {
-                action.repair(files.sidecar());
-              }
-              return now;
-            });
-  }
-
-  private ImageFiles files(ImageRecord image) throws IOException {
-    return ImageFiles.open(
-        archive.store().ensureVolumeDirectory(volume), image.serial(), image.point().sizeBytes());
+  private void repairTables(
+      ImageFiles files, ImageRecord image, Optional<LedgerEntry> heal, long section)
+      throws IOException {
+    try (ImageEditor editor = archive.images().openEditor(volume, files)) {
+      requireUnchanged(archive.store().get(volume), image, heal);
+      editor.rewrite(section);
+      editor.commit();
+    }
+    LOG.warn(
+        "{}: rewrote section {} of image {}, which had a damaged table",
+        volume,
+        section,
+        image.serial());
   }
 
   private void requireUnchanged(
@@ -228,17 +213,15 @@ final class VolumeScrubber {
     // One failed read may be a passing fault of the disk.
     for (int attempt = 0; attempt < 2; attempt++) {
       try {
-        if (stored.storedChecksums(offset).isEmpty()) return 0;
-        if (stored.read(offset, archive.context().bufferPool().acquire())
-            instanceof ImageRange.Chunk data)
-          try (Payload payload = data.payload()) {
-            bytes = payload.sizeBytes();
-          }
+        bytes = stored.verifyRange(offset);
+        if (bytes == 0) return 0;
+
         break;
       } catch (IOException e) {
         if (attempt == 0) continue;
         if (!(e instanceof CorruptImageException)) kind = Kind.UNREADABLE_IMAGE;
-        damage.add(location(kind, image.serial(), ImageFiles.rawFileName(image.serial()), offset));
+        damage.add(
+            location(kind, image.serial(), ImageFiles.directoryName(image.serial()), offset));
       }
     }
     throttler.throttle(Math.max(bytes, BLOCK));

@@ -7,6 +7,7 @@ import io.backstay.archive.diffs.DiffList;
 import io.backstay.archive.diffs.StoredDiff;
 import io.backstay.archive.images.ImageCutInterval;
 import io.backstay.archive.images.ImageRecord;
+import io.backstay.archive.images.ImageRef;
 import io.backstay.model.Cut;
 import io.backstay.model.Point;
 import java.util.ArrayList;
@@ -34,7 +35,11 @@ class BranchResolverTest {
             Point.ConsistencyProof.FROZEN,
             false,
             Optional.empty());
-    return new ImageRecord(1, "run", point, new ImageCutInterval(TestDiffs.SESSION, first, first));
+    return new ImageRecord(
+        new ImageRef(1, 1, point.sizeBytes()),
+        "run",
+        point,
+        new ImageCutInterval(TestDiffs.SESSION, first, first));
   }
 
   private static List<Long> gids(List<DiffList> branches) {

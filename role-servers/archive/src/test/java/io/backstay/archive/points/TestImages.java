@@ -4,6 +4,7 @@ import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageCutInterval;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageRecord;
+import io.backstay.archive.images.ImageStore;
 import io.backstay.archive.images.PartialImage;
 import io.backstay.archive.ingest.ImageSink;
 import io.backstay.model.Cut;
@@ -11,7 +12,7 @@ import io.backstay.model.Point;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.BufferPool;
 import io.backstay.platform.ChangeStamp;
-import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
 import io.backstay.transfer.ImageRange;
 import io.backstay.wire.ImageSource;
 import io.backstay.wire.Message;
@@ -33,12 +34,14 @@ final class TestImages {
       long sizeBytes,
       LongFunction<byte[]> ranges)
       throws IOException, InterruptedException {
+    ImageStore images = new ImageStore(Env.system());
     long serial = store.get(volume).nextSerial();
     String operation = "backup-" + serial;
     Message.ImageLogStart origin = new Message.ImageLogStart(cuts.session(), cuts.begin());
     PartialImage partial =
         PartialImage.initial(
             serial,
+            images.newId(),
             new Message.OpenImage(
                 operation,
                 volume,
@@ -48,10 +51,10 @@ final class TestImages {
                 new ImageSource.Logged(origin),
                 Optional.empty()),
             cuts.begin().time());
-    ImageFiles.create(store.ensureVolumeDirectory(volume), serial, sizeBytes).close();
+    ImageFiles files = ImageFiles.create(store.ensureVolumeDirectory(volume), partial.ref());
     store.update(
         volume, before -> before.withPendingSession(cuts.session()).withPartialImage(partial));
-    long stored = write(store.ensureVolumeDirectory(volume), partial, sizeBytes, ranges);
+    long stored = write(images, files, sizeBytes, ranges);
     Cut last = cuts.end();
     boolean isClean = cuts.begin().equals(last);
     Point point =
@@ -65,15 +68,15 @@ final class TestImages {
             Point.ConsistencyProof.FROZEN);
     store.update(
         volume,
-        before -> before.withCommittedImage(new ImageRecord(serial, operation, point, cuts)));
+        before ->
+            before.withCommittedImage(new ImageRecord(partial.ref(), operation, point, cuts)));
   }
 
   private static long write(
-      Directory directory, PartialImage partial, long sizeBytes, LongFunction<byte[]> ranges)
+      ImageStore images, ImageFiles files, long sizeBytes, LongFunction<byte[]> ranges)
       throws IOException, InterruptedException {
     BufferPool pool = new BufferPool(1, Message.ImageChunk.RANGE_BYTES);
-    try (ImageFiles files = ImageFiles.open(directory, partial.serial(), sizeBytes)) {
-      ImageSink sink = new ImageSink(directory, files, partial, (upTo, stored) -> {});
+    try (ImageSink sink = new ImageSink(images, files, 0, (_, _) -> {})) {
       for (long at = 0; at < sizeBytes; at += Message.ImageChunk.RANGE_BYTES) {
         BufferPool.Lease lease = pool.acquire();
         switch (ImageRange.of(at, lease.buffer().clear().put(ranges.apply(at)).flip(), lease)) {
