@@ -5,7 +5,7 @@ fleet() {
   local guest day image hashes=()
   ((EUID == 0)) || die 1 "this benchmark mounts file systems, so it needs root"
   ((guests > 0 && days >= 0 && scale > 0)) || die 2 "--guests and --scale must be at least 1, and --days at least 0"
-  type -P python3 >/dev/null || die 1 "missing programs: python3"
+  type -P python3 curl jq >/dev/null || die 1 "this benchmark needs python3, curl and jq"
   bs up >/dev/null
   fleet_restic init >/dev/null
   restic version
@@ -42,14 +42,21 @@ back_up_guest() {
   fleet_restic backup --force "$2"
 }
 
-# Returns once the archive's images have their final size. So far, that is as soon as a backup ends.
-wait_for_compression_and_sharing() { :; }
+# Returns once the archive's images have their final size. The archive refreshes its metrics every few seconds.
+wait_for_compaction() {
+  local address
+  address=$(jq -r .metricsListen "$work/group/configs/a0.json")
+  while sleep 10; do
+    curl -fsS "http://$address/metrics" >"$work/metrics" || die 1 "cannot read the archive's metrics"
+    grep -q '^backstay_volume_uncompacted_bytes.* [1-9]' "$work/metrics" || break
+  done
+}
 
 # print_disk_usage TITLE: du counts a file with several hard links once.
 print_disk_usage() {
   local name
   local -A stores=([backstay]=$work/group/servers/a0/archive [restic]=$work/restic)
-  wait_for_compression_and_sharing
+  wait_for_compaction
   printf '\n%-40s %8s %8s\n' "$1" MiB inodes
   for name in backstay restic; do
     printf '%-40s %8d %8d\n' "$name" "$(du -sm "${stores[$name]}" | cut -f 1)" "$(du -s --inodes "${stores[$name]}" | cut -f 1)"

@@ -511,6 +511,7 @@ final class MemoryServer {
                         points.of(volume.volume()).stream().reduce((_, last) -> last),
                         Optional.ofNullable(chains.get(volume.volume())),
                         Optional.ofNullable(storedBytes.get(volume.volume())),
+                        Optional.ofNullable(storedBytes.get(volume.volume())),
                         Optional.empty(),
                         Optional.ofNullable(damages.get(volume.volume())),
                         deleted(volume.volume()),

@@ -15,7 +15,7 @@ import java.util.Optional;
  *     backup
  * @param clean whether the image has exactly generation {@code gid}
  * @param sizeBytes size of the image, which is the size of a restore
- * @param storedBytes disk space used by the image on the archive
+ * @param storedBytes uncompressed size of the image's data, without zeroes
  * @param proof evidence that nobody wrote to the source while it was read
  * @param explicit whether a user requested the point; a merge never removes such a point
  * @param quietUntil end of the period without writes that began at {@code time}; empty if unknown

@@ -310,6 +310,7 @@ public sealed interface Reply {
    * @param newest newest restorable point
    * @param chain present for a logged volume
    * @param storedBytes disk space of its images and diffs; empty if currently unknown
+   * @param logicalBytes the same with uncompressed images, which a new copy may need at first
    * @param proven time of the newest point that was verified against the source
    * @param damage describes any damage that affects new points; empty if no damage is known
    * @param deleted the deleted volume or points that can still be recovered
@@ -319,6 +320,7 @@ public sealed interface Reply {
       Optional<Point> newest,
       Optional<DiffChainInfo> chain,
       Optional<Long> storedBytes,
+      Optional<Long> logicalBytes,
       Optional<Instant> proven,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> damage,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<DeletedItem> deleted,

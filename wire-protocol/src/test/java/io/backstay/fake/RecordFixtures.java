@@ -152,6 +152,7 @@ public final class RecordFixtures {
         newest,
         chain,
         storedBytes,
+        storedBytes,
         proven,
         Optional.empty(),
         List.of(),

@@ -64,6 +64,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.ToDoubleFunction;
 
@@ -246,6 +247,12 @@ public final class ArchiveService implements RoleService {
             .description("disk space used by the volume's images and diffs")
             .baseUnit("bytes")
             .register(registry);
+    MultiGauge uncompacted =
+        MultiGauge.builder("backstay.volume.uncompacted")
+            .description(
+                "size of the volume's sections that are waiting for background compression")
+            .baseUnit("bytes")
+            .register(registry);
     MultiGauge proven =
         MultiGauge.builder("backstay.proven.age")
             .description("age of the newest point that was compared with the source")
@@ -262,7 +269,8 @@ public final class ArchiveService implements RoleService {
           points.register(rows(_ -> true, point -> point.time().getEpochSecond()), true);
           // Computed on each request, because ages keep growing between refreshes.
           ages.register(rows(record -> record.retired().isEmpty(), this::ageSeconds), true);
-          stored.register(storedBytes(), true);
+          stored.register(sizeRows(pointCommands::storedBytes), true);
+          uncompacted.register(sizeRows(pointCommands::uncompactedBytes), true);
         });
   }
 
@@ -298,13 +306,11 @@ public final class ArchiveService implements RoleService {
     return rows;
   }
 
-  private List<MultiGauge.Row<?>> storedBytes() {
+  private List<MultiGauge.Row<?>> sizeRows(Function<ArchiveVolumeMetadata, Optional<Long>> size) {
     List<MultiGauge.Row<?>> rows = new ArrayList<>();
     for (ArchiveVolumeMetadata volume : store.all()) {
       Tags tags = Tags.of("volume", volume.volume());
-      pointCommands
-          .storedBytes(volume)
-          .ifPresent(bytes -> rows.add(MultiGauge.Row.of(tags, bytes)));
+      size.apply(volume).ifPresent(bytes -> rows.add(MultiGauge.Row.of(tags, bytes)));
     }
     return rows;
   }
@@ -472,6 +478,7 @@ public final class ArchiveService implements RoleService {
                 pointCommands.newest(volume),
                 pointCommands.chainInfo(volume),
                 pointCommands.storedBytes(volume),
+                pointCommands.logicalBytes(volume),
                 DamageAssessor.newestVerifiedPointTime(volume),
                 known.damageAffectingNewPoints(volume),
                 pointCommands.listDeleted(volume),

@@ -3,6 +3,7 @@ package io.backstay.archive;
 import io.backstay.archive.diffs.DiffList;
 import io.backstay.archive.diffs.UnreadableDiff;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
+import io.backstay.archive.images.ImageUsage;
 import io.backstay.archive.images.PartialImage;
 import io.backstay.archive.points.DiffStoreRegistry;
 import io.backstay.archive.points.PointResolver;
@@ -207,15 +208,36 @@ final class PointCommandHandler {
 
   /** Size of all images and diffs, including a partial image. Empty if the volume was deleted. */
   Optional<Long> storedBytes(ArchiveVolumeMetadata volume) {
+    return totalBytes(volume, imageUsage(volume).fileBytes());
+  }
+
+  /** Like {@link #storedBytes}, but with the uncompressed size of the images. */
+  Optional<Long> logicalBytes(ArchiveVolumeMetadata volume) {
+    return totalBytes(volume, imageUsage(volume).dataBytes());
+  }
+
+  private Optional<Long> totalBytes(ArchiveVolumeMetadata volume, long imageBytes) {
     if (volume.state() == ArchiveVolumeMetadata.State.CLEAR) return Optional.empty();
-    long images = volume.images().stream().mapToLong(image -> image.point().storedBytes()).sum();
+
     long incoming = volume.partial().map(PartialImage::storedBytes).orElse(0L);
     try {
-      return Optional.of(images + incoming + diffStores.diffStore(volume.volume()).all().bytes());
+      return Optional.of(
+          imageBytes + incoming + diffStores.diffStore(volume.volume()).all().bytes());
     } catch (IOException e) {
       logListFailure(volume, e);
       return Optional.empty();
     }
+  }
+
+  /** The size of the sections that have not been compacted yet; empty if there is no image. */
+  Optional<Long> uncompactedBytes(ArchiveVolumeMetadata volume) {
+    return volume.images().isEmpty()
+        ? Optional.empty()
+        : Optional.of(imageUsage(volume).uncompactedBytes());
+  }
+
+  private ImageUsage imageUsage(ArchiveVolumeMetadata volume) {
+    return diffStores.imageStore().usage(store, volume);
   }
 
   /** Lists what can be undeleted: the volume, or its deleted points, newest first. */

@@ -306,13 +306,13 @@ public final class NewCopyPolicy {
   private long bytesLeft(VolumeRecord record, String from, String to) {
     long all =
         archiveInfo(record, from)
-            .flatMap(Reply.ArchiveVolumeInfo::storedBytes)
+            .flatMap(Reply.ArchiveVolumeInfo::logicalBytes)
             .orElse(record.sizeBytes());
     // Data on an archive that has left the volume may be outdated, so it does not count.
     long there =
         archiveInfo(record, to)
             .filter(_ -> record.allArchives().contains(to))
-            .flatMap(Reply.ArchiveVolumeInfo::storedBytes)
+            .flatMap(Reply.ArchiveVolumeInfo::logicalBytes)
             .orElse(0L);
     return Math.max(0, all - there);
   }

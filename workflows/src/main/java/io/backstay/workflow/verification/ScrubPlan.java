@@ -79,7 +79,7 @@ public record ScrubPlan(Head head, String volume, List<Copy> copies, Set<String>
           Optional.ofNullable(stored.get(copy.archive()))
               .flatMap(all -> all.find(copy.volume()))
               .flatMap(Reply.VolumeInfo::archive)
-              .flatMap(Reply.ArchiveVolumeInfo::storedBytes)
+              .flatMap(Reply.ArchiveVolumeInfo::logicalBytes)
               .orElse(0L);
       weighed.add(new Copy(copy.volume(), copy.archive(), copy.others(), bytes));
     }

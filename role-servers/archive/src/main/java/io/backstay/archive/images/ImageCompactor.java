@@ -63,7 +63,7 @@ public final class ImageCompactor {
   }
 
   /** Compacts every image that has changed since the last call. */
-  void compactAll() throws InterruptedException {
+  public void compactAll() throws InterruptedException {
 
     Set<ImageRecord> existing = new HashSet<>();
     failedAtNanos.values().removeIf(at -> env.nanoTime() - at > RETRY_INTERVAL.toNanos());
@@ -93,7 +93,7 @@ public final class ImageCompactor {
     ImageFiles files;
     try (var _ = images.lockVolume(volume)) {
       if (!isEditable(volume, image)) return false;
-      files = ImageFiles.open(store.ensureVolumeDirectory(volume), image.ref());
+      files = ImageFiles.open(store.ensureVolumeDirectory(volume).withReserveAccess(), image.ref());
       try (ImageEditor editor = images.openEditor(volume, files)) {
         editor.commit(); // Deletes what an interrupted edit has left.
       }

@@ -181,6 +181,7 @@ public final class ImageEditor implements AutoCloseable {
   /** Without a commit, each edited section has either its old or its new content. */
   @Override
   public void close() {
+    if (hasBegun) store.evictUsage(files.ref());
     scratch.close();
     writerLock.close();
   }

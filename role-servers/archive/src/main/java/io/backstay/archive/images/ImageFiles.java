@@ -13,9 +13,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
-import java.util.function.ToLongFunction;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.slf4j.Logger;
@@ -234,19 +233,10 @@ public final class ImageFiles {
     }
   }
 
-  /** The uncompressed size of all data blocks. */
-  public long dataBytes() throws IOException {
-    return sum(SectionMap.Entry::dataBytes);
-  }
-
-  /** The size of all sections and their bases. */
-  public long fileBytes() throws IOException {
-    return sum(entry -> entry.fileBytes() + entry.baseBytes());
-  }
-
-  private long sum(ToLongFunction<SectionMap.Entry> value) throws IOException {
-    AtomicLong sum = new AtomicLong();
-    forEachSection((_, entry) -> sum.addAndGet(value.applyAsLong(entry)));
+  /** Reads all maps. */
+  public ImageUsage usage() throws IOException {
+    AtomicReference<ImageUsage> sum = new AtomicReference<>(ImageUsage.NONE);
+    forEachSection((_, entry) -> sum.accumulateAndGet(ImageUsage.of(entry), ImageUsage::plus));
     return sum.get();
   }
 

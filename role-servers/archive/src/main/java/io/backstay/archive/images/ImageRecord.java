@@ -45,6 +45,11 @@ public record ImageRecord(
     return new ImageRef(serial, id, point.sizeBytes());
   }
 
+  /** Like {@link #ref}, but with the size that an unfinished apply will give the image. */
+  public ImageRef refAfterApply() {
+    return applying.map(apply -> ref().withSize(apply.sizeBytes())).orElse(ref());
+  }
+
   public ImageRecord withApplyProgress(Optional<ApplyProgress> newApplying) {
     return new ImageRecord(
         serial, id, operation, point, base, newApplying, rewrittenSince, sourceRead);

@@ -1,6 +1,7 @@
 package io.backstay.archive.images;
 
 import io.backstay.archive.diffs.SharedCache;
+import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
@@ -31,6 +32,7 @@ public final class ImageStore {
 
   private static final int MAP_CACHE_BYTES = 4 << 20;
   private static final int CACHE_ENTRY_BYTES = 512;
+  private static final int USAGES_MAX = 8192;
   private static final int PARALLEL_READS = 8;
   private static final int PARALLEL_EDITS = 3;
 
@@ -47,6 +49,7 @@ public final class ImageStore {
    */
   private final ScratchPool editorPool = new ScratchPool(PARALLEL_EDITS);
 
+  private final SharedCache<Long, ImageUsage> usages = new SharedCache<>(USAGES_MAX, _ -> 1);
   private final ImageReadTracker readTracker = new ImageReadTracker();
   private final Map<String, CloseableLock> writerLocks = new ConcurrentHashMap<>();
   private final AtomicLong transferredRanges = new AtomicLong();
@@ -95,6 +98,30 @@ public final class ImageStore {
   /** For a complete image. The editor holds the volume's writer lock until it is closed. */
   public ImageEditor openEditor(String volume, ImageFiles files) {
     return new ImageEditor(this, files, lockVolume(volume), editorPool.acquire());
+  }
+
+  /** The space of a volume's complete images. An unreadable image counts as uncompressed. */
+  public ImageUsage usage(VolumeMetadataStore<?> store, ArchiveVolumeMetadata volume) {
+    ImageUsage sum = ImageUsage.NONE;
+    for (ImageRecord image : volume.images()) {
+      try {
+        sum =
+            sum.plus(
+                usages.get(
+                    image.id(),
+                    () ->
+                        ImageFiles.open(
+                                store.ensureVolumeDirectory(volume.volume()), image.refAfterApply())
+                            .usage()));
+      } catch (IOException e) {
+        sum = sum.plus(new ImageUsage(image.point().storedBytes(), image.point().storedBytes(), 0));
+      }
+    }
+    return sum;
+  }
+
+  void evictUsage(ImageRef image) {
+    usages.invalidateIf(id -> id == image.id());
   }
 
   /** Makes readers close a replaced section, so that its space is freed. */

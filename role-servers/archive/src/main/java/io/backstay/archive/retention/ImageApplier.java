@@ -68,7 +68,7 @@ final class ImageApplier {
     this.applying = image.applying().orElseThrow();
     this.directory = archive.store().ensureVolumeDirectory(operation.volume()).withReserveAccess();
     this.diffs = diffs;
-    this.files = ImageFiles.open(directory, image.ref().withSize(applying.sizeBytes()));
+    this.files = ImageFiles.open(directory, image.refAfterApply());
   }
 
   /**
@@ -107,7 +107,7 @@ final class ImageApplier {
         operation.onDurable(end);
       }
     }
-    return files.dataBytes();
+    return files.usage().dataBytes();
   }
 
   private long firstSection() {

@@ -72,7 +72,7 @@ final class HistoryFixture {
   Optional<Directory> poolRoot = Optional.empty();
 
   private OperationExecutor<ArchiveVolumeMetadata> operations;
-  private ServerContext context;
+  ServerContext context;
   private int nonces;
   private volatile boolean dead;
 

@@ -7,6 +7,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.backstay.archive.diffs.DiffGenerator;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.CorruptImageException;
+import io.backstay.archive.images.ImageCompactor;
+import io.backstay.archive.images.ImageCutInterval;
+import io.backstay.archive.images.ImageFixture;
+import io.backstay.archive.images.ImageStore;
 import io.backstay.archive.images.PointImage;
 import io.backstay.archive.points.QuietTimeTracker.QuietReport;
 import io.backstay.model.BackstayException;
@@ -63,6 +67,27 @@ class PointsOfDiffsIT {
   private void assertEveryPointIsWhatTheVolumeWas() throws Exception {
     for (long gid : fixture.gids())
       assertThat(fixture.image(gid)).as("gid %d", gid).isEqualTo(history.imageAt(gid));
+  }
+
+  /** Rule Z4. */
+  @Test
+  void compactionAfterARestartShrinksTheImageUnderAnOpenReader() throws Exception {
+    byte[] text = ImageFixture.text(1 << 20, 1);
+    var cuts = new ImageCutInterval(history.session(), history.cut(0), history.cut(0));
+    TestImages.add(fixture.store, HistoryFixture.VOLUME, cuts, text.length, _ -> text);
+    fixture.stop();
+    fixture.start();
+    ImageStore images = fixture.histories.imageStore();
+    ArchiveVolumeMetadata volume = fixture.store.get(HistoryFixture.VOLUME);
+    assertThat(images.usage(fixture.store, volume).uncompactedBytes()).isGreaterThan(text.length);
+
+    try (PointImage open = fixture.points.open(HistoryFixture.VOLUME, 0)) {
+      new ImageCompactor(fixture.context, fixture.store, images).compactAll();
+      assertThat(fixture.read(open)).isEqualTo(text);
+    }
+
+    assertThat(images.usage(fixture.store, volume).uncompactedBytes()).isZero();
+    assertThat(images.usage(fixture.store, volume).fileBytes()).isLessThan(text.length * 6 / 10);
   }
 
   @Test

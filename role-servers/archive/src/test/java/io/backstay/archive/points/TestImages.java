@@ -3,6 +3,7 @@ package io.backstay.archive.points;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageCutInterval;
 import io.backstay.archive.images.ImageFiles;
+import io.backstay.archive.images.ImageFixture;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.ImageStore;
 import io.backstay.archive.images.PartialImage;
@@ -12,7 +13,6 @@ import io.backstay.model.Point;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.BufferPool;
 import io.backstay.platform.ChangeStamp;
-import io.backstay.platform.Env;
 import io.backstay.transfer.ImageRange;
 import io.backstay.wire.ImageSource;
 import io.backstay.wire.Message;
@@ -34,8 +34,8 @@ final class TestImages {
       long sizeBytes,
       LongFunction<byte[]> ranges)
       throws IOException, InterruptedException {
-    ImageStore images = new ImageStore(Env.system());
     long serial = store.get(volume).nextSerial();
+    ImageStore images = ImageFixture.storeWithoutCompressionBudget(serial);
     String operation = "backup-" + serial;
     Message.ImageLogStart origin = new Message.ImageLogStart(cuts.session(), cuts.begin());
     PartialImage partial =
