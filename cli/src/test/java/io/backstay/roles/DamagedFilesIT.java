@@ -44,6 +44,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class DamagedFilesIT {
   private static final String VOLUME = "/state/volumes/vol0";
+  private static final String IMAGE = "/image-000000";
   private static final int STEPS_MAX = 6;
 
   /** Patterns for the file names, relative to the volume's directory. */
@@ -52,9 +53,9 @@ class DamagedFilesIT {
           List.of("", "metadata"),
           List.of("", "metadata-copy"),
           List.of("", "image-000000.note"),
-          List.of("", "image-000000.sums"),
-          List.of("", "image-000000.sums-copy"),
-          List.of("", "image-000000.raw"),
+          List.of(IMAGE, "map-0"),
+          List.of(IMAGE, "map-0-copy"),
+          List.of(IMAGE, "000000"),
           List.of("/diffs", ".*\\.wdiff"),
           List.of("/diffs", ".*\\.side"));
 
@@ -163,12 +164,12 @@ class DamagedFilesIT {
 
   /** Data that no other archive has is read from the source, and new points are correct again. */
   @ParameterizedTest
-  @ValueSource(strings = {"image-000000.sums", "image-000000.raw"})
+  @ValueSource(strings = {"map-0", "000000"})
   void aVolumeWithOneArchiveGetsABackup(String name) throws Exception {
     try (FailingGroup failing = FailingGroup.create(List.of("a0"))) {
       for (InMemoryGroup.Server server : failing.servers().values()) server.start();
       failing.group.archive.disk.directory("/restore").list();
-      Directory directory = failing.group.archive.disk.directory(VOLUME);
+      Directory directory = failing.group.archive.disk.directory(VOLUME + IMAGE);
       for (String file : directory.list()) if (file.startsWith(name)) directory.delete(file);
       failing.writeAndCut();
       verify(failing, failing.group.points().getLast().gid());

@@ -3,6 +3,8 @@ package io.backstay.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.archive.images.ImageFiles;
+import io.backstay.archive.images.ImageRef;
 import io.backstay.archive.points.AgedVolume;
 import io.backstay.cli.LiveGroup;
 import io.backstay.fake.Await;
@@ -220,10 +222,11 @@ class AgedGroupIT {
   }
 
   private void healImage() throws Exception {
-    try (FileChannel image =
-        FileChannel.open(diffs().resolveSibling("image-000001.raw"), StandardOpenOption.WRITE)) {
-      image.write(
-          ByteBuffer.wrap(new byte[] {1, 2, 3}), (long) aged.blocks(1)[0] * AgedVolume.BLOCK_BYTES);
+    // A section's file starts with its first frame.
+    long section = (long) aged.blocks(1)[0] * AgedVolume.BLOCK_BYTES / ImageRef.SECTION_BYTES;
+    Path file = diffs().resolveSibling("image-000001").resolve(ImageFiles.sectionName(section));
+    try (FileChannel image = FileChannel.open(file, StandardOpenOption.WRITE)) {
+      image.write(ByteBuffer.wrap(new byte[] {1, 2, 3}), 0);
     }
     String gid = Long.toString(aged.secondImageGid() + 10);
     assertThat(group.backstay("verify", VOLUME, "--gid", gid).exitCode()).isNotZero();

@@ -109,7 +109,7 @@ class DiskReplacementIT {
             .successJson("object-list")
             .findValuesAsText("object")
             .stream()
-            .filter(name -> name.endsWith(".raw"))
+            .filter(name -> name.endsWith("/image-000000/000000"))
             .findFirst()
             .orElseThrow();
     flipABitInTheLargestFile(disks.get(2));

@@ -100,7 +100,7 @@ class PointsEndToEndIT {
       LiveGroup.CommandResult early = volume.tryRestore("--at", "2026-01-01T00:00:00Z");
       assertThat(early.exitCode()).as("%s", early).isEqualTo(13);
       assertNobodyWritesTo("servers/s0/storage/volumes/moments/data");
-      assertNobodyWritesTo("servers/a0/archive/volumes/moments/image-000000.raw");
+      assertNobodyWritesTo("servers/a0/archive/volumes/moments/image-000000/000000");
     }
   }
 

@@ -24,7 +24,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(value = 8, unit = TimeUnit.MINUTES)
 @Tag("system")
 class ScrubEndToEndIT {
-  private static final String IMAGE = "image-000000.raw";
+  private static final String IMAGE = "image-000000";
+  private static final String SECTION = IMAGE + "/000000";
 
   @Test
   void damageIsHealedFromAnotherArchiveOrFollowedByGoodPoints(@TempDir Path directory)
@@ -36,13 +37,13 @@ class ScrubEndToEndIT {
       assertThat(intact.path("copies").asInt()).isEqualTo(3);
       assertThat(intact.path("repaired").asInt()).isZero();
 
-      flip(two.directoryAt("a1", "archive").resolve(IMAGE));
-      flip(two.directoryAt("a0", "archive").resolve("image-000000.sums-copy"));
+      flip(two.directoryAt("a1", "archive").resolve(SECTION));
+      flip(two.directoryAt("a0", "archive").resolve(IMAGE + "/map-0-copy"));
       JsonNode healed = group.runChecked("verify", "two", "--full");
       assertThat(healed.path("healed").toString()).contains("two on a1: " + IMAGE);
       assertThat(healed.path("repaired").asInt()).isEqualTo(1);
 
-      flip(one.directoryAt("a0", "archive").resolve(IMAGE));
+      flip(one.directoryAt("a0", "archive").resolve(SECTION));
       LiveGroup.CommandResult damaged = group.backstay("verify", "--full", "--archive", "a0");
       assertThat(damaged.exitCode()).as("%s", damaged).isEqualTo(9);
       Await.slowlyUntil(
@@ -68,13 +69,12 @@ class ScrubEndToEndIT {
     return volume;
   }
 
-  /** Flips a bit in the first byte after the header's page that is not zero. */
+  /** Flips a bit in the first byte: the magic number of a map, or the first frame of a section. */
   private static void flip(Path file) throws IOException {
     byte[] content = Files.readAllBytes(file);
-    int at = 4096;
-    while (content[at] == 0) at++;
+
     try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
-      channel.write(ByteBuffer.wrap(new byte[] {(byte) (content[at] ^ 1)}), at);
+      channel.write(ByteBuffer.wrap(new byte[] {(byte) (content[0] ^ 1)}), 0);
     }
   }
 }

@@ -5,7 +5,7 @@ import java.util.List;
 /**
  * The result of reading every shard of one file in a pool.
  *
- * @param path below the pool's root, such as {@code volumes/vol0/image-1.raw}
+ * @param path below the pool's root, such as {@code volumes/vol0/image-000000/000003}
  * @param shards by position, data first; empty for a small file, of which every disk has a copy
  * @param lostStripes stripes with too few intact units; 0 if the file is recoverable
  */

@@ -112,7 +112,7 @@ public record PoolInfo(
    * @param doneFiles repaired since the queue was last empty, like {@code doneBytes}
    * @param inFlight the path of the file that is being repaired, below the pool's root
    * @param lostFiles files that cannot be read completely; they are kept
-   * @param lostPaths the first 20 of those, such as {@code volumes/vol0/image-1.raw}
+   * @param lostPaths the first 20 of those, such as {@code volumes/vol0/image-000000/000003}
    */
   public record RepairProgress(
       boolean counted,

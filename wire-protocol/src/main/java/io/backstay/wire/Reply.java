@@ -839,7 +839,7 @@ public sealed interface Reply {
   /**
    * A file in a pool.
    *
-   * @param object such as {@code vol0/image-1.raw}
+   * @param object such as {@code vol0/image-000000/000003}
    * @param sizeBytes including holes, without parity
    */
   record PoolFileInfo(String object, long sizeBytes) {}

@@ -220,7 +220,7 @@ class PoolDiagnoserTest {
   @Test
   void lostFilesOfNoCurrentVolumeAreReportedForTheArchive() {
     assertThat(
-            problems(pool(State.DEGRADED, "HHHHHH", -1, 0, "volumes/old~1f/image-000001.raw"))
+            problems(pool(State.DEGRADED, "HHHHHH", -1, 0, "volumes/old~1f/image-000001/000000"))
                 .refine(List.of(), List.of(VOL0)))
         .extracting(Problem::id)
         .containsExactly("pool-files-lost/a0");

@@ -15,7 +15,8 @@ public interface CheckObjectsWorkflow {
   String TYPE = "CheckObjects";
 
   /**
-   * @param object a file such as {@code vol0/image-1.raw}, or a volume's name for all its files
+   * @param object a file such as {@code vol0/image-000000/000003}, or a volume's name for all its
+   *     files
    * @param repair whether to rewrite what is damaged or missing; null for false
    */
   record Input(String archive, String object, Boolean repair) implements RunInput<Result> {
