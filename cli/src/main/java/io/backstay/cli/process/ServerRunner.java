@@ -64,7 +64,6 @@ public final class ServerRunner {
 
   private static final String SOCKETS = "nbd";
 
-  private static final String LOCK = "process.lock";
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
   private static final Logger LOG = LoggerFactory.getLogger(ServerRunner.class);
 
@@ -140,12 +139,12 @@ public final class ServerRunner {
 
   /** Locks the directory, because two processes would damage each other's data. */
   private static DirectoryLock lock(Path own) throws IOException, BackstayException {
-    Optional<DirectoryLock> lock = DirectoryLock.tryAcquire(own.resolve(LOCK));
+    Optional<DirectoryLock> lock = DirectoryLock.tryAcquire(own.resolve(DirectoryLock.SERVER_FILE));
     if (lock.isPresent()) return lock.get();
     throw ErrorCode.ALREADY_RUNNING
         .exception("another process is already serving this directory")
         .attempted("serve " + own)
-        .found(own.resolve(LOCK) + " is held")
+        .found(own.resolve(DirectoryLock.SERVER_FILE) + " is held")
         .next("stop that process first");
   }
 

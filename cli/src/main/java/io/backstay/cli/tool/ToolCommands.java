@@ -2,6 +2,7 @@ package io.backstay.cli.tool;
 
 import io.backstay.cli.command.CliContext;
 import io.backstay.cli.convert.ApplyWdiffCommand;
+import io.backstay.cli.convert.ConvertCommand;
 import io.backstay.cli.convert.MergeWdiffCommand;
 import io.backstay.cli.convert.WlogToWdiffCommand;
 import io.backstay.cli.inspect.InspectCommand;
@@ -10,7 +11,7 @@ import java.util.function.Supplier;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
-/** {@code tool inspect | wlog-to-wdiff | merge-wdiff | apply-wdiff | completion}. */
+/** {@code tool inspect | wlog-to-wdiff | merge-wdiff | apply-wdiff | convert | completion}. */
 @Command(
     name = "tool",
     description = "Work with wlog and wdiff files, or set up shell completion. Needs no group.",
@@ -28,6 +29,7 @@ public final class ToolCommands {
         .addSubcommand(new WlogToWdiffCommand().bindContext(cliContext))
         .addSubcommand(new MergeWdiffCommand().bindContext(cliContext))
         .addSubcommand(new ApplyWdiffCommand().bindContext(cliContext))
+        .addSubcommand(new ConvertCommand().bindContext(cliContext))
         .addSubcommand(new CompletionCommand(cliContext, allCommands));
   }
 }

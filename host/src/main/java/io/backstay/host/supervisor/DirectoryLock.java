@@ -14,6 +14,9 @@ import java.util.Set;
 
 /** A lock on a directory, released when the holding process exits, even if it is killed. */
 public final class DirectoryLock implements Closeable {
+  /** The file that a running server locks in its directory. */
+  public static final String SERVER_FILE = "process.lock";
+
   /** Only the owner may open the file, because anyone who can open it can hold the lock forever. */
   private static final FileAttribute<?> OWNER_ONLY =
       PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));

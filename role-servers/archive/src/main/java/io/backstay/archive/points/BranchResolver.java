@@ -55,7 +55,7 @@ public final class BranchResolver {
    * is usually one branch, but after a forced change of the primary archive, both archives may have
    * continued from the same point.
    */
-  static List<DiffList> ofPlain(ImageRecord image, DiffList all) {
+  public static List<DiffList> ofPlain(ImageRecord image, DiffList all) {
     Map<Snap, List<DiffListSpan>> next =
         betweenJunctions(image, all).stream()
             .sorted(Comparator.comparingLong(span -> span.getFirst().toGid()))
@@ -112,7 +112,7 @@ public final class BranchResolver {
   }
 
   /** The branches of a logged volume: one, plus one for each hash backup. */
-  static List<DiffList> ofLogged(ImageRecord image, DiffList all) {
+  public static List<DiffList> ofLogged(ImageRecord image, DiffList all) {
     BranchResolver branches = new BranchResolver(image, all);
     branches.follow(image.base().session(), 0, DiffList.NONE);
     return branches.found;

@@ -12,6 +12,7 @@ import io.backstay.model.Cut;
 import io.backstay.model.Point;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
 
@@ -55,7 +56,7 @@ public record ImageChain(ImageRecord image, DiffList branch, DiffList diffs) {
   }
 
   /** The newest state of the chain, clean or dirty. */
-  Snap newestState() {
+  public Snap newestState() {
     return diffs.snapAfterApplying(image.base().snap());
   }
 
@@ -77,6 +78,13 @@ public record ImageChain(ImageRecord image, DiffList branch, DiffList diffs) {
     return ranges;
   }
 
+  /** The positions of all clean states. */
+  public BitSet pointPositions() {
+    BitSet positions = new BitSet();
+    for (PointRange range : ranges()) positions.set(range.from(), range.to());
+    return positions;
+  }
+
   /** The gid of the newest clean state. */
   public Optional<Long> lastPointGid() {
     return ranges().reversed().stream().findFirst().map(range -> range.gid(range.size() - 1));
@@ -86,7 +94,7 @@ public record ImageChain(ImageRecord image, DiffList branch, DiffList diffs) {
     return position == 0 ? image.base().end() : diffs.get(position - 1).end();
   }
 
-  long gid(int position) {
+  public long gid(int position) {
     return position == 0 ? image.point().gid() : cut(position).gid();
   }
 

@@ -59,7 +59,7 @@ import java.util.function.Supplier;
  * An archive of one logged volume on an in-memory disk, without a network. Tests add images and
  * diffs, start operations, and kill and restart the process.
  */
-final class HistoryFixture {
+public final class HistoryFixture {
   static final String VOLUME = "vol0";
   private static final int MIB = 1 << 20;
 
@@ -257,6 +257,12 @@ final class HistoryFixture {
   }
 
   void add(long sizeBytes) throws IOException {
+    add(store, sizeBytes);
+  }
+
+  /** Adds the logged volume to any store. */
+  public static void add(VolumeMetadataStore<ArchiveVolumeMetadata> store, long sizeBytes)
+      throws IOException {
     VolumeRecord record =
         VolumeRecord.builder()
             .version(1)

@@ -21,13 +21,13 @@ import java.util.Optional;
 import java.util.function.LongFunction;
 
 /** Stores images as a full backup of a logged volume does. */
-final class TestImages {
+public final class TestImages {
   private TestImages() {}
 
   /**
    * @param ranges the content of the range of 1 MiB at an offset; the last one may be shorter
    */
-  static void add(
+  public static void add(
       VolumeMetadataStore<ArchiveVolumeMetadata> store,
       String volume,
       ImageCutInterval cuts,
