@@ -1,6 +1,7 @@
 package io.backstay.roles;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.RemedyHostInfo;
@@ -25,6 +26,7 @@ import io.backstay.workflow.volume.AddVolumeWorkflow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -113,6 +115,29 @@ class DamagedFilesIT {
           .extracting(Point::gid)
           .containsAll(before);
       assertAllRestored(failing);
+    }
+  }
+
+  @Test
+  void anArchiveInAnOlderFormatIsRefusedAndLeftUnchanged() throws Exception {
+    try (FailingGroup failing = base.copy()) {
+      failing.group.archive.kill();
+      Directory volume = failing.group.archive.disk.directory(VOLUME);
+      for (String name : List.of("metadata", "metadata-copy", "image-000000.note")) {
+        byte[] content = volume.read(name);
+        content["backstay-metadata ".length()] = '2';
+        volume.writeAtomically(name, content);
+      }
+      List<String> operations = new CopyOnWriteArrayList<>();
+      failing.group.archive.disk.beforeEachOperation(operations::add);
+      assertThatThrownBy(() -> failing.group.archive.start())
+          .hasMessageContainingAll(
+              "format version 2", "restore its volumes with that release, or create a new archive");
+      assertThat(operations)
+          .isNotEmpty()
+          .noneMatch(operation ->
+              operation.matches(
+                  "(write|zero|append|create|extend|rename|delete|link).*/volumes/.*"));
     }
   }
 

@@ -11,6 +11,7 @@ public final class UnsupportedFormatException extends IOException implements Err
 
   private final String subject;
   private final String found;
+  private final String advice;
 
   /**
    * @param subject names the data, for example by its path
@@ -23,11 +24,21 @@ public final class UnsupportedFormatException extends IOException implements Err
   }
 
   public UnsupportedFormatException(String subject, String found) {
+    this(subject, found, "");
+  }
+
+  private UnsupportedFormatException(String subject, String found, String advice) {
     super(
-        "%s was written by another release of Backstay: %s. Nothing was changed. Use the release that wrote the file"
-            .formatted(subject, found));
+        "%s was written by another release of Backstay: %s. Nothing was changed. Use the release that wrote the file%s"
+            .formatted(subject, found, advice));
     this.subject = subject;
     this.found = found;
+    this.advice = advice;
+  }
+
+  /** The same error, with another sentence about what to do. */
+  public UnsupportedFormatException withAdvice(String sentence) {
+    return new UnsupportedFormatException(subject, found, ". " + sentence);
   }
 
   @Override
@@ -35,6 +46,6 @@ public final class UnsupportedFormatException extends IOException implements Err
     return ErrorInfo.of(
             ErrorCode.UNSUPPORTED, subject + " was written by another release of Backstay")
         .found(found)
-        .next("use the release that wrote it; nothing was changed");
+        .next("use the release that wrote it; nothing was changed" + advice);
   }
 }

@@ -73,6 +73,8 @@ public final class MetadataFile<T> {
     Matcher other = OTHER_VERSION.matcher(firstLine);
     return other.lookingAt()
         ? new UnsupportedFormatException(location(), Integer.parseInt(other.group(1)), VERSION)
+            .withAdvice(
+                "For an archive, restore its volumes with that release, or create a new archive")
         : damagedError("its first line is not a Backstay header");
   }
 
