@@ -91,6 +91,7 @@ class SortedDiffWriterTest {
             org.assertj.core.groups.Tuple.tuple(7148L, 1));
   }
 
+  /** Rule Z8. */
   @Test
   void anIncompressiblePayloadIsStoredUncompressed() throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
