@@ -6,6 +6,7 @@ import static io.backstay.roles.InMemoryGroup.restoreWork;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.archive.images.ImageInspector;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
@@ -14,7 +15,6 @@ import io.backstay.model.Point;
 import io.backstay.model.RequestingRun;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Matcher;
@@ -190,7 +190,7 @@ class BackupAndRestoreTest {
 
   @Test
   void aFailedFlushAtTheArchiveNeverCountsAsDurableRuleL3() throws Exception {
-    group.archive.disk.failNextFlush("/state/volumes/vol0/image-000000.raw");
+    group.archive.disk.failNextFlush("/state/volumes/vol0/image-000000/000000");
     group.backUp("r1/backup", 2);
     assertThat(group.restoreAndRead("r2/restore", 0, "/restore/a")).isEqualTo(content);
   }
@@ -198,7 +198,7 @@ class BackupAndRestoreTest {
   @Test
   void aFlippedBitIsNeverRestoredAndVerifyNamesItRuleX9() throws Exception {
     group.backUp("r1/backup", 2);
-    group.archive.disk.flipBit("/state/volumes/vol0/image-000000.raw", firstData(), 3);
+    ImageInspector.flipBit(group.archive.disk, "/state/volumes/vol0/image-000000", firstData(), 3);
 
     group.archive.start("r2/restore", 0, restoreWork(0, "/restore/a"));
     assertThat(InMemoryGroup.errorCode(group.archive.await("r2/restore")))
@@ -210,11 +210,9 @@ class BackupAndRestoreTest {
   }
 
   @Test
-  void aDamagedSidecarIsDamageAndNeverZeroesRuleX9() throws Exception {
+  void aDamagedTableIsDamageAndNeverZeroesRuleX9() throws Exception {
     group.backUp("r1/backup", 2);
-    for (int bit = 0; bit < 8; bit++)
-      for (String file : List.of("image-000000.sums", "image-000000.sums-copy"))
-        group.archive.disk.flipBit("/state/volumes/vol0/" + file, 8192, bit);
+    ImageInspector.damageBothTables(group.archive.disk, "/state/volumes/vol0/image-000000/000000");
     group.archive.start("r2/restore", 0, restoreWork(0, "/restore/a"));
     assertThat(InMemoryGroup.errorCode(group.archive.await("r2/restore")))
         .isEqualTo(ErrorCode.CORRUPT);

@@ -140,7 +140,8 @@ class CrashLoopTest {
     source.snapshot("wanted");
     long wanted = source.newestGid();
     source.awaitPoint(wanted);
-    stopAt(operation -> operation.startsWith("flush") && operation.contains(".raw"));
+    // The section has been replaced by then, but the map does not know yet.
+    stopAt(operation -> operation.startsWith("rename to map-0 "));
     archive.start("apply", 3, apply(wanted, "first"), RUN);
     dieThere();
     stopAt(_ -> false);

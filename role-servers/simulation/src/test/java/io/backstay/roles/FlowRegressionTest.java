@@ -136,7 +136,7 @@ class FlowRegressionTest {
   void aPartialImageFromBeforeALogLossIsRestarted() throws Exception {
     LoggedVolume volume = (LoggedVolume) group.storage.endpoint.export("vol0");
     write(volume);
-    group.archive.disk.failWrites("/state/volumes/vol0/image-000000.raw", 0, BYTES);
+    group.archive.disk.failWrites("/state/volumes/vol0/image-000000/000000", 0, Long.MAX_VALUE);
     group.storage.start("run/first", 2, group.backupWork());
     while (!metadata().path("partial").isObject()) InMemoryGroup.pause();
     group.storage.cancel("run/first");

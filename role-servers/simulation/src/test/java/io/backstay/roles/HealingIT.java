@@ -2,6 +2,7 @@ package io.backstay.roles;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.archive.images.ImageInspector;
 import io.backstay.chain.Diff;
 import io.backstay.fake.RecordFixtures;
 import io.backstay.model.ErrorCode;
@@ -17,6 +18,7 @@ import io.backstay.wire.Command;
 import io.backstay.wire.Payload;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.BeforeEach;
@@ -27,8 +29,9 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class HealingIT extends ReplicationFixture {
   private static final String VOLUME = "/state/volumes/vol0/";
-  private static final String IMAGE = VOLUME + "image-000000.raw";
-  private static final String SUMS = VOLUME + "image-000000.sums";
+  private static final String IMAGE = VOLUME + "image-000000";
+  private static final String SECTION = IMAGE + "/000000";
+  private static final String MAP = IMAGE + "/map-0";
 
   /** After the headers of a wdiff. */
   private static final long IN_A_PAYLOAD = 32 + 4096 + 100;
@@ -88,8 +91,8 @@ class HealingIT extends ReplicationFixture {
   void damagedDiffsAndImagesAreRepairedFromTheOtherArchive() throws Exception {
     String diff = commonDiff();
     group.archive.disk.flipBit(diff, IN_A_PAYLOAD, 3);
-    group.archive.disk.flipBit(IMAGE, 5 * InMemoryGroup.MIB + 70_000, 1);
-    group.archive.disk.flipBit(IMAGE, 11 * InMemoryGroup.MIB, 7);
+    ImageInspector.flipBit(group.archive.disk, IMAGE, 5 * InMemoryGroup.MIB + 70_000, 1);
+    ImageInspector.flipBit(group.archive.disk, IMAGE, 11 * InMemoryGroup.MIB, 7);
     long newest = group.points().getLast().gid();
     assertThat(InMemoryGroup.errorCode(run(new Work.Verify(newest, 0))))
         .isEqualTo(ErrorCode.CORRUPT);
@@ -113,11 +116,14 @@ class HealingIT extends ReplicationFixture {
   /** The apply gives the image a later time, but it is not a new backup. */
   @Test
   void anApplyDoesNotHideKnownDamage() throws Exception {
-    group.archive.disk.flipBit(IMAGE, 11 * InMemoryGroup.MIB, 7);
+    ImageInspector.flipBit(group.archive.disk, IMAGE, 11 * InMemoryGroup.MIB, 7);
     long first = group.points().getFirst().gid();
     assertThat(run(new Work.Verify(first, 0)).state()).isEqualTo(OperationReport.State.REFUSED);
-    group.archive.disk.flipBit(
-        IMAGE, 11 * InMemoryGroup.MIB, 7); // Undo the damage, or the apply might notice it.
+    ImageInspector.flipBit(
+        group.archive.disk,
+        IMAGE,
+        11 * InMemoryGroup.MIB,
+        7); // Undo the damage, or the apply might notice it.
     takeSnapshots(1);
     long gid = runReplication().gid();
     SignedContent grant = InMemoryGroup.grant("apply", Long.toString(gid), "apply");
@@ -130,7 +136,7 @@ class HealingIT extends ReplicationFixture {
     String diff = commonDiff();
     group.archive.disk.flipBit(diff, IN_A_PAYLOAD, 3);
     group.otherArchive.disk.flipBit(diff, IN_A_PAYLOAD, 3);
-    group.archive.disk.flipBit(IMAGE, 5 * InMemoryGroup.MIB + 70_000, 1);
+    ImageInspector.flipBit(group.archive.disk, IMAGE, 5 * InMemoryGroup.MIB + 70_000, 1);
     OperationReport report = run(new HealRequest("a1"));
     assertThat(report.state()).as("%s", report).isEqualTo(OperationReport.State.REFUSED);
     assertThat(report.error().orElseThrow().found())
@@ -161,8 +167,11 @@ class HealingIT extends ReplicationFixture {
   @Test
   void aMissingFileIsDamage() throws Exception {
     long newest = group.points().getLast().gid();
-    deleteSums(group.archive);
-    assertDamaged(newest, SUMS);
+    deleteMaps();
+    assertDamaged(newest, MAP);
+    assertThat(run(new HealRequest("a1")).state()).isEqualTo(OperationReport.State.DONE);
+    delete(group.archive, SECTION);
+    assertDamaged(newest, "section 000000");
     assertThat(run(new HealRequest("a1")).state()).isEqualTo(OperationReport.State.DONE);
     delete(group.archive, IMAGE);
     assertDamaged(newest, IMAGE);
@@ -181,13 +190,25 @@ class HealingIT extends ReplicationFixture {
     assertThat(report.error().orElseThrow().found()).contains(name(file));
   }
 
-  private void deleteSums(InMemoryGroup.Server server) throws Exception {
-    for (String file : List.of(SUMS, SUMS + "-copy")) delete(server, file);
+  private void deleteMaps() throws Exception {
+    for (String file : List.of(MAP, MAP + "-copy")) delete(group.archive, file);
+  }
+
+  /** Regression test: the rebuilt map listed intact sections as empty. */
+  @Test
+  void aLostMapIsRebuiltWithTheSizesOfItsSections() throws Exception {
+    byte[] before = InMemoryGroup.read(group.archive.disk, MAP);
+    deleteMaps();
+    assertThat(((WorkResult.Healed) run(new HealRequest("a1")).result().orElseThrow()).healed())
+        .isZero();
+    byte[] firstEntry = Arrays.copyOfRange(before, 32, 48);
+    assertThat(InMemoryGroup.read(group.archive.disk, MAP)).containsSequence(firstEntry);
+    assertAllAreRight();
   }
 
   @Test
   void anImageThatLostItsDataIsRepairedFromTheOtherArchive() throws Exception {
-    delete(group.archive, IMAGE);
+    delete(group.archive, SECTION);
     assertThat(((WorkResult.Healed) run(new HealRequest("a1")).result().orElseThrow()).healed())
         .isPositive();
     assertAllAreRight();
@@ -202,9 +223,12 @@ class HealingIT extends ReplicationFixture {
     client.stop();
     takeSnapshots(1);
     runReplication();
-    String image = VOLUME + "image-000001.raw";
+    ImageInspector inspector = new ImageInspector();
     for (long offset = 0; offset < BYTES; offset += Payload.CHECKSUM_BLOCK)
-      group.archive.disk.flipBit(image, offset + 1000, 1);
+      inspector
+          .locate(group.archive.disk.directory(VOLUME), 1, offset + 1000)
+          .ifPresent(at ->
+              group.archive.disk.flipBit(VOLUME + "image-000001/" + at.file(), at.position(), 1));
     OperationReport healed = run(new HealRequest("a1"));
     assertThat(healed.state()).as("%s", healed).isEqualTo(OperationReport.State.DONE);
     assertAllAreRight();
@@ -246,11 +270,11 @@ class HealingIT extends ReplicationFixture {
   @Test
   void damageThatCannotBeHealedNeedsABackup() throws Exception {
     long first = group.points().getFirst().gid();
-    deleteSums(group.archive);
-    deleteSums(group.otherArchive);
+    ImageInspector.damageBothTables(group.archive.disk, SECTION);
+    ImageInspector.damageBothTables(group.otherArchive.disk, SECTION);
     assertThat(InMemoryGroup.errorCode(run(new Work.Verify(first, 0))))
         .isEqualTo(ErrorCode.CORRUPT);
-    assertThat(damage().orElseThrow()).contains("image-000000.sums");
+    assertThat(damage().orElseThrow()).contains("section 000000 in " + IMAGE);
     assertThat(InMemoryGroup.errorCode(run(new HealRequest("a1")))).isEqualTo(ErrorCode.CORRUPT);
     assertThat(error().orElseThrow().kind()).isEqualTo(ReportedProblem.Kind.NOT_HEALED);
     source.backUp("run/full2");
@@ -298,7 +322,7 @@ class HealingIT extends ReplicationFixture {
   /** If no other archive can help, the source still has the data of the newest state. */
   @Test
   void aHashBackupCreatesCorrectNewPoints() throws Exception {
-    group.archive.disk.flipBit(IMAGE, 5 * InMemoryGroup.MIB + 70_000, 1);
+    ImageInspector.flipBit(group.archive.disk, IMAGE, 5 * InMemoryGroup.MIB + 70_000, 1);
     long old = group.points().getFirst().gid();
     assertThat(damage()).isEmpty();
     assertThat(InMemoryGroup.errorCode(run(new Work.Verify(old, 0))))
@@ -317,7 +341,7 @@ class HealingIT extends ReplicationFixture {
   void damageInAnOlderImageDoesNotAffectNewPoints() throws Exception {
     source.backUp("run/full2");
     takeSnapshots(1);
-    group.archive.disk.flipBit(IMAGE, 5 * InMemoryGroup.MIB + 70_000, 1);
+    ImageInspector.flipBit(group.archive.disk, IMAGE, 5 * InMemoryGroup.MIB + 70_000, 1);
     long old = group.points().getFirst().gid();
     assertThat(run(new Work.Verify(old, 0)).state()).isEqualTo(OperationReport.State.REFUSED);
     assertThat(damage()).isEmpty();

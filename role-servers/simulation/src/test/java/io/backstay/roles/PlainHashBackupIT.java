@@ -3,6 +3,7 @@ package io.backstay.roles;
 import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.archive.images.ImageInspector;
 import io.backstay.fake.RecordFixtures;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
@@ -43,7 +44,7 @@ class PlainHashBackupIT {
   private static final int BYTES = 6 * MIB + 8192 + 512;
   private static final int HOURS_IN_YEAR = 8760;
   private static final int BLOCK = 64 << 10;
-  private static final String IMAGE = "/state/volumes/vol0/image-000000.raw";
+  private static final String IMAGE = "/state/volumes/vol0/image-000000";
 
   private final InMemoryGroup group = new InMemoryGroup();
   private final Random random = new Random(3);
@@ -190,10 +191,14 @@ class PlainHashBackupIT {
     begin();
     List<String> reads = Collections.synchronizedList(new ArrayList<>());
     group.archive.disk.beforeEachOperation(operation -> {
-      if (operation.startsWith("read ") && operation.endsWith(".raw")) reads.add(operation);
+      if (operation.startsWith("read ") && operation.endsWith(IMAGE + "/000000"))
+        reads.add(operation);
     });
     assertThat(hashed().bytesSent()).isZero();
-    assertThat(reads).isEmpty();
+    long end = group.archive.disk.directory(IMAGE).sizeBytes("000000");
+    int table = ImageInspector.TABLE_BYTES;
+    assertThat(reads)
+        .containsOnly("read %d+%d %s/000000".formatted(end - 2L * table, table, IMAGE));
   }
 
   /** Rule H4: only the 64 KiB blocks that differ are sent. */
@@ -236,7 +241,7 @@ class PlainHashBackupIT {
     WorkResult.BackedUp first = hashed();
     assertThat(first.bytesRead()).isEqualTo(MIB);
 
-    group.archive.disk.flipBit(IMAGE, 4 * MIB + 100, 1);
+    ImageInspector.flipBit(group.archive.disk, IMAGE, 4 * MIB + 100, 1);
     group.archive.start("verify", ++epoch, new Work.Verify(first.gid(), 0));
     assertThat(InMemoryGroup.errorCode(group.archive.await("verify")))
         .isEqualTo(ErrorCode.VERIFICATION_FAILED);

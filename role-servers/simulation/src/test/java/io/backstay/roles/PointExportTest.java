@@ -6,6 +6,7 @@ import static io.backstay.roles.InMemoryGroup.grant;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.archive.images.ImageInspector;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
@@ -76,7 +77,7 @@ class PointExportTest {
     int at = 0;
     while (first[at] == 0) at++;
     export(0, "then", false);
-    group.archive.disk.flipBit("/state/volumes/vol0/image-000000.raw", at, 3);
+    ImageInspector.flipBit(group.archive.disk, "/state/volumes/vol0/image-000000", at, 3);
     ByteBuffer into = ByteBuffer.allocateDirect(512);
     CompletableFuture<Integer> answer = new CompletableFuture<>();
     int now = group.archive.endpoint.export("then").read(at / 512 * 512L, into, answer::complete);

@@ -2,6 +2,7 @@ package io.backstay.roles;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.archive.images.ImageInspector;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
 import io.backstay.model.RestoreDrillRequest;
@@ -96,7 +97,7 @@ class RestoreDrillTest {
 
   @Test
   void damageIsFound() throws Exception {
-    group.archive.disk.flipBit(VOLUME + "/image-000000.raw", 5 * InMemoryGroup.MIB, 3);
+    ImageInspector.flipBit(group.archive.disk, VOLUME + "/image-000000", 5 * InMemoryGroup.MIB, 3);
     assertThat(InMemoryGroup.errorCode(drill())).isEqualTo(ErrorCode.VERIFICATION_FAILED);
     assertNothingLeft();
   }

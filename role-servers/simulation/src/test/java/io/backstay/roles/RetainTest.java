@@ -4,6 +4,7 @@ import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.archive.images.ImageInspector;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
@@ -189,7 +190,7 @@ class RetainTest {
     group.backUp("run/full", 2);
     keepLastTwo();
     done("intact", new Work.Verify(0, 0));
-    group.archive.disk.flipBit("/state/volumes/vol0/image-000000.raw", MIB, 7);
+    ImageInspector.flipBit(group.archive.disk, "/state/volumes/vol0/image-000000", MIB, 7);
     group.archive.start("damaged", 0, new Work.Verify(0, 0));
     assertThat(InMemoryGroup.errorCode(group.archive.await("damaged")))
         .isEqualTo(ErrorCode.VERIFICATION_FAILED);

@@ -3,6 +3,7 @@ package io.backstay.roles;
 import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.archive.images.ImageInspector;
 import io.backstay.chain.Diff;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.HealRequest;
@@ -33,10 +34,11 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class ScrubIT extends ReplicationFixture {
   private static final String VOLUME = "/state/volumes/vol0/";
-  private static final String IMAGE = VOLUME + "image-000000.raw";
-  private static final String SUMS = VOLUME + "image-000000.sums";
-  private static final long IN_THE_MAP = 4096 + 9;
-  private static final long IN_AN_ENTRY = 8192 + 128 + 9;
+  private static final String IMAGE = VOLUME + "image-000000";
+  private static final String SECTION = IMAGE + "/000000";
+  private static final String MAP = IMAGE + "/map-0";
+  private static final long IN_THE_HEADER = 9;
+  private static final long IN_AN_ENTRY = 32 + 9;
   private static final long IN_A_BLOCK = 5 * MIB + 70_000;
 
   private final ScrubEnv clock = new ScrubEnv(time);
@@ -109,10 +111,10 @@ class ScrubIT extends ReplicationFixture {
       String sidecar = diffFile(archive, true);
       List<Map.Entry<String, Long>> places =
           List.of(
-              Map.entry(SUMS, IN_THE_MAP),
-              Map.entry(SUMS, IN_AN_ENTRY),
-              Map.entry(SUMS + "-copy", IN_THE_MAP),
-              Map.entry(SUMS + "-copy", IN_AN_ENTRY),
+              Map.entry(MAP, IN_THE_HEADER),
+              Map.entry(MAP, IN_AN_ENTRY),
+              Map.entry(MAP + "-copy", IN_THE_HEADER),
+              Map.entry(MAP + "-copy", IN_AN_ENTRY),
               Map.entry(VOLUME + "image-000000.note", 80L),
               Map.entry(sidecar, 20L),
               Map.entry(sidecar, InMemoryGroup.read(archive.disk, sidecar).length - 9L));
@@ -130,6 +132,18 @@ class ScrubIT extends ReplicationFixture {
     }
   }
 
+  @Test
+  void aSectionWithOneDamagedTableIsRewritten() throws Exception {
+    for (int copy : List.of(0, 1)) {
+      ImageInspector.damageTable(group.archive.disk, SECTION, copy);
+      WorkResult.Scrubbed result = scrub(group.archive);
+      assertThat(result.repaired()).isEqualTo(1);
+      assertThat(result.damage()).isEmpty();
+    }
+    assertThat(scrub(group.archive).repaired()).isZero();
+    source.assertRestored(source.newestGid());
+  }
+
   /** Any operation rewrites the metadata, so only the scrub that runs by itself can show this. */
   @Test
   void eitherCopyOfTheMetadataIsRewritten() throws Exception {
@@ -145,7 +159,7 @@ class ScrubIT extends ReplicationFixture {
   @Test
   void aSecondArchiveFindsDamageByItselfAndIsHealed() throws Exception {
     InMemoryGroup.Server archive = group.otherArchive;
-    archive.disk.flipBit(IMAGE, IN_A_BLOCK, 1);
+    ImageInspector.flipBit(archive.disk, IMAGE, IN_A_BLOCK, 1);
     archive.disk.flipBit(diffFile(archive, false), 5000, 1);
     awaitPass(time, archive);
     archive.killAndRestart();
@@ -153,7 +167,7 @@ class ScrubIT extends ReplicationFixture {
     assertThat(damage(archive).orElseThrow().files()).hasSize(2);
     assertThat(damage(archive).orElseThrow().comparable()).isFalse();
     assertThat(info(archive).findProblem(ReportedProblem.Kind.DAMAGED).orElseThrow().found())
-        .contains("image-000000.raw is damaged near byte 5242880")
+        .contains("image-000000 is damaged near byte 5242880")
         .contains("to " + replicas().getLast().gid());
     assertThat(ofNewPoints(archive)).isPresent();
     assertThat(damage(group.archive)).isEmpty();
@@ -166,8 +180,8 @@ class ScrubIT extends ReplicationFixture {
 
   @Test
   void damageThatNoArchiveCanHealStaysNamedAfterAHashBackup() throws Exception {
-    group.archive.disk.flipBit(IMAGE, IN_A_BLOCK, 1);
-    group.otherArchive.disk.flipBit(IMAGE, IN_A_BLOCK, 1);
+    ImageInspector.flipBit(group.archive.disk, IMAGE, IN_A_BLOCK, 1);
+    ImageInspector.flipBit(group.otherArchive.disk, IMAGE, IN_A_BLOCK, 1);
     assertThat(scrub(group.archive).damage()).hasSize(1);
     assertThat(InMemoryGroup.errorCode(run(new HealRequest("a1")))).isEqualTo(ErrorCode.CORRUPT);
     ScrubInfo.Damage found = damage(group.archive).orElseThrow();
@@ -190,7 +204,7 @@ class ScrubIT extends ReplicationFixture {
     assertThat(ofNewPoints(group.archive)).isEmpty();
     assertThat(scrub(group.archive).healRecommended()).isFalse();
 
-    group.archive.disk.flipBit(IMAGE, 11 * MIB, 1);
+    ImageInspector.flipBit(group.archive.disk, IMAGE, 11 * MIB, 1);
     scrub(group.archive);
     assertThat(ofNewPoints(group.archive)).as("after new damage in the same image").isPresent();
   }
@@ -210,9 +224,9 @@ class ScrubIT extends ReplicationFixture {
 
   @Test
   void damageThatHasDisappearedIsWithdrawn() throws Exception {
-    group.archive.disk.flipBit(IMAGE, IN_A_BLOCK, 1);
+    ImageInspector.flipBit(group.archive.disk, IMAGE, IN_A_BLOCK, 1);
     assertThat(scrub(group.archive).damage()).hasSize(1);
-    group.archive.disk.flipBit(IMAGE, IN_A_BLOCK, 1);
+    ImageInspector.flipBit(group.archive.disk, IMAGE, IN_A_BLOCK, 1);
     assertThat(scrub(group.archive).damage()).isEmpty();
     assertThat(info(group.archive).problems()).isEmpty();
   }

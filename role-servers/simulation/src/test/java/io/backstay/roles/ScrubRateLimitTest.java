@@ -3,6 +3,7 @@ package io.backstay.roles;
 import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.archive.images.ImageInspector;
 import io.backstay.model.ScrubRequest;
 import io.backstay.model.WorkResult;
 import io.backstay.platform.BlockDevice;
@@ -23,7 +24,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class ScrubRateLimitTest {
   private static final long SIZE = 4L << 40;
-  private static final String IMAGE = "/state/volumes/vol0/image-000000.raw";
+  private static final String IMAGE = "/state/volumes/vol0/image-000000";
   private static final List<Long> DATA = List.of(0L, 1L << 40, 3L << 40, SIZE - MIB);
 
   private final JumpingClockEnv time = new JumpingClockEnv(Env.system());
@@ -59,8 +60,8 @@ class ScrubRateLimitTest {
     assertThat(clock.totalPause()).isZero();
 
     ScrubIT.awaitPass(time, group.archive);
-    // At 4 MiB/s: one second for the data, and 1/16 second for each 16 GiB of holes.
-    assertThat(clock.totalPause()).isBetween(Duration.ofSeconds(16), Duration.ofSeconds(18));
+    // At 4 MiB/s: one second for the data, and 1/16 second for each of its four sections.
+    assertThat(clock.totalPause()).isBetween(Duration.ofMillis(1200), Duration.ofMillis(1400));
     assertThat(info().damage()).isEmpty();
   }
 
@@ -72,7 +73,8 @@ class ScrubRateLimitTest {
     Semaphore released = new Semaphore(0);
     clock.whenPausing =
         () -> {
-          if (clock.totalPause().toSeconds() < 8) return;
+          // Two sections take 625 ms.
+          if (clock.totalPause().toMillis() < 650) return;
           clock.whenPausing = () -> {};
           held.release();
           released.acquireUninterruptibly();
@@ -83,12 +85,12 @@ class ScrubRateLimitTest {
     group.archive.kill();
     released.release();
 
-    for (long offset : DATA) group.archive.disk.flipBit(IMAGE, offset, 1);
+    for (long offset : DATA) ImageInspector.flipBit(group.archive.disk, IMAGE, offset, 1);
     group.archive.start();
     LoggedVolumeFixture.await(() -> info().unreadSince().isAfter(before));
     assertThat(info().damage().orElseThrow().files())
         .containsExactly(
-            "image-000000.raw is damaged near byte %d (2 places in all); this affects point 0"
+            "image-000000 is damaged near byte %d (2 places in all); this affects point 0"
                 .formatted(SIZE - MIB));
 
     group.archive.start("run/scrub", 0, new ScrubRequest(ScrubRequest.Scope.VOLUME));

@@ -3,6 +3,7 @@ package io.backstay.roles;
 import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.archive.images.ImageInspector;
 import io.backstay.fake.RecordFixtures;
 import io.backstay.model.Bytes;
 import io.backstay.model.ErrorCode;
@@ -19,6 +20,7 @@ import io.backstay.model.WorkResult.SourceVerified;
 import io.backstay.nbd.Export;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.BufferPool;
+import io.backstay.platform.Directory;
 import io.backstay.wire.ComputeRangeHashes;
 import io.backstay.wire.Message;
 import io.backstay.wire.RangeHashes;
@@ -47,9 +49,7 @@ class ThinVolumeTest {
   private static final int PIECE = 4096;
   private static final long DISK_OPERATIONS_MAX = 4000;
   private static final long MESSAGES_MAX = 50;
-  private static final String VOLUME = "/state/volumes/vol0/";
-  private static final String SUMS = VOLUME + "image-000000.sums";
-  private static final List<String> BOTH_SUMS = List.of(SUMS, SUMS + "-copy");
+  private static final String IMAGE = "/state/volumes/vol0/image-000000";
   private static final ShippingSettings SHIPPING = ShippingSettings.defaults(List.of("p0"));
 
   private final InMemoryGroup group = new InMemoryGroup(AcceleratedEnv.withFactor(20));
@@ -69,7 +69,7 @@ class ThinVolumeTest {
   @Test
   void aPlainVolumeIsBackedUpComparedReplicatedAndRestored() throws Exception {
     addPlain();
-    assertThat(allocatedBytes(SUMS)).isLessThan(MIB / 2);
+    assertThat(imageFileBytes()).isLessThan(MIB / 2);
     assertThat(hashBackup().bytesSent()).isZero();
 
     change();
@@ -142,9 +142,9 @@ class ThinVolumeTest {
   void aZeroedMapIsDamageAndIsHealed() throws Exception {
     long gid = addPlain();
     done(group.archive, RecordFixtures.replicate("a1", 0));
-    zeroFirstMap(SUMS);
+    zeroFile("map-0");
     assertRestored(group.archive, gid);
-    zeroFirstMap(SUMS + "-copy");
+    zeroFile("map-0-copy");
 
     assertThat(
             InMemoryGroup.errorCode(
@@ -161,8 +161,8 @@ class ThinVolumeTest {
   void lostChecksumsAreHealedWithoutFetchingTheHoles() throws Exception {
     long gid = addPlain();
     done(group.archive, RecordFixtures.replicate("a1", 0));
-    for (String path : BOTH_SUMS)
-      group.archive.disk.directory(VOLUME).delete(path.substring(VOLUME.length()));
+    Directory image = group.archive.disk.directory(IMAGE);
+    for (String name : image.list()) image.delete(name);
 
     WorkResult.Healed healed = (WorkResult.Healed) done(group.archive, new HealRequest("a1"));
 
@@ -174,11 +174,7 @@ class ThinVolumeTest {
   @Test
   void aHashBackupReplacesRangesWhoseChecksumsAreDamaged() throws Exception {
     addPlain();
-    for (String path : BOTH_SUMS) {
-      try (BlockDevice device = group.archive.disk.devices().openWritable(path)) {
-        device.zero(2 * PIECE, PIECE);
-      }
-    }
+    ImageInspector.damageBothTables(group.archive.disk, IMAGE + "/000000");
     discard(0, PIECE);
 
     assertRestored(group.archive, hashBackup().gid());
@@ -272,10 +268,9 @@ class ThinVolumeTest {
     assertThat(now == Export.DEFERRED ? later.get() : now).isEqualTo(Export.DONE);
   }
 
-  private void zeroFirstMap(String path) throws Exception {
-    try (BlockDevice device = group.archive.disk.devices().openWritable(path)) {
-      device.zero(PIECE, PIECE);
-    }
+  private void zeroFile(String name) throws Exception {
+    Directory image = group.archive.disk.directory(IMAGE);
+    image.writeAtomically(name, new byte[image.read(name).length]);
   }
 
   private WorkResult.BackedUp hashBackup() throws Exception {
@@ -303,8 +298,11 @@ class ThinVolumeTest {
     assertThat(content(archive, path)).isEqualTo(model);
   }
 
-  private long allocatedBytes(String path) throws Exception {
-    return (long) content(group.archive, path).size() * PIECE;
+  private long imageFileBytes() throws Exception {
+    Directory image = group.archive.disk.directory(IMAGE);
+    long bytes = 0;
+    for (String name : image.list()) bytes += image.sizeBytes(name);
+    return bytes;
   }
 
   private static Map<Long, Bytes> content(InMemoryGroup.Server server, String path)

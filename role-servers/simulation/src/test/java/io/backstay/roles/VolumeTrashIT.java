@@ -213,9 +213,9 @@ class VolumeTrashIT {
     return group.points().stream().map(Point::gid).toList();
   }
 
-  private long count(String directory, String ending) throws Exception {
+  private long count(String directory, String pattern) throws Exception {
     return group.archive.disk.directory(directory).list().stream()
-        .filter(name -> name.endsWith(ending))
+        .filter(name -> name.matches(pattern))
         .count();
   }
 
@@ -235,9 +235,9 @@ class VolumeTrashIT {
     assertThat(group.restoreAndRead("second", all.get(1), "/restore/second")).isEqualTo(second);
 
     delete(all.get(1), 7);
-    assertThat(count(diffs, ".wdiff")).isEqualTo(2);
+    assertThat(count(diffs, ".*\\.wdiff")).isEqualTo(2);
     time.advance(Duration.ofDays(7));
-    while (count(diffs, ".wdiff") == 2) InMemoryGroup.pause();
+    while (count(diffs, ".*\\.wdiff") == 2) InMemoryGroup.pause();
     assertThat(gids()).containsExactly(all.get(0), all.get(2));
     assertThat(group.restoreAndRead("third", all.get(2), "/restore/third")).isEqualTo(third);
   }
@@ -251,11 +251,11 @@ class VolumeTrashIT {
   void aFullDiskPurgesImagesOfDeletedPoints() throws Exception {
     group.backUp("run/second", 4);
     delete(gid, 5);
-    assertThat(count("/state/volumes/vol0", ".raw")).isEqualTo(2);
+    assertThat(count("/state/volumes/vol0", "image-\\d+")).isEqualTo(2);
     fill();
     group.backUp("run/third", 6);
     assertThat(gids()).hasSize(2).doesNotContain(gid);
-    assertThat(count("/state/volumes/vol0", ".raw")).isEqualTo(2);
+    assertThat(count("/state/volumes/vol0", "image-\\d+")).isEqualTo(2);
   }
 
   // ---- crashes

@@ -1,10 +1,14 @@
 package io.backstay.sim;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.archive.images.ImageFiles;
+import io.backstay.archive.images.ImageInspector;
+import io.backstay.archive.images.ImageRef;
 import io.backstay.model.ConcurrencyRules;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
 import io.backstay.model.Work;
+import io.backstay.sim.ModelImage.RangeReader;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
@@ -17,7 +21,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.stream.Stream;
 
 /**
  * Compares the disks with the servers' answers. This may be done at any moment: the data must exist
@@ -29,6 +32,7 @@ final class DiskStateChecker {
   private final Map<String, RestoreModel> restored = new TreeMap<>();
   private final Map<String, Integer> pathsUsed = new HashMap<>();
   private final Set<String> overwritten = new HashSet<>();
+  private final ImageInspector inspector = new ImageInspector();
   private long bytesCompared;
   private long restoresCompared;
 
@@ -137,47 +141,50 @@ final class DiskStateChecker {
     String operation = image.get("operation").asText();
     long serial = image.get("serial").asLong();
     long now = group.scheduler().nanos();
-    PointModel bare =
-        new PointModel(
-            gid, serial, point, operation, volume.source().currentVersion().image(), now);
     long began = volume.beganNanos().getOrDefault(operation, 0L);
     List<ModelImage> had = volume.source().versionsBetween(began, now);
-    String path = bare.rawPath(volume.name());
+    RangeReader stored = storedImage(volume, image);
     boolean oneMoment =
         !point.get("proof").asText().equals(Point.ConsistencyProof.UNPROVEN.externalName());
     ModelImage content =
-        oneMoment ? wholly(volume, path, had, point) : pieced(volume, path, had, point);
+        oneMoment ? wholly(volume, stored, had, point) : pieced(volume, stored, had, point);
     bytesCompared += content.sizeBytes();
     return new PointModel(gid, serial, point, operation, content, now);
   }
 
-  private ModelImage wholly(VolumeModel volume, String path, List<ModelImage> had, JsonNode point)
+  /** Reads the files of a complete or partial image. */
+  private RangeReader storedImage(VolumeModel volume, JsonNode image) {
+    long sizeBytes = (image.has("point") ? image.get("point") : image).get("sizeBytes").asLong();
+    var ref = new ImageRef(image.get("serial").asLong(), image.get("id").asLong(), sizeBytes);
+    String path = SimulatedHost.volumePath(volume.name());
+    SimulatedHost host = group.archive().host();
+    return offset -> host.inspect(mount -> inspector.readRange(mount.directory(path), ref, offset));
+  }
+
+  private ModelImage wholly(
+      VolumeModel volume, RangeReader stored, List<ModelImage> had, JsonNode point)
       throws IOException {
     for (ModelImage image : had.reversed()) {
-      if (image.firstDifference(group.archive().host(), path, image.sizeBytes()) < 0) return image;
+      if (image.firstDifference(stored, image.sizeBytes()) < 0) return image;
     }
     throw new InvariantViolation(
         "3",
         "%s of %s differs from all versions of the source, at %s"
-            .formatted(point, volume.name(), differences(had, path)));
+            .formatted(point, volume.name(), differences(had, stored)));
   }
 
-  private List<Long> differences(List<ModelImage> had, String path) throws IOException {
+  private List<Long> differences(List<ModelImage> had, RangeReader stored) throws IOException {
     List<Long> at = new ArrayList<>();
-    for (ModelImage image : had)
-      at.add(image.firstDifference(group.archive().host(), path, image.sizeBytes()));
+    for (ModelImage image : had) at.add(image.firstDifference(stored, image.sizeBytes()));
     return at;
   }
 
-  private ModelImage pieced(VolumeModel volume, String path, List<ModelImage> had, JsonNode point)
+  private ModelImage pieced(
+      VolumeModel volume, RangeReader stored, List<ModelImage> had, JsonNode point)
       throws IOException {
     ModelImage result = had.getLast();
     for (int i = 0; i < result.ranges(); i++) {
-      byte[] found =
-          group
-              .archive()
-              .host()
-              .read(path, (long) i * ModelImage.RANGE_BYTES, ModelImage.RANGE_BYTES);
+      byte[] found = stored.read((long) i * ModelImage.RANGE_BYTES);
       int range = i;
       byte[] same =
           had.stream()
@@ -243,8 +250,7 @@ final class DiskStateChecker {
         if (!volume.corruptedGids().contains(point.gid()))
           same(
               point.image(),
-              group.archive().host(),
-              point.rawPath(volume.name()),
+              storedImage(volume, image),
               point.image().sizeBytes(),
               "gid %d of %s".formatted(point.gid(), volume.name()));
       }
@@ -261,19 +267,19 @@ final class DiskStateChecker {
     String evidence = partial.get("stamp").get("evidence").asText();
     Optional<SourceVolume.Version> version = volume.source().version(evidence);
     if (version.isEmpty()) return;
-    String path =
-        "%s/volumes/%s/image-%06d.raw"
-            .formatted(SimulatedHost.STATE, volume.name(), partial.get("serial").asLong());
+    RangeReader stored = storedImage(volume, partial);
     List<ModelImage> had =
         volume.source().versionsBetween(version.get().fromNanos(), group.scheduler().nanos());
     long durable = partial.get("durable").asLong();
     bytesCompared += durable;
     for (long at = 0; at < durable; at += ModelImage.RANGE_BYTES) {
       int range = (int) (at / ModelImage.RANGE_BYTES);
-      byte[] found = group.archive().host().read(path, at, ModelImage.RANGE_BYTES);
+      byte[] found = stored.read(at);
       if (had.stream().noneMatch(image -> Arrays.equals(image.range(range), found)))
         throw new InvariantViolation(
-            "1", "%s says that %d is durable, but it is not at %d".formatted(path, durable, at));
+            "1",
+            "the partial image of %s says that %d is durable, but it is not at %d"
+                .formatted(volume.name(), durable, at));
     }
   }
 
@@ -304,11 +310,16 @@ final class DiskStateChecker {
 
   private void same(ModelImage image, SimulatedHost host, String path, long upTo, String what)
       throws IOException {
-    long difference = image.firstDifference(host, path, upTo);
+    RangeReader file = offset -> host.read(path, offset, ModelImage.RANGE_BYTES);
+    same(image, file, upTo, "%s (%s on %s)".formatted(what, path, host.name()));
+  }
+
+  private void same(ModelImage image, RangeReader stored, long upTo, String what)
+      throws IOException {
+    long difference = image.firstDifference(stored, upTo);
     bytesCompared += upTo;
     if (difference >= 0)
-      throw new InvariantViolation(
-          "3", "%s differs at %d in %s on %s".formatted(what, difference, path, host.name()));
+      throw new InvariantViolation("3", "%s differs at %d".formatted(what, difference));
   }
 
   /** Checks a restore that was reported as complete. */
@@ -375,14 +386,15 @@ final class DiskStateChecker {
     JsonNode meta = metadata(group.archive(), volume.name()).orElse(null);
     if (meta == null) return;
     TreeSet<String> named = new TreeSet<>(List.of("metadata", "metadata-copy"));
-    meta.get("images")
-        .forEach(image -> named.addAll(imageFiles(image, "raw", "sums", "sums-copy", "note")));
-    if (!meta.path("partial").isNull())
-      named.addAll(imageFiles(meta.get("partial"), "raw", "sums", "sums-copy"));
+    for (JsonNode image : meta.get("images")) {
+      named.addAll(List.of(directoryOf(image), directoryOf(image) + ".note"));
+      checkImageFiles(volume, directoryOf(image));
+    }
+    if (!meta.path("partial").isNull()) named.add(directoryOf(meta.get("partial")));
     TreeSet<String> found = new TreeSet<>(group.archive().host().list("volumes", volume.name()));
     found.removeIf(name -> name.endsWith(".tmp"));
     // A crash may leave the still empty files of the next image; the next backup replaces them.
-    String next = "image-%06d.".formatted(meta.get("nextSerial").asLong());
+    String next = ImageFiles.directoryName(meta.get("nextSerial").asLong());
     found.removeIf(name -> name.startsWith(next) && !named.contains(name));
     // A volume without a log may have no diffs.
     if (group.archive().host().list("volumes", volume.name(), "diffs").isEmpty())
@@ -392,8 +404,16 @@ final class DiskStateChecker {
           "6", "files of %s are %s, its metadata names %s".formatted(volume.name(), found, named));
   }
 
-  private static List<String> imageFiles(JsonNode image, String... kinds) {
-    long serial = image.get("serial").asLong();
-    return Stream.of(kinds).map(kind -> "image-%06d.%s".formatted(serial, kind)).toList();
+  /** Nothing is applied in this simulation, so there are no bases. */
+  private void checkImageFiles(VolumeModel volume, String image) throws IOException {
+    List<String> found = group.archive().host().list("volumes", volume.name(), image);
+    if (!found.containsAll(List.of("map-0", "map-0-copy"))
+        || !found.stream().allMatch(name -> name.matches("map-0(-copy)?|\\d+|editing|.*\\.tmp")))
+      throw new InvariantViolation(
+          "6", "files of %s of %s are %s".formatted(image, volume.name(), found));
+  }
+
+  private static String directoryOf(JsonNode image) {
+    return ImageFiles.directoryName(image.get("serial").asLong());
   }
 }

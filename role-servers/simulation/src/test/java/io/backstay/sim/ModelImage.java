@@ -74,27 +74,20 @@ final class ModelImage {
     return range;
   }
 
-  private static boolean isZero(byte[] bytes, int from, int end) {
-    for (int i = from; i < end; i++) if (bytes[i] != 0) return false;
-    return true;
+  /** A file or a stored image. */
+  interface RangeReader {
+    /** The range at this offset, which is short at the end of the data. */
+    byte[] read(long offset) throws IOException;
   }
 
-  /** Whether the block containing this byte has any data. */
-  boolean hasDataAt(long offset) {
-    byte[] range = ranges[(int) (offset / RANGE_BYTES)];
-    int from = (int) (offset % RANGE_BYTES) / BLOCK_BYTES * BLOCK_BYTES;
-    return !isZero(range, from, Math.min(range.length, from + BLOCK_BYTES));
-  }
-
-  /**
-   * Position of the first range below {@code upTo} that differs from the file at the path, or -1.
-   */
-  long firstDifference(SimulatedHost host, String path, long upTo) throws IOException {
+  /** Position of the first range that differs from the stored data below {@code upTo}, or -1. */
+  long firstDifference(RangeReader stored, long upTo) throws IOException {
     for (int i = 0; i < ranges.length && (long) i * RANGE_BYTES < upTo; i++) {
       long from = (long) i * RANGE_BYTES;
-      byte[] found = host.read(path, from, (int) Math.min(RANGE_BYTES, upTo - from));
-      if (!Arrays.equals(found, 0, found.length, ranges[i], 0, found.length)) return from;
-      if (found.length < Math.min(ranges[i].length, upTo - from)) return from;
+      byte[] found = stored.read(from);
+      int length = (int) Math.min(ranges[i].length, upTo - from);
+      if (found.length < length || !Arrays.equals(found, 0, length, ranges[i], 0, length))
+        return from;
     }
     return -1;
   }

@@ -1,11 +1,15 @@
 package io.backstay.sim;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.archive.images.ImageFiles;
+import io.backstay.archive.images.ImageInspector;
+import io.backstay.archive.images.ImageInspector.Location;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /** Injects each {@link Fault} into a group with plain volumes, and repairs it. */
 final class PlainFaultInjector extends GroupFaultInjector {
@@ -13,6 +17,7 @@ final class PlainFaultInjector extends GroupFaultInjector {
 
   private final ReplyChecker replyChecker;
   private final DiskStateChecker stateChecker;
+  private final ImageInspector inspector = new ImageInspector();
 
   PlainFaultInjector(
       SimulatedGroup group,
@@ -74,18 +79,42 @@ final class PlainFaultInjector extends GroupFaultInjector {
     }
     if (there.isEmpty()) return;
     PointModel point = pickRandom(there);
-    boolean image = random.nextBoolean();
-    String path = image ? point.rawPath(volume.name()) : point.sumsPath(volume.name());
-    long size = group.archive().host().sizeBytes(path);
-    long offset = random.nextLong(random.nextInt(4) == 0 ? Math.min(size, 64) : size);
+    SimulatedHost host = group.archive().host();
+    String image = point.imagePath(volume.name());
+    List<String> files =
+        host.list("volumes", volume.name(), ImageFiles.directoryName(point.serial()));
+    Optional<Location> data =
+        random.nextBoolean() ? randomDataByte(volume, point) : Optional.empty();
+    Location at = data.isPresent() ? data.get() : randomFileByte(image, files);
+    // A running compaction may already have copied the block.
+    boolean matters = data.isPresent() && !files.contains("editing");
+    String path = image + "/" + at.file();
     recordAndRun(
         Fault.ROT,
-        path + " " + offset,
+        path + " " + at.position(),
         () -> {
-          boolean matters = !image || point.image().hasDataAt(offset);
-          volume.recordCorruption(point.gid(), group.scheduler().nanos(), image && matters);
-          group.archive().host().disk().flipBit(path, offset, random.nextInt(8));
+          volume.recordCorruption(point.gid(), group.scheduler().nanos(), matters);
+          host.disk().flipBit(path, at.position(), random.nextInt(8));
         });
+  }
+
+  /** A byte that a restore needs; empty if the choice falls on a hole. */
+  private Optional<Location> randomDataByte(VolumeModel volume, PointModel point)
+      throws IOException {
+    long offset = random.nextLong(point.image().sizeBytes());
+    String path = SimulatedHost.volumePath(volume.name());
+    return group
+        .archive()
+        .host()
+        .inspect(mount -> inspector.locate(mount.directory(path), point.serial(), offset));
+  }
+
+  /** Any byte of a map or a section, often in a table. */
+  private Location randomFileByte(String image, List<String> files) throws IOException {
+    String file = pickRandom(files.stream().filter(name -> name.matches("map-0|\\d+")).toList());
+    long size = group.archive().host().sizeBytes(image + "/" + file);
+    long from = random.nextBoolean() ? Math.max(0, size - 2L * ImageInspector.TABLE_BYTES) : 0;
+    return new Location(file, random.nextLong(from, size));
   }
 
   private Iterable<JsonNode> images(VolumeModel volume) throws IOException {

@@ -1,6 +1,7 @@
 package io.backstay.sim;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.archive.images.ImageFiles;
 
 /**
  * A point with the data that it had when it was first seen. It must never change.
@@ -11,11 +12,7 @@ import com.fasterxml.jackson.databind.JsonNode;
  */
 record PointModel(
     long gid, long serial, JsonNode point, String operation, ModelImage image, long seenNanos) {
-  String rawPath(String volume) {
-    return "%s/volumes/%s/image-%06d.raw".formatted(SimulatedHost.STATE, volume, serial);
-  }
-
-  String sumsPath(String volume) {
-    return "%s/volumes/%s/image-%06d.sums".formatted(SimulatedHost.STATE, volume, serial);
+  String imagePath(String volume) {
+    return SimulatedHost.volumePath(volume) + "/" + ImageFiles.directoryName(serial);
   }
 }

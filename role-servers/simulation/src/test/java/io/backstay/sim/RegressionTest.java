@@ -159,19 +159,19 @@ class RegressionTest {
   }
 
   /**
-   * Invariant 9. Past bug: the verification of an image never finished because its sidecar had lost
-   * its header.
+   * Invariant 9. Past bug: the verification of an image never finished because the header of its
+   * checksums was damaged.
    */
   @Test
-  void aCorruptSidecarHeaderIsDamageAndIsNotRetried() {
+  void aCorruptMapHeaderIsDamageAndIsNotRetried() {
     runScenario(
         3,
         world -> {
           VolumeModel volume = addVolume(world, 2);
           world.users().backUp(volume);
           world.stateChecker().checkArchive();
-          String sums = volume.points().get(0L).sumsPath("v0");
-          for (String file : List.of(sums, sums + "-copy"))
+          String map = volume.points().get(0L).imagePath("v0") + "/map-0";
+          for (String file : List.of(map, map + "-copy"))
             world.group().archive().host().disk().flipBit(file, 9, 1);
           volume.recordCorruption(0, 0, true);
           StoredRun verify = world.users().beginVerify(volume, 0);
@@ -215,13 +215,12 @@ class RegressionTest {
           world -> {
             VolumeModel volume = addVolume(world, 8);
             SimulatedHost host = world.group().archive().host();
-            String image = "/state/volumes/v0/image-000000.raw";
+            String image = "/state/volumes/v0/image-000000/000000";
             AtomicBoolean failed = new AtomicBoolean();
-            // The first flush is for the empty image.
             world.runBefore(
                 "a0",
                 "flush " + image,
-                1,
+                0,
                 () -> {
                   host.disk().failNextFlush(image);
                   failed.set(true);

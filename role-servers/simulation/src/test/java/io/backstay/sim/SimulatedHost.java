@@ -47,6 +47,10 @@ public final class SimulatedHost {
     });
   }
 
+  static String volumePath(String volume) {
+    return STATE + "/volumes/" + volume;
+  }
+
   public String name() {
     return name;
   }

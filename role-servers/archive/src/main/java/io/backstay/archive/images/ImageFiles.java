@@ -98,20 +98,35 @@ public final class ImageFiles {
     ImageFiles files = new ImageFiles(directory, ref);
     // An interrupted edit may have left the file of a section that is now zero.
     int version = directory.exists(EDITING) ? UNREACHED_VERSION : 0;
+    ScratchPool scratchPool = new ScratchPool(1);
     for (long index = 0; index < files.mapCount(); index++) {
       try {
         files.readMap(index);
       } catch (CorruptImageException e) {
-        SectionMap map = SectionMap.ofHoles(ref.id(), index);
-        SortedMap<Long, SectionMap.Entry> all = new TreeMap<>();
-        for (long section = map.firstSection();
-            section < Math.min(map.endSection(), ref.sectionCount());
-            section++) all.put(section, new SectionMap.Entry(version, Pages.BYTES, 0, 0, true));
-        files.writeMap(map.with(all));
+        files.rebuildMap(index, version, scratchPool);
       }
     }
     directory.sync();
     return files;
+  }
+
+  private void rebuildMap(long index, int versionMin, ScratchPool scratchPool) throws IOException {
+    SectionMap map = SectionMap.ofHoles(ref.id(), index);
+    SectionMap.Entry unknown = new SectionMap.Entry(versionMin, Pages.BYTES, 0, 0, true);
+    SortedMap<Long, SectionMap.Entry> all = new TreeMap<>();
+    for (long number = map.firstSection();
+        number < Math.min(map.endSection(), ref.sectionCount());
+        number++) {
+      all.put(number, unknown);
+      if (!directory.exists(sectionName(number))) continue;
+      try (Scratch scratch = scratchPool.acquire();
+          Section section = openSection(number, unknown, scratch)) {
+        all.put(number, section.toMapEntry());
+      } catch (IOException e) {
+        // The heal replaces this section.
+      }
+    }
+    writeMap(map.with(all));
   }
 
   public void endHealing() throws IOException {

@@ -11,6 +11,7 @@ import io.backstay.archive.images.ImageCompactor;
 import io.backstay.archive.images.ImageCutInterval;
 import io.backstay.archive.images.ImageFixture;
 import io.backstay.archive.images.ImageStore;
+import io.backstay.archive.images.ImageInspector;
 import io.backstay.archive.images.PointImage;
 import io.backstay.archive.points.QuietTimeTracker.QuietReport;
 import io.backstay.model.BackstayException;
@@ -387,7 +388,7 @@ class PointsOfDiffsIT {
     fixture.send(history.cut());
     int at = 512;
     while (history.imageAt(2)[at] == 0) at++;
-    fixture.disk.flipBit("/state/volumes/vol0/image-000000.raw", at, 1);
+    ImageInspector.flipBit(fixture.disk, "/state/volumes/vol0/image-000000", at, 1);
     assertThatThrownBy(() -> fixture.image(2)).isInstanceOf(CorruptImageException.class);
   }
 
