@@ -89,7 +89,9 @@ public final class ServerRunner {
       Directory directory =
           ReserveBackedDirectory.wrap(
               failures.map(injected -> injected.failingDisk(own).wrap(disk)).orElse(disk),
-              SpaceReserve.BYTES_MAX);
+              config.role() == Role.ARCHIVE
+                  ? SpaceReserve.ARCHIVE_BYTES_MAX
+                  : SpaceReserve.BYTES_MAX);
       try (ServerProcess process =
           ServerProcess.open(config, Version.fullVersion(), directory, this::network, env)) {
         process.stopOnSignal();

@@ -23,6 +23,11 @@ public final class SpaceReserve {
   /** The reserve size on a disk of at least 2 GiB. Smaller disks get a smaller reserve. */
   public static final long BYTES_MAX = 32L << 20;
 
+  /**
+   * For an archive: half of it lets an apply rewrite a section of 64 MiB together with its patch.
+   */
+  public static final long ARCHIVE_BYTES_MAX = 192L << 20;
+
   private static final int PART_OF_DISK = 64;
   private static final int PIECES = 32;
   private static final int PIECES_LEFT = 4;
@@ -47,7 +52,7 @@ public final class SpaceReserve {
    * Reserves as much as possible. Insufficient space is not an error.
    *
    * @param directory the server's directory, on the disk that holds the reserve
-   * @param bytesMax {@link #BYTES_MAX}, less in simulations
+   * @param bytesMax {@link #BYTES_MAX} or {@link #ARCHIVE_BYTES_MAX}, less in simulations
    */
   public static SpaceReserve open(Directory directory, long bytesMax) throws IOException {
     long part = directory.totalBytes() / PART_OF_DISK / BLOCK_BYTES * BLOCK_BYTES;
