@@ -3,7 +3,9 @@ package io.backstay.roles;
 import static io.backstay.roles.InMemoryGroup.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.backstay.model.Compression;
 import io.backstay.model.ErrorCode;
+import io.backstay.model.LogReleasePolicy;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Point;
@@ -17,6 +19,7 @@ import io.backstay.wire.Command;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.ZoneOffset;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
@@ -38,6 +41,7 @@ class FullDiskIT {
 
   private final JumpingClockEnv time = new JumpingClockEnv(AcceleratedEnv.withFactor(20));
   private final InMemoryGroup group = new InMemoryGroup(time);
+  private final LoggedVolumeFixture source = new LoggedVolumeFixture(group, 8 * MIB);
   private int runs;
 
   @BeforeEach
@@ -120,10 +124,27 @@ class FullDiskIT {
   // ---- freeing space
 
   /** Makes points with this number of changes each, and fills the rest of the disk completely. */
-  private LoggedVolumeFixture full(int points, int changes) throws Exception {
-    LoggedVolumeFixture source = new LoggedVolumeFixture(group, 8 * MIB);
+  private void full(int points, int changes) throws Exception {
+    addPoints(points, changes);
+    leave(0);
+  }
+
+  /** As on a real archive, a section fits into half of the reserve, but a merged diff does not. */
+  private void fullWithSmallSection(int points) throws Exception {
+    source.isCompressible = true;
+    addPoints(points, 60);
+    LoggedVolumeFixture.await(() -> image().sizeBytes("000000") < RESERVED / 4);
+    leave(0);
+  }
+
+  private Directory image() {
+    return group.archive.disk.directory("/state/volumes/vol0/image-000000");
+  }
+
+  private void addPoints(int points, int changes) throws Exception {
     group.proxy.start();
-    source.add(ShippingSettings.defaults(List.of("p0")));
+    source.add(
+        new ShippingSettings(List.of("p0"), LogReleasePolicy.PROXY, Compression.NONE, 0, 0L));
     source.fill();
     source.backUp("run/full");
     for (int i = 0; i < points; i++) {
@@ -132,8 +153,17 @@ class FullDiskIT {
       source.snapshotWithoutLabel("point" + i);
     }
     source.awaitPoint(source.newestGid());
-    leave(0);
-    return source;
+  }
+
+  private static Work apply(long gid) {
+    return new Work.Apply(
+        gid, Optional.of(InMemoryGroup.grant("apply", Long.toString(gid), "apply")));
+  }
+
+  private void keepLast(int points) throws Exception {
+    done(
+        InMemoryGroup.setRetentionWork(
+            new RetentionPolicy(points, Duration.ZERO, 0, 0, 0, 0, 0, ZoneOffset.UTC), "retain"));
   }
 
   private OperationReport delete(long gid) throws Exception {
@@ -145,7 +175,7 @@ class FullDiskIT {
 
   @Test
   void aPointIsRestoredFromAFullDisk() throws Exception {
-    LoggedVolumeFixture source = full(4, 5);
+    full(4, 5);
     String path = "/restore/elsewhere";
     done(
         InMemoryGroup.restoreWork(
@@ -174,7 +204,7 @@ class FullDiskIT {
     group.archive.kill();
     group.archive.disk.inodes(500);
     group.archive.start();
-    LoggedVolumeFixture source = full(4, 2);
+    full(4, 2);
     others().delete("file");
     for (int i = 0; others().inodes().orElseThrow().free() > 0; i++)
       others().openForAppend("file" + i).close();
@@ -196,7 +226,7 @@ class FullDiskIT {
   /** Regression test: the deletion waited for the space that it was meant to free. */
   @Test
   void theOldestPointsCanBeRemovedEvenIfAMergeDoesNotFit() throws Exception {
-    LoggedVolumeFixture source = full(4, 60);
+    fullWithSmallSection(4);
     List<Long> before = gids();
     // The storage server also creates restore points on a timer. This test knows the expected
     // contents only for the snapshots that it took itself, so it chooses among those.
@@ -214,9 +244,7 @@ class FullDiskIT {
     assertThat(report.error().orElseThrow().next()).contains("backstay apply");
     assertThat(gids()).isEqualTo(before);
 
-    done(
-        new Work.Apply(
-            oldest, Optional.of(InMemoryGroup.grant("apply", Long.toString(oldest), "apply"))));
+    done(apply(oldest));
     assertThat(gids()).isEqualTo(before.subList(before.indexOf(oldest), before.size()));
     assertThat(others().usableBytes()).isGreaterThan(MIB);
     others().delete("file");
@@ -225,11 +253,9 @@ class FullDiskIT {
 
   @Test
   void aPolicyFreesSpaceOnAFullDisk() throws Exception {
-    full(24, 60);
+    fullWithSmallSection(24);
     List<Long> before = gids();
-    done(
-        InMemoryGroup.setRetentionWork(
-            new RetentionPolicy(2, Duration.ZERO, 0, 0, 0, 0, 0, ZoneOffset.UTC), "retain"));
+    keepLast(2);
     done(new Work.Retain());
     List<Long> after = gids();
     assertThat(after).as("the oldest went").doesNotContainAnyElementsOf(before.subList(0, 5));
@@ -237,6 +263,42 @@ class FullDiskIT {
         .as("the others wait")
         .isEqualTo(before.subList(before.size() - after.size(), before.size()));
     assertThat(others().usableBytes()).isGreaterThan(MIB);
+  }
+
+  @Test
+  void anApplyWithoutRoomIsRefusedAndKeepsItsPoints() throws Exception {
+    full(2, 60);
+    assertRefusedWithoutLoss(apply(source.newestGid()));
+  }
+
+  /** Regression test: the refused apply stayed recorded, which hid the older points. */
+  @Test
+  void aPolicyWithoutRoomIsRefusedAndKeepsTheOldestPoints() throws Exception {
+    full(24, 20);
+    keepLast(2);
+    assertRefusedWithoutLoss(new Work.Retain());
+  }
+
+  private void assertRefusedWithoutLoss(Work work) throws Exception {
+    long oldest = gids().getFirst();
+    OperationReport report = run(work);
+    assertThat(InMemoryGroup.errorCode(report)).isEqualTo(ErrorCode.TOO_SMALL);
+    assertThat(report.error().orElseThrow().message()).contains("to apply the diffs");
+    assertThat(gids()).startsWith(oldest);
+    others().delete("file");
+    source.assertRestored(Collections.min(source.history.keySet()));
+  }
+
+  @Test
+  void anApplyOnANearlyFullDiskRewritesTheSectionInFull() throws Exception {
+    addPoints(4, 150);
+    leave(9L * MIB);
+    done(apply(source.newestGid()));
+    assertThat(gids()).startsWith(source.newestGid());
+    assertThat(image().list()).containsExactlyInAnyOrder("000000", "map-0", "map-0-copy");
+    assertThat(others().usableBytes()).isGreaterThan(13L * MIB);
+    others().delete("file");
+    source.assertRestored(source.newestGid());
   }
 
   @Test

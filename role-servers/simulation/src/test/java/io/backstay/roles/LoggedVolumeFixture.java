@@ -39,6 +39,9 @@ final class LoggedVolumeFixture {
   /** Path of the data device; null for a file that the storage creates. */
   String device;
 
+  /** Whether each write repeats one random byte. */
+  boolean isCompressible;
+
   LoggedVolumeFixture(InMemoryGroup group, int bytes) {
     this.group = group;
     this.storages = List.of(group.storage);
@@ -114,6 +117,7 @@ final class LoggedVolumeFixture {
   void putRandom(int offset, int length) throws Exception {
     byte[] bytes = new byte[length];
     random.nextBytes(bytes);
+    if (isCompressible) Arrays.fill(bytes, (byte) (bytes[0] | 1));
     put(offset, bytes);
   }
 
@@ -178,11 +182,7 @@ final class LoggedVolumeFixture {
           Arrays.fill(model, offset, offset + length, (byte) 0);
         }
         case 1 -> put(offset, new byte[length]);
-        default -> {
-          byte[] bytes = new byte[length];
-          random.nextBytes(bytes);
-          put(offset, bytes);
-        }
+        default -> putRandom(offset, length);
       }
     }
   }

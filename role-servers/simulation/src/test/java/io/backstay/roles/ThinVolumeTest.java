@@ -150,8 +150,7 @@ class ThinVolumeTest {
             InMemoryGroup.errorCode(
                 run(group.archive, InMemoryGroup.restoreWork(gid, "/restore/damaged"))))
         .isEqualTo(ErrorCode.CORRUPT);
-    assertThat(InMemoryGroup.errorCode(run(group.archive, new Work.Verify(gid, 0))))
-        .isEqualTo(ErrorCode.VERIFICATION_FAILED);
+    assertThat(group.points()).as("points of a lost image").isEmpty();
 
     done(group.archive, new HealRequest("a1"));
     assertRestored(group.archive, gid);

@@ -295,10 +295,14 @@ public final class ApplyTask implements OperationTask<ArchiveVolumeMetadata, Wor
         () -> archive.diffStores().writeNotesAndPruneFiles(volume));
   }
 
-  /** If the apply has not written any data yet, no point is lost. */
   @Override
   public ArchiveVolumeMetadata metadataAfterAbort(
       ArchiveVolumeMetadata before, LedgerEntry entry, Work.Apply apply) {
+    return withoutUnstartedApply(before);
+  }
+
+  /** If the apply has not written any data yet, no point is lost. */
+  static ArchiveVolumeMetadata withoutUnstartedApply(ArchiveVolumeMetadata before) {
     return before.withImages(
         before.images().stream()
             .map(image ->

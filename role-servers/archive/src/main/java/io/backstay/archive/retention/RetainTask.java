@@ -15,6 +15,7 @@ import io.backstay.model.PointRemovalPreview;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
+import io.backstay.operation.LedgerEntry;
 import io.backstay.operation.OperationHandler.Completion;
 import io.backstay.operation.OperationTask;
 import io.backstay.operation.RunningOperation;
@@ -223,6 +224,12 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
         removePoints(operation, restorables, decisions, result);
     return new Completion<>(
         done.result(), before -> withoutRemoved(done.effect().apply(before)), done.cleanup());
+  }
+
+  @Override
+  public ArchiveVolumeMetadata metadataAfterAbort(
+      ArchiveVolumeMetadata before, LedgerEntry entry, Work.Retain retain) {
+    return ApplyTask.withoutUnstartedApply(before);
   }
 
   /** Forgets deleted points whose data is gone. */
