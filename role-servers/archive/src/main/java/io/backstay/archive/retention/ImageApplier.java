@@ -100,8 +100,10 @@ final class ImageApplier {
         progress.record(
             batch.getFirst() * ImageRef.SECTION_BYTES, Math.max(end, applying.begunBytes()));
         try (ImageEditor editor = images.openEditor(operation.volume(), files)) {
-          for (long section : batch)
+          for (long section : batch) {
+            operation.throwIfStopped();
             apply(editor, section, layout, stored.sectionSize(section).dataBytes());
+          }
           editor.commit();
         }
         operation.onDurable(end);
