@@ -214,6 +214,23 @@ class HealingIT extends ReplicationFixture {
     assertAllAreRight();
   }
 
+  /** The checksums are lost with the section, so only the diffs can tell what is still the same. */
+  @Test
+  void aLaterPointHealsOnlyTheRangesThatHaveNotChanged() throws Exception {
+    source.put(2 * InMemoryGroup.MIB, new byte[InMemoryGroup.MIB]);
+    source.backUp("run/full2");
+    source.put(3 * InMemoryGroup.MIB, new byte[InMemoryGroup.MIB]);
+    source.snapshot("run/later");
+    source.awaitPoint(source.newestGid());
+    long gid = runReplication().gid();
+    SignedContent grant = InMemoryGroup.grant("apply", Long.toString(gid), "apply");
+    runToCompletion(group.otherArchive, new Work.Apply(gid, Optional.of(grant)), 100);
+    delete(group.archive, VOLUME + "image-000001/000000");
+
+    assertThat(run(new HealRequest("a1")).error().orElseThrow().found())
+        .endsWith("not available from a1: image 1 at byte " + 3 * InMemoryGroup.MIB);
+  }
+
   /** No other archive has an image with the same data at the damaged position. */
   @Test
   void anImageThatWasReadWhileClientsWroteIsHealed() throws Exception {

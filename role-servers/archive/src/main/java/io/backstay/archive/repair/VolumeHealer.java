@@ -353,7 +353,6 @@ final class VolumeHealer {
 
   Optional<ReplicaPointReader> findReplica(ImageRecord image)
       throws BackstayException, IOException, InterruptedException {
-    return ReplicaPointReader.find(
-        owner.context(), work.from(), volume, operation.operationId(), image);
+    return ReplicaPointReader.find(owner, work.from(), volume, operation.operationId(), image);
   }
 }
