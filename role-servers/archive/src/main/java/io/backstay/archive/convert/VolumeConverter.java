@@ -251,7 +251,8 @@ public final class VolumeConverter {
       return;
     }
     // Direct I/O needs whole pages, except at the end of the file.
-    int padded = (int) Math.min(Math.ceilDiv(length, BLOCK) * BLOCK, out.sizeBytes() - offset);
+    int padded =
+        (int) Math.min(Math.ceilDiv((long) length, BLOCK) * BLOCK, out.sizeBytes() - offset);
     buffer.put(length, ZEROES, 0, padded - length);
     for (int from = 0; from < padded; ) {
       int to = from;

@@ -17,7 +17,9 @@ final class ChecksummedBytes {
   }
 
   static byte[] seal(ByteBuffer bytes) {
-    return bytes.putInt(bytes.limit() - Integer.BYTES, checksum(bytes)).array();
+    byte[] sealed = new byte[bytes.limit()];
+    bytes.putInt(bytes.limit() - Integer.BYTES, checksum(bytes)).get(0, sealed);
+    return sealed;
   }
 
   /** Returns the fields, or empty if the magic number or the checksum is wrong. */

@@ -294,8 +294,8 @@ public final class SectionDraft implements Closeable {
 
   private boolean isOversized(SectionTable patch, SectionTable full) throws IOException {
     boolean isShared = directory.linkCount(ImageFiles.baseName(number, full.fileId())) > 1;
-    long reused = patch.dataBytes() - patch.pageBytes();
-    return 4 * reused < (isShared ? 1L : 3L) * Math.max(patch.dataBytes(), full.dataBytes());
+    int reused = patch.dataBytes() - patch.pageBytes();
+    return 4L * reused < (isShared ? 1L : 3L) * Math.max(patch.dataBytes(), full.dataBytes());
   }
 
   /** The old file may be the only copy, so every intact block of it must be in the new one. */

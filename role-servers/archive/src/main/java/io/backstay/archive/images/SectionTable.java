@@ -68,7 +68,7 @@ record SectionTable(
 
   /** Whether a file of this size has uncompressed ranges, or wastes more than 3% on old ones. */
   boolean needsCompaction(long fileBytes) {
-    long used = TRAILER_BYTES + ranges.stream().mapToInt(RangeEntry::fileBytes).sum();
+    long used = TRAILER_BYTES + ranges.stream().mapToLong(RangeEntry::fileBytes).sum();
     return fileBytes - used > Math.max(Pages.FRAME_BYTES, used / 32)
         || ranges.stream().anyMatch(range -> range.state() == RangeEntry.State.UNCOMPRESSED);
   }
