@@ -328,6 +328,17 @@ public final class ImageFiles {
     });
   }
 
+  /** Deletes the sections that an interrupted backup had begun after its last checkpoint. */
+  void deleteUnlistedSections() throws IOException {
+    repairMaps(); // Otherwise, a copy that is unreadable only for now could list a deleted section.
+    BitSet listed = new BitSet();
+    forEachSection((section, _) -> listed.set(Math.toIntExact(section)));
+    directory.scan(name -> {
+      if (name.matches("\\d{6,9}") && !listed.get(Integer.parseInt(name))) directory.delete(name);
+    });
+    directory.sync();
+  }
+
   // ---- all images of a volume
 
   /**

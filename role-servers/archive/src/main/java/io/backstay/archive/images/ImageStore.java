@@ -92,6 +92,7 @@ public final class ImageStore {
   public ImageWriter openWriter(ImageFiles files) throws IOException {
     // A process that crashed may have left a map that is visible, but not durable yet.
     files.directory().sync();
+    files.deleteUnlistedSections();
     return new ImageWriter(this, files);
   }
 

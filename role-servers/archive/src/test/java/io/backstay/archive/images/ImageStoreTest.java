@@ -27,7 +27,7 @@ class ImageStoreTest {
     long last = 4L << 40;
     ImageFixture image = new ImageFixture(last + 70_144);
     try (ImageWriter writer = image.store.openWriter(image.files())) {
-      for (int i = 0; i < 40; i++) image.write(writer, i * 1000 * SECTION, random(4096, i));
+      for (int i = 0; i < 40; i++) image.write(writer, i * 1000L * SECTION, random(4096, i));
       image.write(writer, last, text(70_144, 1));
       writer.sync();
     }
@@ -55,18 +55,20 @@ class ImageStoreTest {
   @Test
   void aResumedBackupReplacesAndZeroesEarlierRanges() throws Exception {
     ImageFixture image =
-        new ImageFixture(SECTION).backUp(0, random(MIB, 1)).backUp(MIB, random(MIB, 2));
+        new ImageFixture(2 * SECTION).backUp(0, random(MIB, 1)).backUp(MIB, random(MIB, 2));
     try (ImageWriter interrupted = image.store.openWriter(image.files())) {
       image.write(interrupted, 2 * MIB, random(MIB, 3));
+      image.write(interrupted, SECTION, random(MIB, 3));
     }
     assertThat(image.read().keySet()).containsExactly(0L, (long) MIB);
 
     try (ImageWriter writer = image.store.openWriter(image.files())) {
       image.write(writer, 0, random(MIB, 4));
-      writer.zero(MIB, SECTION);
+      writer.zero(MIB, 2 * SECTION);
       writer.sync();
     }
 
+    assertThat(image.names()).containsExactly("000000");
     image.expected.tailMap(1L).clear();
     image.assertContent();
     assertThat(image.files().sectionsToCompact().stream()).containsExactly(0);
