@@ -136,6 +136,7 @@ function archive(copy, volume) {
       : state('bad', 'No restore point'),
     joined([
       copy.storedBytes != null && `${bytes(copy.storedBytes)} stored`,
+      copy.space?.sharedBytes > 0 && `shares ${bytes(copy.space.sharedBytes)}`,
       copy.unreadSince && `all read within ${duration(now() - millis(copy.unreadSince))}`,
       copy.behindDiffs > 0 && `${count(copy.behindDiffs, 'diff')} behind`,
     ]),

@@ -130,8 +130,14 @@ export function diskUse(server, ...description) {
       value: used,
       'aria-label': `Used space on the disk of ${server.name}`,
     }),
+    server.space && el('p.note', savings(server.space)),
     disk.error && el('p.problem', state('warn', capital(disk.error))),
   );
+}
+
+function savings({ protectedBytes, storedBytes }) {
+  const ratio = (protectedBytes / storedBytes).toFixed(1);
+  return `${bytes(protectedBytes)} protected, ${bytes(storedBytes)} stored, ratio ${ratio}`;
 }
 
 /** An error of the API: what happened, what was found, and what to do next. */

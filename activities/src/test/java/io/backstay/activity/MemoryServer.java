@@ -3,14 +3,39 @@ package io.backstay.activity;
 import io.backstay.dqlite.DqliteRecoveryHandler;
 import io.backstay.fake.RecordFixtures;
 import io.backstay.model.*;
+import io.backstay.model.BackstayException;
+import io.backstay.model.BucketWork;
+import io.backstay.model.Bytes;
+import io.backstay.model.Cut;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.ErrorInfo;
+import io.backstay.model.Hold;
 import io.backstay.model.OperationReport.State;
+import io.backstay.model.Point;
 import io.backstay.model.PoolWork;
+import io.backstay.model.RestoreInPlaceRequest;
+import io.backstay.model.Role;
+import io.backstay.model.ServerRecord;
+import io.backstay.model.SignedContent;
+import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.WaitReason;
+import io.backstay.model.Work;
+import io.backstay.model.WorkResult;
 import io.backstay.platform.DeviceInfo;
 import io.backstay.platform.Env;
 import io.backstay.wire.*;
+import io.backstay.wire.Cbor;
+import io.backstay.wire.Command;
+import io.backstay.wire.ComputeRangeHashes;
+import io.backstay.wire.DqliteRecoveryCommand;
+import io.backstay.wire.MalformedFrameException;
+import io.backstay.wire.MultiVolumeSnapshotCommand;
+import io.backstay.wire.RangeHashes;
+import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.wire.ScrubInfo;
+import io.backstay.wire.VolumeSpace;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -511,7 +536,8 @@ final class MemoryServer {
                         points.of(volume.volume()).stream().reduce((_, last) -> last),
                         Optional.ofNullable(chains.get(volume.volume())),
                         Optional.ofNullable(storedBytes.get(volume.volume())),
-                        Optional.ofNullable(storedBytes.get(volume.volume())),
+                        Optional.ofNullable(storedBytes.get(volume.volume()))
+                            .map(bytes -> new VolumeSpace(bytes, bytes, 0)),
                         Optional.empty(),
                         Optional.ofNullable(damages.get(volume.volume())),
                         deleted(volume.volume()),

@@ -37,6 +37,7 @@ import java.util.stream.Stream;
  *     of a retired volume, but it gets no new ones
  * @param preferredPrimary the archive that was the primary until it went down, and becomes the
  *     primary again once it has caught up
+ * @param share whether archives may store its images together with similar ones; empty for yes
  */
 @RecordBuilder
 public record VolumeRecord(
@@ -57,7 +58,8 @@ public record VolumeRecord(
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> history,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> substitutes,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> retired,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> preferredPrimary) {
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> preferredPrimary,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Boolean> share) {
   public VolumeRecord {
     source = Objects.requireNonNullElse(source, SourceIdentity.UNKNOWN);
     if (log.isPresent() && shipping.isEmpty()) shipping = Optional.of(ShippingSettings.NONE);
@@ -143,6 +145,15 @@ public record VolumeRecord(
   /** The next version of this record, with a different source. */
   public VolumeRecord withSource(String device, SourceIdentity source) {
     return nextVersionBuilder().device(device).source(source).build();
+  }
+
+  public boolean allowsSharing() {
+    return share.orElse(true);
+  }
+
+  /** The next version of this record, with sharing turned on or off. */
+  public VolumeRecord withSharing(boolean isAllowed) {
+    return nextVersionBuilder().share(Optional.of(isAllowed)).build();
   }
 
   /** The next version of this record, marked as retired at the given time. */
@@ -364,6 +375,7 @@ public record VolumeRecord(
             .substitutes(later.substitutes)
             .retired(later.retired)
             .preferredPrimary(later.preferredPrimary)
+            .share(later.share)
             .build());
   }
 

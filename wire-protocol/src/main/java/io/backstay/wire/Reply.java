@@ -309,8 +309,9 @@ public sealed interface Reply {
    *
    * @param newest newest restorable point
    * @param chain present for a logged volume
-   * @param storedBytes disk space of its images and diffs; empty if currently unknown
-   * @param logicalBytes the same with uncompressed images, which a new copy may need at first
+   * @param storedBytes disk space of its images and diffs, with each shared file divided among its
+   *     users; empty if currently unknown
+   * @param space empty if currently unknown
    * @param proven time of the newest point that was verified against the source
    * @param damage describes any damage that affects new points; empty if no damage is known
    * @param deleted the deleted volume or points that can still be recovered
@@ -320,7 +321,7 @@ public sealed interface Reply {
       Optional<Point> newest,
       Optional<DiffChainInfo> chain,
       Optional<Long> storedBytes,
-      Optional<Long> logicalBytes,
+      Optional<VolumeSpace> space,
       Optional<Instant> proven,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> damage,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<DeletedItem> deleted,

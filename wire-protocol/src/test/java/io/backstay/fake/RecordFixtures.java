@@ -27,6 +27,7 @@ import io.backstay.wire.Reply;
 import io.backstay.wire.Reply.DiffChainInfo;
 import io.backstay.wire.Reply.RetentionInfo;
 import io.backstay.wire.Reply.ShippingInfo;
+import io.backstay.wire.VolumeSpace;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -152,7 +153,7 @@ public final class RecordFixtures {
         newest,
         chain,
         storedBytes,
-        storedBytes,
+        storedBytes.map(bytes -> new VolumeSpace(bytes, bytes, 0)),
         proven,
         Optional.empty(),
         List.of(),

@@ -69,7 +69,7 @@ final class LogPipelineDiagnoser {
   private Problem noProxyProblem() {
     var settings =
         new SetVolumeWorkflow.Input(
-            record.volume(), List.of("p0"), null, null, null, null, null, null, null);
+            record.volume(), List.of("p0"), null, null, null, null, null, null, null, null);
     return lateProblem(
         "its log is not sent to an archive, because the volume has no proxy",
         new RemedyStep.StartServers(List.of()),
@@ -237,7 +237,16 @@ final class LogPipelineDiagnoser {
         RemedyKind.RESEND,
         new RemedyStep.StartWorkflow(
             new SetVolumeWorkflow.Input(
-                record.volume(), null, releasePolicy, null, null, null, null, onLogFull, null)));
+                record.volume(),
+                null,
+                releasePolicy,
+                null,
+                null,
+                null,
+                null,
+                onLogFull,
+                null,
+                null)));
   }
 
   /** Checks for a proxy that is filling up because an archive does not accept its diffs. */

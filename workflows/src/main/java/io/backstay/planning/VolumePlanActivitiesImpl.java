@@ -89,6 +89,7 @@ public final class VolumePlanActivitiesImpl implements VolumePlanActivities {
 
   @Override
   public SetVolumePlan planSetVolume(SetVolumeWorkflow.Input input) {
+    if (input.share() != null) return setSharing(calls.lookUpVolume(input.volume()), input.share());
     VolumeRecord record = context.requireActiveVolume(input.volume());
     if (input.device() != null)
       return planOrFail(() -> setDevice(record, HostPath.parse("device", input.device())));
@@ -98,6 +99,13 @@ public final class VolumePlanActivitiesImpl implements VolumePlanActivities {
     return planOrFail(() ->
         SetVolumePlan.choose(
             context.head(), calls.fetchCatalog(), record, input.toUpdate(), source));
+  }
+
+  private SetVolumePlan setSharing(VolumeRecord record, boolean isAllowed) {
+    List<String> servers =
+        Stream.concat(record.allArchives().stream(), record.storages().stream().limit(1)).toList();
+    Map<String, Reply.VolumeInfo> info = queries.volumeInfo(record.volume(), servers);
+    return planOrFail(() -> SetVolumePlan.forSharing(context.head(), record, isAllowed, info));
   }
 
   private SetVolumePlan setDevice(VolumeRecord record, HostPath hostPath) throws BackstayException {

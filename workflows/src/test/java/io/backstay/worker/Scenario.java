@@ -197,7 +197,7 @@ record Scenario(
       new Scenario(
           "set-volume",
           new SetVolumeWorkflow.Input(
-              "log0", null, null, Compression.parse("zstd:3"), null, null, null, null, null),
+              "log0", null, null, Compression.parse("zstd:3"), null, null, null, null, null, null),
           servers -> servers.versionAt("c0", "log0") == 2 && servers.versionAt("s0", "log0") == 2,
           // The catalog may have the record; the next run completes the work.
           servers -> servers.versionAt("s0", "log0") == 1);

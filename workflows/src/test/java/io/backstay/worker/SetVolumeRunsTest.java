@@ -33,11 +33,12 @@ class SetVolumeRunsTest {
 
   private static SetVolumeWorkflow.Input proxies(String... proxies) {
     return new SetVolumeWorkflow.Input(
-        "log0", List.of(proxies), null, null, null, null, null, null, null);
+        "log0", List.of(proxies), null, null, null, null, null, null, null, null);
   }
 
   private static SetVolumeWorkflow.Input limits(String log, String diffs) {
-    return new SetVolumeWorkflow.Input("log0", null, null, null, log, diffs, null, null, null);
+    return new SetVolumeWorkflow.Input(
+        "log0", null, null, null, log, diffs, null, null, null, null);
   }
 
   private SetVolumeWorkflow.Result set(SetVolumeWorkflow.Input input) throws Exception {
@@ -62,6 +63,7 @@ class SetVolumeRunsTest {
                 null,
                 "1m",
                 LogFullPolicy.OVERFLOW,
+                null,
                 null));
     assertThat(result.version()).isEqualTo(2);
     assertThat(result.changes())
@@ -90,6 +92,19 @@ class SetVolumeRunsTest {
   }
 
   @Test
+  void turningSharingOffReachesTheArchivesOfBothKindsOfVolume() throws Exception {
+    for (String volume : List.of("log0", "vol0")) {
+      var input =
+          new SetVolumeWorkflow.Input(
+              volume, null, null, null, null, null, null, null, null, false);
+      assertThat(set(input).changes()).containsExactly(new Change("share", "yes", "no"));
+      for (String server : List.of("c0", "s0", "a0"))
+        assertThat(group.servers.recordAt(server, volume).orElseThrow().allowsSharing()).isFalse();
+      assertThat(set(input).changes()).isEmpty();
+    }
+  }
+
+  @Test
   void anUnchangedSettingSucceedsAndChangesNothing() throws Exception {
     assertThat(set(proxies("p0"))).isEqualTo(new SetVolumeWorkflow.Result("log0", 1, List.of()));
     assertThat(group.servers.journal())
@@ -106,7 +121,7 @@ class SetVolumeRunsTest {
     ErrorInfo plain =
         group.expectError(
             new SetVolumeWorkflow.Input(
-                "vol0", null, LogReleasePolicy.ARCHIVE, null, null, null, null, null, null));
+                "vol0", null, LogReleasePolicy.ARCHIVE, null, null, null, null, null, null, null));
     assertThat(plain.code()).isEqualTo(ErrorCode.NEEDS_LOG);
     assertThat(group.servers.versionAt("c0", "log0")).isEqualTo(1);
     assertThat(group.servers.isSteady()).isTrue();

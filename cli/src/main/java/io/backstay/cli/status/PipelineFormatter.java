@@ -117,6 +117,15 @@ public final class PipelineFormatter {
             .storedBytes()
             .map(bytes -> ", %s in total".formatted(UnitFormat.bytes(bytes)))
             .orElse("")
+        + archive
+            .space()
+            .filter(space -> space.sharedBytes() > 0)
+            .map(space ->
+                " (%s exclusive, and a part of %s shared)"
+                    .formatted(
+                        UnitFormat.bytes(space.exclusiveBytes()),
+                        UnitFormat.bytes(space.sharedBytes())))
+            .orElse("")
         + ", updated by "
         + String.join(", ", archive.fedBy())
         + archive

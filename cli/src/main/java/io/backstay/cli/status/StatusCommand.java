@@ -7,6 +7,7 @@ import io.backstay.cli.terminal.Output;
 import io.backstay.cli.terminal.Table;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.connection.CommandError;
+import io.backstay.client.status.ArchiveSpace;
 import io.backstay.client.status.BucketStatus;
 import io.backstay.client.status.HealthReport;
 import io.backstay.client.status.PipelineStatus;
@@ -29,6 +30,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.StringJoiner;
@@ -150,6 +152,10 @@ public final class StatusCommand extends CliCommand {
           .pool()
           .ifPresent(
               pool -> text.append("\n").append(new PoolStatus(server.name(), pool).summary()));
+    for (StatusReport.Server server : report.servers())
+      server
+          .space()
+          .ifPresent(space -> text.append("\n").append(describeSpace(server.name(), space)));
     for (BucketStatus bucket : report.buckets()) text.append("\n").append(bucket.summary());
     report
         .catalog()
@@ -182,6 +188,16 @@ public final class StatusCommand extends CliCommand {
     if (!operations.isEmpty()) text.append("\n\n").append(String.join("\n", operations));
     if (text.indexOf("\n! ") >= 0) text.append("\n\nnext: backstay doctor");
     return text.toString();
+  }
+
+  private static String describeSpace(String archive, ArchiveSpace space) {
+    return String.format(
+        Locale.ROOT,
+        "%s: %s protected, %s stored, ratio %.1f",
+        archive,
+        UnitFormat.bytes(space.protectedBytes()),
+        UnitFormat.bytes(space.storedBytes()),
+        space.ratio());
   }
 
   /** Such as "scrub, age of the oldest unread byte: a0 3 d, a1 5 h". */

@@ -31,6 +31,7 @@ import picocli.CommandLine.Spec;
       "  backstay volume set vol1 --proxy p1,p0 --release-on archive",
       "  backstay volume set vol1 --log-rate-limit none --cut-interval 30s",
       "  backstay volume set vol0 --device /dev/vg0/data",
+      "  backstay volume set vol0 --share no",
       "  backstay volume set db --before-cut 'psql -c CHECKPOINT'",
       "  backstay volume set db --before-cut /root/lock-db --after-cut /root/unlock-db"
     })
@@ -96,10 +97,23 @@ public final class SetVolumeCommand extends SingleVolumeCommand {
               + " even on another host: HOST:/PATH. Cannot be combined with other options.")
   private String device;
 
+  @Option(
+      names = "--share",
+      paramLabel = "yes|no",
+      description =
+          "Whether archives store data that this volume has in common with others only once (default: yes)."
+              + " With 'no', they undo existing sharing in the background, which takes disk space. Cannot be combined with other options.")
+  private Answer share;
+
   @ArgGroup(exclusive = false, heading = "Hooks:%n")
   private HookOptions hooks;
 
   @Spec private CommandSpec spec;
+
+  private enum Answer {
+    YES,
+    NO
+  }
 
   @Override
   public Integer call() throws Exception {
@@ -130,7 +144,8 @@ public final class SetVolumeCommand extends SingleVolumeCommand {
             diffRateLimit,
             cutInterval,
             onLogFull,
-            device);
+            device,
+            share == null ? null : share == Answer.YES);
     return run(input);
   }
 }

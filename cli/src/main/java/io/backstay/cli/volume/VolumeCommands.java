@@ -102,6 +102,7 @@ public final class VolumeCommands {
       PipelineFormatter.lines(volume.hops()).forEach(line -> lines.add("  " + line));
       for (ServerDiskUsage disk : volumeDetails.disks()) lines.add("  disk:     " + disk.text());
       for (String error : volume.errors()) lines.add("! " + UnitFormat.localizeTimes(error));
+      if (!volumeDetails.share()) lines.add("  share:    no");
       return String.join("\n", lines)
           + "\n\n"
           + volumeDetails

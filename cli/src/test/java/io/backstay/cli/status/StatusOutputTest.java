@@ -7,6 +7,7 @@ import io.backstay.cli.server.RestartServerCommand;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.cli.volume.VolumeCommands;
 import io.backstay.client.connection.RunWaitReason;
+import io.backstay.client.status.ArchiveSpace;
 import io.backstay.client.status.CurrentOperation;
 import io.backstay.client.status.PipelineStatus;
 import io.backstay.client.status.ServerDiskUsage;
@@ -73,6 +74,7 @@ class StatusOutputTest {
                 4096,
                 Optional.of(chain),
                 archive == ProcessState.UP ? Optional.of(3L << 30) : Optional.empty(),
+                Optional.empty(),
                 List.of("the log"),
                 Optional.empty(),
                 Optional.empty(),
@@ -89,6 +91,7 @@ class StatusOutputTest {
                 0,
                 Optional.empty(),
                 Optional.of(2L << 30),
+                Optional.empty(),
                 List.of("schedule offsite, every 1h"),
                 Optional.empty(),
                 Optional.empty(),
@@ -217,6 +220,7 @@ class StatusOutputTest {
         Optional.of(300L),
         Optional.empty(),
         Optional.empty(),
+        Optional.empty(),
         Map.of(),
         Optional.empty(),
         List.of(),
@@ -269,6 +273,7 @@ class StatusOutputTest {
             Optional.of(
                 new ServerDiskUsage(
                     "a0", 15L << 30, 20L << 30, Optional.empty(), Optional.empty(), NO_TEXT)),
+            Optional.of(new ArchiveSpace(12L << 30, 5L << 30)),
             Map.of(),
             Optional.empty(),
             List.of(),
@@ -276,6 +281,8 @@ class StatusOutputTest {
             Optional.empty());
     assertThat(StatusCommand.formatServers(report(ProcessState.UP, server)).lines().toList().get(1))
         .endsWith("300 days     15.0 GiB of 20.0 GiB");
+    assertThat(StatusCommand.text(report(ProcessState.UP, server)))
+        .contains("a0: 12.0 GiB protected, 5.0 GiB stored, ratio 2.4");
   }
 
   @Test
@@ -321,7 +328,7 @@ class StatusOutputTest {
   private static String shown(Optional<List<Point>> points, Optional<Integer> count) {
     return VolumeCommands.Show.text(
         new VolumeClient.VolumeDetails(
-            volume(ProcessState.UP), Optional.of(SETTINGS), points, count, List.of(DISK)));
+            volume(ProcessState.UP), Optional.of(SETTINGS), true, points, count, List.of(DISK)));
   }
 
   @Test
@@ -356,6 +363,7 @@ class StatusOutputTest {
                 new VolumeClient.VolumeDetails(
                     volume(ProcessState.UNKNOWN),
                     Optional.of(SETTINGS),
+                    true,
                     Optional.of(List.of()),
                     NONE,
                     List.of(DISK)));

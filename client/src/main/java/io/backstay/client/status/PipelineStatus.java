@@ -5,6 +5,7 @@ import io.backstay.client.status.StatusReport.NewestPoint;
 import io.backstay.client.status.StatusReport.ProcessState;
 import io.backstay.diagnosis.CopyRetention;
 import io.backstay.wire.Reply;
+import io.backstay.wire.VolumeSpace;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -137,7 +138,8 @@ public record PipelineStatus(
    * @param ageSeconds age of that state
    * @param behindDiffs number of diffs queued for this archive at the responding proxies
    * @param chain present for a logged volume
-   * @param storedBytes disk space used by images and diffs; empty if the archive is unreachable
+   * @param storedBytes disk space used by images and diffs, with each shared file divided among its
+   *     users; empty if the archive is unreachable
    * @param fedBy description of where new points come from: the log, schedules or manual runs
    * @param schedule the times of the first active schedule that adds points; "unknown" if the
    *     catalog is unreachable
@@ -156,6 +158,7 @@ public record PipelineStatus(
       long behindBytes,
       Optional<DiffChainStatus> chain,
       Optional<Long> storedBytes,
+      Optional<VolumeSpace> space,
       List<String> fedBy,
       @JsonIgnore Optional<String> schedule,
       Optional<CopyRetention> retention,

@@ -143,6 +143,7 @@ public record StatusReport(
    * @param certificateDaysLeft days until its current certificate expires
    * @param error the reason why it is not UP
    * @param disk the disk that holds its data
+   * @param space present for an archive that stores data of a known size
    * @param labels its location labels, from the catalog
    * @param otherCatalog present if the server's history has diverged from the catalog's
    * @param copies outdated duplicates of other servers that this server has stopped
@@ -162,6 +163,7 @@ public record StatusReport(
       Optional<Long> certificateDaysLeft,
       Optional<String> error,
       Optional<ServerDiskUsage> disk,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ArchiveSpace> space,
       Map<String, String> labels,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CatalogCopyStatus> otherCatalog,
       @JsonIgnore List<Reply.DuplicateServerInfo> copies,

@@ -140,6 +140,7 @@ record VolumeStatusBuilder(
         waiting.stream().mapToLong(PipelineStatus.ArchiveDelivery::bytes).sum(),
         chain.map(PipelineStatus.DiffChainStatus::of),
         archive(server).flatMap(Reply.ArchiveVolumeInfo::storedBytes),
+        archive(server).flatMap(Reply.ArchiveVolumeInfo::space),
         fedBy(server),
         replies.overdueChecker().schedulesAddingPoints(record, server).stream()
             .filter(schedule -> !schedule.paused())

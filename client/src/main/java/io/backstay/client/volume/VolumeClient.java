@@ -86,6 +86,7 @@ public final class VolumeClient {
         record.kind() == VolumeKind.LOGGED
             ? Optional.of(VolumeLogSettings.of(record))
             : Optional.empty(),
+        record.allowsSharing(),
         newest.map(PointBrowser.NewestPoints::points),
         newest.flatMap(PointBrowser.NewestPoints::count),
         ServerDiskUsage.of(found, report));
@@ -232,6 +233,7 @@ public final class VolumeClient {
    * A volume and its newest points.
    *
    * @param settings the settings of a logged volume, from the catalog
+   * @param share whether archives may store its images together with similar ones
    * @param points at most {@link VolumeClient#POINTS_MAX}, oldest first; empty if its primary
    *     archive is unreachable
    * @param pointCount total number of points
@@ -240,6 +242,7 @@ public final class VolumeClient {
   public record VolumeDetails(
       StatusReport.Volume volume,
       Optional<VolumeLogSettings> settings,
+      boolean share,
       Optional<List<Point>> points,
       Optional<Integer> pointCount,
       List<ServerDiskUsage> disks) {}

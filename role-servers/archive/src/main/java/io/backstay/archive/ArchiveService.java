@@ -55,6 +55,7 @@ import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.wire.SampleLastArchivedWrites;
 import io.backstay.wire.VmRestoreReadCommand;
+import io.backstay.wire.VolumeSpace;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MultiGauge;
 import io.micrometer.core.instrument.Tags;
@@ -247,10 +248,20 @@ public final class ArchiveService implements RoleService {
             .description("disk space used by the volume's images and diffs")
             .baseUnit("bytes")
             .register(registry);
+    MultiGauge protectedData =
+        MultiGauge.builder("backstay.volume.protected")
+            .description("the volume's images before compression and sharing, plus its diffs")
+            .baseUnit("bytes")
+            .register(registry);
+    MultiGauge shared =
+        MultiGauge.builder("backstay.volume.shared")
+            .description("size of the files that the volume's images share with other images")
+            .baseUnit("bytes")
+            .register(registry);
     MultiGauge uncompacted =
         MultiGauge.builder("backstay.volume.uncompacted")
             .description(
-                "size of the volume's sections that are waiting for background compression")
+                "size of the volume's sections that are waiting for compression or sharing")
             .baseUnit("bytes")
             .register(registry);
     MultiGauge proven =
@@ -270,6 +281,8 @@ public final class ArchiveService implements RoleService {
           // Computed on each request, because ages keep growing between refreshes.
           ages.register(rows(record -> record.retired().isEmpty(), this::ageSeconds), true);
           stored.register(sizeRows(pointCommands::storedBytes), true);
+          protectedData.register(spaceRows(VolumeSpace::protectedBytes), true);
+          shared.register(spaceRows(VolumeSpace::sharedBytes), true);
           uncompacted.register(sizeRows(pointCommands::uncompactedBytes), true);
         });
   }
@@ -304,6 +317,10 @@ public final class ArchiveService implements RoleService {
               rows.add(
                   MultiGauge.Row.of(Tags.of("volume", volume.volume()), time, this::secondsSince)));
     return rows;
+  }
+
+  private List<MultiGauge.Row<?>> spaceRows(Function<VolumeSpace, Long> size) {
+    return sizeRows(volume -> pointCommands.space(volume).map(size));
   }
 
   private List<MultiGauge.Row<?>> sizeRows(Function<ArchiveVolumeMetadata, Optional<Long>> size) {
@@ -478,7 +495,7 @@ public final class ArchiveService implements RoleService {
                 pointCommands.newest(volume),
                 pointCommands.chainInfo(volume),
                 pointCommands.storedBytes(volume),
-                pointCommands.logicalBytes(volume),
+                pointCommands.space(volume),
                 DamageAssessor.newestVerifiedPointTime(volume),
                 known.damageAffectingNewPoints(volume),
                 pointCommands.listDeleted(volume),

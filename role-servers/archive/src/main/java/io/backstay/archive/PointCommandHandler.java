@@ -5,6 +5,7 @@ import io.backstay.archive.diffs.UnreadableDiff;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageUsage;
 import io.backstay.archive.images.PartialImage;
+import io.backstay.archive.images.SharedSpace;
 import io.backstay.archive.points.DiffStoreRegistry;
 import io.backstay.archive.points.PointResolver;
 import io.backstay.archive.points.RestorablePoints;
@@ -24,6 +25,7 @@ import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.server.ServerContext;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
+import io.backstay.wire.VolumeSpace;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -208,12 +210,26 @@ final class PointCommandHandler {
 
   /** Size of all images and diffs, including a partial image. Empty if the volume was deleted. */
   Optional<Long> storedBytes(ArchiveVolumeMetadata volume) {
-    return totalBytes(volume, imageUsage(volume).fileBytes());
+    return totalBytes(volume, imageBytesWithout(volume, sharedSpace(volume).savedBytes()));
   }
 
-  /** Like {@link #storedBytes}, but with the uncompressed size of the images. */
-  Optional<Long> logicalBytes(ArchiveVolumeMetadata volume) {
-    return totalBytes(volume, imageUsage(volume).dataBytes());
+  Optional<VolumeSpace> space(ArchiveVolumeMetadata volume) {
+    long shared = sharedSpace(volume).sharedBytes();
+    return totalBytes(volume, 0)
+        .map(rest ->
+            new VolumeSpace(
+                rest + imageUsage(volume).dataBytes(),
+                rest + imageBytesWithout(volume, shared),
+                shared));
+  }
+
+  /** Never negative, although the shared space may have been measured before the last change. */
+  private long imageBytesWithout(ArchiveVolumeMetadata volume, long sharedBytes) {
+    return Math.max(0, imageUsage(volume).fileBytes() - sharedBytes);
+  }
+
+  private SharedSpace sharedSpace(ArchiveVolumeMetadata volume) {
+    return diffStores.imageStore().sharedSpace(volume);
   }
 
   private Optional<Long> totalBytes(ArchiveVolumeMetadata volume, long imageBytes) {
@@ -233,7 +249,7 @@ final class PointCommandHandler {
   Optional<Long> uncompactedBytes(ArchiveVolumeMetadata volume) {
     return volume.images().isEmpty()
         ? Optional.empty()
-        : Optional.of(imageUsage(volume).uncompactedBytes());
+        : Optional.of(imageUsage(volume).pendingBytes(volume));
   }
 
   private ImageUsage imageUsage(ArchiveVolumeMetadata volume) {
@@ -250,7 +266,7 @@ final class PointCommandHandler {
               deletion.at(),
               deletion.until(),
               newest(volume).map(Point::time),
-              storedBytes(volume)));
+              space(volume).map(VolumeSpace::exclusiveBytes)));
     }
     if (volume.deletedPoints().isEmpty()) return List.of();
     try {

@@ -3,15 +3,16 @@ package io.backstay.operation;
 import io.backstay.metadata.MirroredFile;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Names;
+import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Directory;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BinaryOperator;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
@@ -37,7 +38,7 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
   private final Optional<Directory> caches;
   private final Class<M> type;
   private final Function<String, M> unknown;
-  private final Map<String, ReentrantLock> locks = new ConcurrentHashMap<>();
+  private final Map<String, CloseableLock> locks = new ConcurrentHashMap<>();
   private final Map<String, M> known = new ConcurrentSkipListMap<>();
 
   /** Volumes whose last change failed. The change may still have reached the disk. */
@@ -131,17 +132,13 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
 
   /** Reads both copies of the metadata. If one is damaged, rewrites them and returns true. */
   public boolean repair(String volume) throws IOException {
-    ReentrantLock lock = locks.computeIfAbsent(volume, name -> new ReentrantLock());
-    lock.lock();
-    try {
+    try (var _ = lock(volume)) {
       if (!known.containsKey(volume)
           || new MirroredFile<>(ensureVolumeDirectory(volume), FILE, type).isIntact()) return false;
       LOG.warn("{}: a copy of the metadata is damaged and will be rewritten", volume);
       unconfirmed.add(volume);
       ensureDurableAndGet(volume);
       return true;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -150,6 +147,10 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
     return volumes.list().stream()
         .filter(name -> !name.contains(QUARANTINE) && !known.containsKey(name))
         .toList();
+  }
+
+  private CloseableLock.Handle lock(String volume) {
+    return locks.computeIfAbsent(volume, _ -> new CloseableLock()).acquire();
   }
 
   public List<M> all() {
@@ -164,9 +165,7 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
   /** Changes the metadata of one volume. The new value is durable before others can see it. */
   public M updateOrRefuse(String volume, UpdateAction<M> updateAction)
       throws BackstayException, IOException {
-    ReentrantLock lock = locks.computeIfAbsent(volume, name -> new ReentrantLock());
-    lock.lock();
-    try {
+    try (var _ = lock(volume)) {
       M before = get(volume);
       M after = updateAction.apply(before);
       if (after.equals(before) && !unconfirmed.contains(volume)) return before;
@@ -175,8 +174,6 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
       unconfirmed.remove(volume);
       known.put(volume, after);
       return after;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -199,9 +196,7 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
    */
   public String quarantine(String volume, String label, UpdateAction<M> updateAction)
       throws BackstayException, IOException {
-    ReentrantLock lock = locks.computeIfAbsent(volume, name -> new ReentrantLock());
-    lock.lock();
-    try {
+    try (var _ = lock(volume)) {
       M next = updateAction.apply(get(volume));
       String quarantined = unusedName(volume + QUARANTINE + label);
       new MirroredFile<>(volumes.child(volume + NEXT), FILE, type).writeDurably(next);
@@ -214,8 +209,6 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
       known.put(volume, next);
       loadQuarantined(quarantined);
       return quarantined;
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -233,9 +226,8 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
    */
   public void unquarantine(String quarantined, String volume, BinaryOperator<M> join)
       throws IOException {
-    ReentrantLock lock = locks.computeIfAbsent(volume, name -> new ReentrantLock());
-    lock.lock();
-    try {
+    try (var _ = lock(volume);
+        var _ = lock(quarantined)) {
       if (!isBare(volume))
         throw new IOException("found another volume's files in " + volumes.child(volume));
       M next = join.apply(get(quarantined), get(volume));
@@ -247,8 +239,6 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
       known.remove(quarantined);
       finishUnquarantine(volume + BACK);
       known.put(volume, next);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -277,7 +267,9 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
   public void deleteQuarantined(String quarantined) throws IOException {
     if (!Names.isQuarantined(quarantined))
       throw new IllegalArgumentException(quarantined + " is in use");
-    known.remove(quarantined);
+    try (var _ = lock(quarantined)) {
+      known.remove(quarantined);
+    }
     deleteCacheDirectory(quarantined);
     volumes.delete(quarantined);
     volumes.sync();
@@ -297,6 +289,18 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
     if (caches.isEmpty()) return;
     caches.get().delete(volume);
     caches.get().sync();
+  }
+
+  /**
+   * Opens an existing volume's directory, for a caller that does not prevent it from being renamed.
+   *
+   * @throws NoSuchFileException if there is no such volume
+   */
+  public Directory openVolumeDirectory(String volume) throws IOException {
+    try (var _ = lock(volume)) {
+      if (!known.containsKey(volume)) throw new NoSuchFileException(volume);
+      return volumes.child(volume);
+    }
   }
 
   /** The volume's directory, for files other than the metadata. Created durably if necessary. */

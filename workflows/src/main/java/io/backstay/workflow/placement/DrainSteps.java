@@ -82,7 +82,7 @@ final class DrainSteps {
       case CHANGE_PRIMARY -> new ChangePrimaryWorkflow.Input(volume, plan.to(), input.acceptGap());
       case CHANGE_PROXIES ->
           new SetVolumeWorkflow.Input(
-              volume, plan.proxies(), null, null, null, null, null, null, null);
+              volume, plan.proxies(), null, null, null, null, null, null, null, null);
       case SWITCH_TARGET -> new SwitchTargetWorkflow.Input(volume, plan.to(), input.acceptGap());
       case FULL_BACKUP -> new FullBackupWorkflow.Input(volume, null, null);
       case HASH_BACKUP -> new HashBackupWorkflow.Input(volume, null, null);

@@ -11,6 +11,7 @@ import io.backstay.wire.CatalogView;
 import io.backstay.wire.DiskSpaceInfo;
 import io.backstay.wire.ReplicaReplacementInfo.DelayReason;
 import io.backstay.wire.Reply;
+import io.backstay.wire.VolumeSpace;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -306,13 +307,15 @@ public final class NewCopyPolicy {
   private long bytesLeft(VolumeRecord record, String from, String to) {
     long all =
         archiveInfo(record, from)
-            .flatMap(Reply.ArchiveVolumeInfo::logicalBytes)
+            .flatMap(Reply.ArchiveVolumeInfo::space)
+            .map(VolumeSpace::protectedBytes)
             .orElse(record.sizeBytes());
     // Data on an archive that has left the volume may be outdated, so it does not count.
     long there =
         archiveInfo(record, to)
             .filter(_ -> record.allArchives().contains(to))
-            .flatMap(Reply.ArchiveVolumeInfo::logicalBytes)
+            .flatMap(Reply.ArchiveVolumeInfo::space)
+            .map(VolumeSpace::protectedBytes)
             .orElse(0L);
     return Math.max(0, all - there);
   }

@@ -10,6 +10,7 @@ import io.backstay.policy.Plan;
 import io.backstay.policy.ServerResolver;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
+import io.backstay.wire.VolumeSpace;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -79,7 +80,8 @@ public record ScrubPlan(Head head, String volume, List<Copy> copies, Set<String>
           Optional.ofNullable(stored.get(copy.archive()))
               .flatMap(all -> all.find(copy.volume()))
               .flatMap(Reply.VolumeInfo::archive)
-              .flatMap(Reply.ArchiveVolumeInfo::logicalBytes)
+              .flatMap(Reply.ArchiveVolumeInfo::space)
+              .map(VolumeSpace::protectedBytes)
               .orElse(0L);
       weighed.add(new Copy(copy.volume(), copy.archive(), copy.others(), bytes));
     }

@@ -49,6 +49,7 @@ public final class VmVolumeChangeRuns {
         null,
         null,
         null,
-        PathPermission.formatHostPath(host, disk.pseudoPath()));
+        PathPermission.formatHostPath(host, disk.pseudoPath()),
+        null);
   }
 }

@@ -258,6 +258,7 @@ public record AddVolumePlan(Head head, VolumeRecord record, List<String> servers
         Optional.empty(),
         List.of(),
         Optional.empty(),
+        Optional.empty(),
         Optional.empty());
   }
 

@@ -29,8 +29,8 @@ import java.util.stream.Collectors;
  *
  * @param record the record with the new settings
  * @param changes differences from the previous record; empty if none
- * @param known whether the storage server already uses the record
- * @param recipients servers to notify if the source moves to another host: the archives and the
+ * @param known whether {@link #server} and the recipients already use the record
+ * @param recipients other servers that need the record at once: the archives and, after a move, the
  *     previous storage server; null for none
  * @param isNewThere whether the volume is new to the storage server; null for false
  */
@@ -108,6 +108,36 @@ public record SetVolumePlan(
         source.get().recordVersion() == next.version(),
         null,
         null);
+  }
+
+  /**
+   * Plans turning sharing on or off. The archives carry it out, so all of them get the record.
+   *
+   * @param info the replies of the volume's archives and storage server, by server
+   * @throws BackstayException {@code wrong-state} if the volume was not added completely
+   */
+  public static SetVolumePlan forSharing(
+      Head head, VolumeRecord record, boolean isAllowed, Map<String, Reply.VolumeInfo> info)
+      throws BackstayException {
+    String last = lastRecipient(record);
+    if (!info.containsKey(last))
+      throw Plan.incompleteVolumeAddError(last, "change the settings of " + record.volume());
+    boolean isSame = record.allowsSharing() == isAllowed;
+    VolumeRecord next = isSame ? record : record.withSharing(isAllowed);
+    var change =
+        new VolumeLogSettings.Change("share", isAllowed ? "no" : "yes", isAllowed ? "yes" : "no");
+    return new SetVolumePlan(
+        head,
+        next,
+        isSame ? List.of() : List.of(change),
+        info.values().stream().allMatch(volume -> volume.recordVersion() == next.version()),
+        record.allArchivesExcept(last).stream().filter(info::containsKey).toList(),
+        null);
+  }
+
+  /** A retired volume has no storage server. */
+  private static String lastRecipient(VolumeRecord record) {
+    return record.retired().isPresent() ? record.primary() : record.storage();
   }
 
   /**
@@ -241,7 +271,7 @@ public record SetVolumePlan(
 
   @Override
   public String server() {
-    return record.storage();
+    return lastRecipient(record);
   }
 
   @Override

@@ -15,7 +15,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** Changes a volume's device, or changes its log settings while the volume is in use. */
+/** Changes a volume's device, its log settings or its sharing while the volume is in use. */
 @WorkflowInterface
 public interface SetVolumeWorkflow {
   String TYPE = "SetVolume";
@@ -27,6 +27,8 @@ public interface SetVolumeWorkflow {
    * @param diffRateLimit maximum rate of the diffs from a proxy to an archive; same format
    * @param device path of the source of a plain volume, or the new path of a logged volume's data
    *     device, as [HOST:]/absolute/path; cannot be combined with other fields
+   * @param share whether archives may store its images together with similar ones; cannot be
+   *     combined with other fields
    */
   record Input(
       String volume,
@@ -37,7 +39,8 @@ public interface SetVolumeWorkflow {
       String diffRateLimit,
       String cutInterval,
       LogFullPolicy onLogFull,
-      String device)
+      String device,
+      Boolean share)
       implements RunInput<Result> {
     public static final String NONE = "none";
 
@@ -56,10 +59,13 @@ public interface SetVolumeWorkflow {
             "'device' cannot be changed together with other settings: change the other"
                 + " settings afterwards");
       if (device != null) HostPath.parse("device", device);
-      if (device == null && !log)
+      if (share != null && (log || device != null))
+        throw new IllegalArgumentException(
+            "'share' cannot be changed together with other settings");
+      if (device == null && share == null && !log)
         throw new IllegalArgumentException(
             "nothing to change: specify at least one of proxies, releaseOn, compression,"
-                + " rateLimit, diffRateLimit, cutInterval, onLogFull, device");
+                + " rateLimit, diffRateLimit, cutInterval, onLogFull, device, share");
     }
 
     private static Optional<Long> limit(String rate) {

@@ -348,6 +348,15 @@ public record ArchiveVolumeMetadata(
         && gid - nextGid <= GIDS_AHEAD_MAX;
   }
 
+  public boolean allowsSharing() {
+    return record.filter(VolumeRecord::allowsSharing).isPresent();
+  }
+
+  /** Whether the volume is also assigned to another archive. */
+  public boolean hasOtherCopies() {
+    return record.filter(record -> record.allArchives().size() > 1).isPresent();
+  }
+
   public boolean isLogged() {
     return record.filter(record -> record.kind() == VolumeKind.LOGGED).isPresent();
   }

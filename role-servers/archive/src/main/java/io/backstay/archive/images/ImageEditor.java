@@ -40,7 +40,7 @@ public final class ImageEditor implements AutoCloseable {
   private final CloseableLock.Handle writerLock;
   private final SortedMap<Long, SectionMap.Entry> changes = new TreeMap<>();
   private final List<String> droppedFiles = new ArrayList<>();
-  private Optional<SectionMap> cachedMap = Optional.empty();
+  private final SectionMapCache maps = new SectionMapCache();
   private boolean hasBegun;
   private boolean mayHaveLeftovers;
 
@@ -63,7 +63,8 @@ public final class ImageEditor implements AutoCloseable {
   /** Starts the next version of a section. Only one draft may be open at a time. */
   public SectionDraft draft(long number, Layout layout) throws IOException {
     begin();
-    return SectionDraft.open(this, number, layout);
+    return SectionDraft.open(
+        this, number, old -> BaseFile.of(files, old).filter(_ -> layout == Layout.PATCH));
   }
 
   /** Starts a full draft, even if the disk cannot read the section's tables. */
@@ -82,6 +83,16 @@ public final class ImageEditor implements AutoCloseable {
     try (SectionDraft draft = draft(number, Layout.FULL)) {
       draft.installIfIntact();
     }
+  }
+
+  /** Like {@link #rewrite}, but as a patch, unless the base is gone or has too few equal pages. */
+  void rewriteAsPatch(long number, BaseFile base) throws IOException {
+    begin();
+    try (SectionDraft draft = SectionDraft.open(this, number, _ -> Optional.of(base))) {
+      draft.installIfIntact();
+      if (!draft.isPatchOversized()) return;
+    }
+    rewrite(number);
   }
 
   /** Zeroes a whole section. */
@@ -159,16 +170,30 @@ public final class ImageEditor implements AutoCloseable {
   }
 
   SectionMap.Entry entryOf(long number) throws IOException {
-    if (changes.containsKey(number)) return changes.get(number);
-    long index = number / SectionMap.SECTIONS;
-    if (cachedMap.filter(map -> map.index() == index).isEmpty())
-      cachedMap = Optional.of(files.readMap(index));
-    return cachedMap.get().get(number);
+    return changes.containsKey(number) ? changes.get(number) : maps.entryOf(files, number);
   }
 
-  void onInstalled(Section section) {
+  /** Reads a section's table, and updates its entry if a crash has left the map behind. */
+  SectionTable refreshEntry(long number) throws IOException {
+    begin();
+    try (Section section = files.openSection(number, entryOf(number), scratch)) {
+      if (section.table().version() != entryOf(number).version())
+        changes.put(number, section.toMapEntry());
+      return section.table();
+    }
+  }
+
+  void setShareable(long number, boolean isShareable) throws IOException {
+    begin();
+    if (!entryOf(number).isHole()) changes.put(number, entryOf(number).withShareable(isShareable));
+  }
+
+  void onInstalled(Section section, SectionMap.Entry former) {
     long number = section.table().number();
-    changes.put(number, section.toMapEntry());
+    // A new full file has not been compared with other images yet.
+    changes.put(
+        number,
+        section.toMapEntry().withShareable(former.isShareable() && section.table().isPatch()));
     droppedFiles.remove(ImageFiles.sectionName(number));
     store.evictSection(files.ref(), number);
   }
@@ -181,7 +206,7 @@ public final class ImageEditor implements AutoCloseable {
   /** Without a commit, each edited section has either its old or its new content. */
   @Override
   public void close() {
-    if (hasBegun) store.evictUsage(files.ref());
+    if (hasBegun) store.onEdited(files.ref());
     scratch.close();
     writerLock.close();
   }

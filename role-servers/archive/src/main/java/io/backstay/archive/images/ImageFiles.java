@@ -63,6 +63,11 @@ public final class ImageFiles {
     return "%06d.%016x".formatted(section, baseId);
   }
 
+  /** The name of a patch's base, or of a full section. */
+  static String fullFileName(long section, long baseId) {
+    return baseId == SectionTable.NO_BASE ? sectionName(section) : baseName(section, baseId);
+  }
+
   /** Durably creates an image of zeroes, replacing any files with its serial number. */
   public static ImageFiles create(Directory volume, ImageRef ref) throws IOException {
     volume.delete(directoryName(ref.serial()));
@@ -112,7 +117,9 @@ public final class ImageFiles {
 
   private void rebuildMap(long index, int versionMin, ScratchPool scratchPool) throws IOException {
     SectionMap map = SectionMap.ofHoles(ref.id(), index);
-    SectionMap.Entry unknown = new SectionMap.Entry(versionMin, Pages.BYTES, 0, 0, true);
+    SectionMap.Entry unknown =
+        new SectionMap.Entry(
+            versionMin, Pages.BYTES, 0, 0, SectionTable.NO_BASE, ref.id(), true, false);
     SortedMap<Long, SectionMap.Entry> all = new TreeMap<>();
     for (long number = map.firstSection();
         number < Math.min(map.endSection(), ref.sectionCount());
@@ -251,15 +258,38 @@ public final class ImageFiles {
   /** Reads all maps. */
   public ImageUsage usage() throws IOException {
     AtomicReference<ImageUsage> sum = new AtomicReference<>(ImageUsage.NONE);
-    forEachSection((_, entry) -> sum.accumulateAndGet(ImageUsage.of(entry), ImageUsage::plus));
+    forEachSection(
+        (_, entry) -> sum.accumulateAndGet(ImageUsage.of(ref.id(), entry), ImageUsage::plus));
     return sum.get();
   }
 
-  /** The sections that {@link ImageEditor#rewrite} would make smaller. */
-  public BitSet sectionsToCompact() throws IOException {
+  /** Reads the link count of every section. */
+  SharedSpace measureSharedSpace() throws IOException {
+    AtomicReference<SharedSpace> sum = new AtomicReference<>(SharedSpace.NONE);
+    forEachSection((section, entry) ->
+        sum.accumulateAndGet(
+            SharedSpace.ofFile(entry.fullFileBytes(), linkCount(section, entry)),
+            SharedSpace::plus));
+    return sum.get();
+  }
+
+  /** Whether another image links the section or its base. */
+  boolean isShared(long section, SectionMap.Entry entry) throws IOException {
+    return !entry.isHole() && linkCount(section, entry) > 1;
+  }
+
+  private int linkCount(long section, SectionMap.Entry entry) throws IOException {
+    try {
+      return directory.linkCount(fullFileName(section, entry.baseId()));
+    } catch (NoSuchFileException e) {
+      return 0;
+    }
+  }
+
+  /** The numbers of the matching sections that have files. */
+  BitSet findSections(Predicate<SectionMap.Entry> filter) throws IOException {
     BitSet sections = new BitSet();
-    forEachSection(
-        (section, entry) -> sections.set(Math.toIntExact(section), entry.needsCompaction()));
+    forEachSection((section, entry) -> sections.set(Math.toIntExact(section), filter.test(entry)));
     return sections;
   }
 
@@ -282,15 +312,21 @@ public final class ImageFiles {
             .orElseThrow(() -> unusableSection(number));
     if (!file.table().isPatch()) return new Section(file, Optional.empty());
     try {
+      long baseId = file.table().baseId();
       return new Section(
-          file, openBase(number, file.table().baseId(), listed.baseBytes(), scratch));
+          file,
+          openBase(number, baseId, baseId == listed.baseId() ? listed.baseBytes() : 0, scratch));
     } catch (IOException | RuntimeException e) {
       file.close();
       throw e;
     }
   }
 
-  /** Opens a base through this image's own link. */
+  /**
+   * Opens a base through this image's own link.
+   *
+   * @param expectedEnd 0 if unknown
+   */
   Optional<SectionFile> openBase(long number, long baseId, long expectedEnd, Scratch scratch)
       throws IOException {
     return SectionFile.open(

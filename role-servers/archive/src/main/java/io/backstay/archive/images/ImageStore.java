@@ -30,8 +30,7 @@ public final class ImageStore {
   /** Each takes up to four file descriptors and 40 KiB of heap. */
   private static final int OPEN_SECTIONS_MAX = 128;
 
-  private static final int MAP_CACHE_BYTES = 4 << 20;
-  private static final int CACHE_ENTRY_BYTES = 512;
+  private static final int SUSPECTS_MAX = 4096;
   private static final int USAGES_MAX = 8192;
   private static final int PARALLEL_READS = 8;
   private static final int PARALLEL_EDITS = 3;
@@ -40,7 +39,7 @@ public final class ImageStore {
   final CompressionBudget compressionBudget;
   final ScratchPool scratchPool = new ScratchPool(PARALLEL_READS);
   final SharedCache<CacheKey, SectionMap> maps =
-      new SharedCache<>(MAP_CACHE_BYTES, map -> CACHE_ENTRY_BYTES + map.sizeBytes());
+      new SharedCache<>(SectionMap.CACHE_BYTES, SectionMap::heapBytes);
   final SharedCache<CacheKey, Section> sections =
       new SharedCache<>(OPEN_SECTIONS_MAX, _ -> 1, ImageStore::closeQuietly);
 
@@ -53,6 +52,10 @@ public final class ImageStore {
   private final ImageReadTracker readTracker = new ImageReadTracker();
   private final Map<String, CloseableLock> writerLocks = new ConcurrentHashMap<>();
   private final AtomicLong transferredRanges = new AtomicLong();
+  private final AtomicLong changeCount = new AtomicLong();
+  private final Set<SuspectSection> suspects = ConcurrentHashMap.newKeySet();
+  private volatile Runnable suspectListener = () -> {};
+  private volatile Map<Long, SharedSpace> sharedSpace = Map.of();
 
   /** Readers share no entries, so each new reader sees what is really on the disk. */
   record CacheKey(StoredImageReader reader, long number) {}
@@ -103,26 +106,58 @@ public final class ImageStore {
 
   /** The space of a volume's complete images. An unreadable image counts as uncompressed. */
   public ImageUsage usage(VolumeMetadataStore<?> store, ArchiveVolumeMetadata volume) {
-    ImageUsage sum = ImageUsage.NONE;
-    for (ImageRecord image : volume.images()) {
-      try {
-        sum =
-            sum.plus(
-                usages.get(
-                    image.id(),
-                    () ->
-                        ImageFiles.open(
-                                store.ensureVolumeDirectory(volume.volume()), image.refAfterApply())
-                            .usage()));
-      } catch (IOException e) {
-        sum = sum.plus(new ImageUsage(image.point().storedBytes(), image.point().storedBytes(), 0));
-      }
-    }
-    return sum;
+    return VolumeImage.listOf(volume).stream()
+        .map(image -> usage(store, image))
+        .reduce(ImageUsage.NONE, ImageUsage::plus);
   }
 
-  void evictUsage(ImageRef image) {
+  public ImageUsage usage(VolumeMetadataStore<?> store, VolumeImage image) {
+    try {
+      return usages.get(image.id(), () -> image.open(store).usage());
+    } catch (IOException e) {
+      long bytes = image.record().point().storedBytes();
+      return new ImageUsage(bytes, bytes, 0, 0, Set.of());
+    }
+  }
+
+  /** What a volume's images shared when {@link SharedSpaceMeter} last measured them. */
+  public SharedSpace sharedSpace(ArchiveVolumeMetadata volume) {
+    return volume.images().stream()
+        .map(image -> sharedSpace.getOrDefault(image.id(), SharedSpace.NONE))
+        .reduce(SharedSpace.NONE, SharedSpace::plus);
+  }
+
+  void setSharedSpace(Map<Long, SharedSpace> byImageId) {
+    sharedSpace = byImageId;
+  }
+
+  /** Grows whenever an image is edited or deleted. */
+  long changeCount() {
+    return changeCount.get();
+  }
+
+  void onEdited(ImageRef image) {
     usages.invalidateIf(id -> id == image.id());
+    changeCount.incrementAndGet();
+  }
+
+  /** Sections beyond the limit, and those lost in a restart, are left to the regular scrub. */
+  void reportSuspect(long section, SectionMap.Entry entry) {
+    if (suspects.size() < SUSPECTS_MAX
+        && suspects.add(new SuspectSection(entry.ownerId(), section))) suspectListener.run();
+  }
+
+  /** Sets the callback for new {@link #suspectSections}. It must not block. */
+  public void onSuspectSection(Runnable listener) {
+    suspectListener = listener;
+  }
+
+  public List<SuspectSection> suspectSections() {
+    return List.copyOf(suspects);
+  }
+
+  public void clearSuspect(SuspectSection section) {
+    suspects.remove(section);
   }
 
   /** Makes readers close a replaced section, so that its space is freed. */
@@ -186,6 +221,7 @@ public final class ImageStore {
         directory.sync();
       }
     }
+    changeCount.incrementAndGet();
     return List.copyOf(orphans.keySet());
   }
 }

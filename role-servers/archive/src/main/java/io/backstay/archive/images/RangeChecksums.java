@@ -33,6 +33,15 @@ public record RangeChecksums(int dataBlocks, int[] checksums, Bytes sourceHash) 
     return new RangeChecksums(dataBlocks, ofData, RangeHash.of(range));
   }
 
+  int countEqual(RangeChecksums other) {
+    int equal = 0;
+    for (int left = dataBlocks & other.dataBlocks; left != 0; left &= left - 1) {
+      int block = Integer.numberOfTrailingZeros(left);
+      if (checksumOf(block) == other.checksumOf(block)) equal++;
+    }
+    return equal;
+  }
+
   /** The CRC32C of a block, which must be a data block. */
   public int checksumOf(int block) {
     return checksums[Integer.bitCount(dataBlocks & (1 << block) - 1)];

@@ -34,8 +34,11 @@ record Section(SectionFile file, Optional<SectionFile> base) implements Closeabl
         file.tableEnd(),
         table().dataBytes(),
         base.map(SectionFile::tableEnd).orElse(0L),
+        table().baseId(),
+        base.orElse(file).table().imageId(),
         table().needsCompaction(file.tableEnd())
-            || base.filter(SectionFile::needsCompaction).isPresent());
+            || base.filter(SectionFile::needsCompaction).isPresent(),
+        false);
   }
 
   /**

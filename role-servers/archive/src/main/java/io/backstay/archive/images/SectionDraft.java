@@ -13,6 +13,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,6 +45,7 @@ public final class SectionDraft implements Closeable {
   private Optional<CorruptImageException> keptDamage = Optional.empty();
   private boolean isOldFileUnreadable;
   private boolean isPatchOversized;
+  private boolean hasUnusedLink;
 
   private SectionDraft(ImageEditor editor, long number) throws IOException {
     this.editor = editor;
@@ -54,12 +56,17 @@ public final class SectionDraft implements Closeable {
     this.listed = editor.entryOf(number);
   }
 
-  static SectionDraft open(ImageEditor editor, long number, ImageEditor.Layout layout)
+  /**
+   * @param baseSelector receives the old section; returns empty for a full draft
+   */
+  static SectionDraft open(
+      ImageEditor editor, long number, Function<Section, Optional<BaseFile>> baseSelector)
       throws IOException {
     SectionDraft draft = new SectionDraft(editor, number);
     try {
       draft.openOld();
-      if (layout == ImageEditor.Layout.PATCH) draft.linkBase();
+      Optional<BaseFile> base = draft.old.flatMap(baseSelector);
+      if (base.isPresent()) draft.linkBase(base.get());
       return draft;
     } catch (IOException | RuntimeException e) {
       draft.close();
@@ -91,23 +98,25 @@ public final class SectionDraft implements Closeable {
     }
   }
 
-  private void linkBase() throws IOException {
-    Optional<SectionFile> full = old.flatMap(Section::fullFile);
-    // A base's table must be at its end: the map does not know of the base until the commit.
-    if (full.isEmpty() || full.get().tableEnd() != full.get().device().sizeBytes()) return;
-    long id = full.get().table().fileId();
-    String name = ImageFiles.baseName(number, id);
-    if (!old.orElseThrow().table().isPatch()) {
+  /** The link either fails or protects the base, even if its owner is being deleted. */
+  private void linkBase(BaseFile source) throws IOException {
+    if (old.orElseThrow().table().baseId() != source.id()) {
+      String name = ImageFiles.baseName(number, source.id());
       try {
         directory.delete(name);
-        directory.link(name, directory, ImageFiles.sectionName(number));
+        directory.link(name, source.directory(), source.name());
       } catch (IOException e) {
-        LOG.debug("{} stays a full section: {}", full.get().device(), e.toString());
+        LOG.debug(
+            "section {} of {} is written in full: {}",
+            number,
+            directory.description(),
+            e.toString());
         return;
       }
+      hasUnusedLink = true;
       directory.sync();
     }
-    base = files.openBase(number, id, full.get().tableEnd(), scratch);
+    base = files.openBase(number, source.id(), 0, scratch);
   }
 
   private long baseId() {
@@ -152,6 +161,7 @@ public final class SectionDraft implements Closeable {
     int wanted = blocks & (1 << Payload.blockCount(files.ref().rangeBytes(offset))) - 1;
     int damaged = listed.isHole() ? 0 : wanted;
     if (old.isPresent()) damaged = old.get().read(offset, wanted, scratch.range(), scratch);
+    if (damaged != 0) editor.store.reportSuspect(number, listed);
     // In place of a damaged block, the buffer may still hold another volume's data.
     Pages.zero(
         scratch.range(),
@@ -275,7 +285,6 @@ public final class SectionDraft implements Closeable {
     Section next = new Section(appender().appendTable(scratch), base);
     if (next.table().ranges().stream().allMatch(RangeEntry::isHole)) {
       editor.erase(number);
-      if (base.isPresent()) editor.expectLeftovers();
       return;
     }
     next.file().device().flush();
@@ -283,7 +292,8 @@ public final class SectionDraft implements Closeable {
     for (long offset : copied) requireSameContent(next, offset);
 
     directory.rename(NAME, ImageFiles.sectionName(number));
-    editor.onInstalled(next);
+    editor.onInstalled(next, listed);
+    hasUnusedLink &= base.isEmpty();
     long formerBase = old.map(section -> section.table().baseId()).orElse(SectionTable.NO_BASE);
     if (formerBase != SectionTable.NO_BASE && formerBase != baseId()) {
       directory.sync();
@@ -295,7 +305,8 @@ public final class SectionDraft implements Closeable {
   private boolean isOversized(SectionTable patch, SectionTable full) throws IOException {
     boolean isShared = directory.linkCount(ImageFiles.baseName(number, full.fileId())) > 1;
     int reused = patch.dataBytes() - patch.pageBytes();
-    return 4L * reused < (isShared ? 1L : 3L) * Math.max(patch.dataBytes(), full.dataBytes());
+    return 4L * reused
+        < (isShared ? patch.dataBytes() : 3L * Math.max(patch.dataBytes(), full.dataBytes()));
   }
 
   /** The old file may be the only copy, so every intact block of it must be in the new one. */
@@ -320,6 +331,7 @@ public final class SectionDraft implements Closeable {
   /** Discards the draft unless it was installed. */
   @Override
   public void close() throws IOException {
+    if (hasUnusedLink) editor.expectLeftovers();
     try (var _ = old.orElse(null);
         var _ = base.orElse(null);
         var _ = appender.orElse(null)) {

@@ -17,7 +17,7 @@ import java.util.SortedMap;
  *    8     8  id of the image
  *   16     8  N
  *   24     8  generation: grows with each write
- *   32  16*n  entries; the sections after them have never had a file
+ *   32  32*n  entries; the sections after them have never had a file
  *          4  CRC32C of all bytes before it
  *
  *  entry:
@@ -25,15 +25,23 @@ import java.util.SortedMap;
  *    4     4  end of that version's tables, in units of 4096 bytes; 0 if there is no file
  *    8     4  size of the data blocks in bytes
  *   12     2  size of the base's file, in units of 4096 bytes
- *   14     2  1 if the section needs compaction
+ *   14     2  bit 0: needs compaction; bit 1: shareable
+ *   16     8  id of the base's file; 0 for a full section
+ *   24     8  id of the image that the base, or else the full section, was written for
  * </pre>
  */
 final class SectionMap {
   static final int SECTIONS = 4096;
 
+  /** The size of a cache of maps. */
+  static final int CACHE_BYTES = 4 << 20;
+
   private static final long MAGIC = 0x31_50_41_4d_53_53_4b_42L;
   private static final int HEADER_BYTES = 3 * Long.BYTES;
-  private static final int ENTRY_BYTES = 16;
+  private static final int ENTRY_BYTES = 32;
+  private static final int NEEDS_COMPACTION = 1;
+  private static final int SHAREABLE = 2;
+  private static final int CACHE_ENTRY_BYTES = 512;
 
   private final long imageId;
   private final long index;
@@ -43,12 +51,32 @@ final class SectionMap {
   /**
    * @param version the oldest acceptable version. The file is newer between its replacement and the
    *     next write of the map
+   * @param ownerId the image that the base, or else the full section, was written for
+   * @param isShareable whether the section is compressed and has been compared with other images,
+   *     so that they may link it
    */
   record Entry(
-      int version, long fileBytes, int dataBytes, long baseBytes, boolean needsCompaction) {
+      int version,
+      long fileBytes,
+      int dataBytes,
+      long baseBytes,
+      long baseId,
+      long ownerId,
+      boolean needsCompaction,
+      boolean isShareable) {
     /** A hole keeps its version, so that the section's next file is newer than all earlier ones. */
     static Entry hole(int version) {
-      return new Entry(version, 0, 0, 0, false);
+      return new Entry(version, 0, 0, 0, SectionTable.NO_BASE, 0, false, false);
+    }
+
+    Entry withShareable(boolean newValue) {
+      return new Entry(
+          version, fileBytes, dataBytes, baseBytes, baseId, ownerId, needsCompaction, newValue);
+    }
+
+    /** The size of the base, or else of the full section. */
+    long fullFileBytes() {
+      return baseId == SectionTable.NO_BASE ? fileBytes : baseBytes;
     }
 
     boolean isHole() {
@@ -87,7 +115,11 @@ final class SectionMap {
     return firstSection() + SECTIONS;
   }
 
-  int sizeBytes() {
+  int heapBytes() {
+    return CACHE_ENTRY_BYTES + sizeBytes();
+  }
+
+  private int sizeBytes() {
     return ChecksummedBytes.OVERHEAD_BYTES + HEADER_BYTES + entries.limit();
   }
 
@@ -103,7 +135,10 @@ final class SectionMap {
         (long) entries.getInt(at + 4) * Pages.BYTES,
         entries.getInt(at + 8),
         (long) entries.getChar(at + 12) * Pages.BYTES,
-        entries.getShort(at + 14) == 1);
+        entries.getLong(at + 16),
+        entries.getLong(at + 24),
+        (entries.getShort(at + 14) & NEEDS_COMPACTION) != 0,
+        (entries.getShort(at + 14) & SHAREABLE) != 0);
   }
 
   /** The first section from this one on that has a file; {@link #endSection} if there is none. */
@@ -125,7 +160,12 @@ final class SectionMap {
             .putInt(Math.toIntExact(entry.fileBytes / Pages.BYTES))
             .putInt(entry.dataBytes)
             .putChar((char) Math.min(Character.MAX_VALUE, entry.baseBytes / Pages.BYTES))
-            .putShort((short) (entry.needsCompaction ? 1 : 0)));
+            .putShort(
+                (short)
+                    ((entry.needsCompaction ? NEEDS_COMPACTION : 0)
+                        | (entry.isShareable ? SHAREABLE : 0)))
+            .putLong(entry.baseId)
+            .putLong(entry.ownerId));
     return new SectionMap(imageId, index, generation + 1, next.clear());
   }
 

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.IntStream;
 
 /**
  * The table of a section file, which holds 64 MiB of an image's addresses. The file consists of
@@ -64,6 +65,13 @@ record SectionTable(
   /** The uncompressed size of the pages in this file. */
   int pageBytes() {
     return ranges.stream().mapToInt(range -> range.pages().cardinality()).sum() * Pages.BYTES;
+  }
+
+  /** The number of data blocks that have the same checksum in the other section. */
+  int countEqualChecksums(SectionTable other) {
+    return IntStream.range(0, RANGES)
+        .map(i -> ranges.get(i).checksums().countEqual(other.ranges.get(i).checksums()))
+        .sum();
   }
 
   /** Whether a file of this size has uncompressed ranges, or wastes more than 3% on old ones. */

@@ -197,6 +197,18 @@ public final class StoredImageReader implements PointImage {
     return new SectionSize(entry.dataBytes(), entry.fileBytes(), entry.baseBytes());
   }
 
+  /** Whether another image links the section or its base. */
+  public boolean isShared(long number) throws IOException {
+    return files.isShared(number, mapOf(number).get(number));
+  }
+
+  /** Whether this image may use the same file as the suspect section. */
+  public boolean mayDependOn(SuspectSection suspect) throws IOException {
+    long number = suspect.number();
+    return number < ref().sectionCount()
+        && mapOf(number).get(number).ownerId() == suspect.ownerId();
+  }
+
   /** Whether the section and its base each have two intact copies of their tables. */
   public boolean hasBothTables(long number) throws IOException {
     return withSection(
@@ -253,9 +265,12 @@ public final class StoredImageReader implements PointImage {
       if (map.get(number).isHole()) return ifHole;
       try {
         return store.sections.apply(key, () -> openSection(number, map.get(number)), action);
-      } catch (CorruptImageException e) {
+      } catch (IOException e) {
         store.sections.invalidateIf(key::equals);
-        if (attempt == ATTEMPTS) throw e;
+        if (attempt == ATTEMPTS || !(e instanceof CorruptImageException)) {
+          store.reportSuspect(number, map.get(number));
+          throw e;
+        }
         store.maps.invalidateIf(new CacheKey(this, map.index())::equals);
       }
     }

@@ -116,7 +116,7 @@ public final class DamageAssessor {
     if (report.isEmpty()) return Optional.empty();
     ErrorInfo reason = report.get().error().orElseThrow();
     boolean isTried = report.get().work() instanceof HealRequest;
-    boolean isFinal = isDifference(report.get()) || isTried || !hasCopies(volume);
+    boolean isFinal = isDifference(report.get()) || isTried || !volume.hasOtherCopies();
     if (isFinal && isRepaired(volume, report.get())) return Optional.empty();
     return Optional.of(
         isDifference(report.get())
@@ -133,17 +133,13 @@ public final class DamageAssessor {
   private Optional<ReportedProblem> lostImages(ArchiveVolumeMetadata volume) {
     Map<Long, String> lost = points.lostImageTracker().lostImages(volume.volume());
     if (lost.isEmpty()) return Optional.empty();
-    boolean isTried = !hasCopies(volume) || isUnhealable(volume);
+    boolean isTried = !volume.hasOtherCopies() || isUnhealable(volume);
     boolean isReplaced = !lost.containsKey(volume.images().getLast().serial());
     if (isTried && isReplaced) return Optional.empty();
     return Optional.of(
         new ReportedProblem(
             isTried ? ReportedProblem.Kind.NOT_HEALED : ReportedProblem.Kind.DAMAGED,
             "%s has lost an image: %s".formatted(archive, String.join("; ", lost.values()))));
-  }
-
-  private static boolean hasCopies(ArchiveVolumeMetadata volume) {
-    return volume.record().filter(record -> record.allArchives().size() > 1).isPresent();
   }
 
   /** Whether a later image or a comparison with the source has corrected the newest points. */

@@ -35,7 +35,8 @@ import java.util.List;
  * a section after a crash is harmless.
  *
  * <p><b>Space.</b> Patches are fast to write, but take additional space until the diffs are
- * deleted. On a nearly full disk, sections are therefore rewritten in full, one at a time.
+ * deleted. On a nearly full disk, sections are therefore rewritten in full, one at a time. Shared
+ * sections are always patched, because rewriting them frees nothing.
  */
 final class ImageApplier {
   private static final int SECTIONS_PER_BATCH = 16;
@@ -102,7 +103,11 @@ final class ImageApplier {
         try (ImageEditor editor = images.openEditor(operation.volume(), files)) {
           for (long section : batch) {
             operation.throwIfStopped();
-            apply(editor, section, layout, stored.sectionSize(section).dataBytes());
+            apply(
+                editor,
+                section,
+                stored.isShared(section) ? Layout.PATCH : layout,
+                stored.sectionSize(section).dataBytes());
           }
           editor.commit();
         }
@@ -217,11 +222,12 @@ final class ImageApplier {
         section++) {
       operation.throwIfStopped();
       if (isZeroed(section * ImageRef.SECTION_BYTES, files.ref().sectionEnd(section))) continue;
+      boolean isShared = stored.isShared(section);
       for (long offset : changedRanges(section)) {
         int touched = overlayAt(offset).touchedBlockMask();
+        int replaced = isShared ? 0 : dataBlocks(stored, offset);
         changed += (long) Integer.bitCount(touched) * Payload.CHECKSUM_BLOCK;
-        added +=
-            (long) Integer.bitCount(touched & ~dataBlocks(stored, offset)) * Payload.CHECKSUM_BLOCK;
+        added += (long) Integer.bitCount(touched & ~replaced) * Payload.CHECKSUM_BLOCK;
       }
       StoredImageReader.SectionSize size = stored.sectionSize(section);
       overhead += SECTION_OVERHEAD_BYTES;

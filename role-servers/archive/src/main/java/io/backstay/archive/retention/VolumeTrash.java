@@ -2,6 +2,7 @@ package io.backstay.archive.retention;
 
 import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageRecord;
+import io.backstay.archive.images.ImageStore;
 import io.backstay.archive.points.DiffStoreRegistry;
 import io.backstay.archive.points.PointResolver;
 import io.backstay.archive.points.RestorablePoints;
@@ -24,8 +25,10 @@ import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -58,7 +61,7 @@ public final class VolumeTrash {
     this.diffStores = diffStores;
     this.points = points;
     this.removal = new RemovalValidator(context);
-    context.dataDirectory().onDiskFull(this::deleteOldest);
+    context.dataDirectory().onDiskFull(this::purgeForSpace);
   }
 
   // ---- deleting
@@ -197,9 +200,36 @@ public final class VolumeTrash {
     }
   }
 
-  /** Returns whether there was anything to delete. */
-  private boolean deleteOldest() {
-    for (ArchiveVolumeMetadata volume : all()) if (delete(volume, "the disk is full")) return true;
+  /** Purges one deleted volume or point. Returns false if there is none. */
+  public boolean purgeForSpace() {
+    // Purging a clone frees little space, so it stays recoverable for as long as possible.
+    Map<Boolean, List<ArchiveVolumeMetadata>> byMostlyShared =
+        all().stream().collect(Collectors.partitioningBy(this::isMostlyShared));
+    return deleteFirst(byMostlyShared.get(false))
+        || deleteFirst(byMostlyShared.get(true))
+        || deleteOldestPoint();
+  }
+
+  private boolean isMostlyShared(ArchiveVolumeMetadata volume) {
+    ImageStore images = diffStores.imageStore();
+    long shared = images.sharedSpace(volume).sharedBytes();
+    if (shared == 0) return false;
+    try {
+      return 2 * shared
+          > images.usage(store, volume).fileBytes()
+              + diffStores.diffStore(volume.volume()).all().bytes();
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private boolean deleteFirst(List<ArchiveVolumeMetadata> volumes) {
+    for (ArchiveVolumeMetadata volume : volumes)
+      if (delete(volume, "the disk is full")) return true;
+    return false;
+  }
+
+  private boolean deleteOldestPoint() {
     List<DeletedPoint> deleted = new ArrayList<>();
     for (ArchiveVolumeMetadata volume : store.all())
       volume

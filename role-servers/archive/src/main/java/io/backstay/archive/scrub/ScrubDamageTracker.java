@@ -13,6 +13,7 @@ import io.backstay.model.Point;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.operation.LedgerEntry;
+import io.backstay.platform.CloseableLock;
 import io.backstay.wire.Command;
 import io.backstay.wire.ScrubInfo;
 import java.io.IOException;
@@ -45,6 +46,7 @@ final class ScrubDamageTracker {
 
   private final ArchiveContext archive;
   private final ScrubStateStore state;
+  private final CloseableLock lock = new CloseableLock();
 
   ScrubDamageTracker(ArchiveContext archive, ScrubStateStore state) {
     this.archive = archive;
@@ -54,10 +56,18 @@ final class ScrubDamageTracker {
   /** Replaces what is known about the part of a volume that has just been read. */
   void recordScan(String volume, Predicate<DamageLocation> part, List<DamageLocation> found)
       throws IOException {
+    try (var _ = lock.acquire()) {
+      replaceDamage(volume, part, found);
+    }
+  }
+
+  private void replaceDamage(
+      String volume, Predicate<DamageLocation> part, List<DamageLocation> found)
+      throws IOException {
     ScrubStateStore.VolumeOrPoolState known = state.findOrCreate(volume);
     List<DamageLocation> places = new ArrayList<>(known.damage());
     places.removeIf(old -> part.test(old) && found.stream().noneMatch(old::isSame));
-    Instant began = known.pass().orElseThrow().began();
+    Instant began = known.pass().map(ScrubStateStore.ScrubPass::began).orElse(known.unreadSince());
     boolean isNew = false;
     for (DamageLocation location : found) {
       if (places.stream().anyMatch(location::isSame)) continue;
@@ -110,13 +120,16 @@ final class ScrubDamageTracker {
         volume,
         place -> !place.isLost() && affectedPoints(volume, all, place).isEmpty(),
         List.of());
-    if (state.findOrCreate(volume).damage().isEmpty())
-      archive
-          .store()
-          .update(
-              volume,
-              before ->
-                  before.withoutDamageReports(report -> report.operation().startsWith(OPERATION)));
+    try (var _ = lock.acquire()) {
+      if (state.findOrCreate(volume).damage().isEmpty())
+        archive
+            .store()
+            .update(
+                volume,
+                before ->
+                    before.withoutDamageReports(
+                        report -> report.operation().startsWith(OPERATION)));
+    }
   }
 
   void onHealed(String volume, String file) {

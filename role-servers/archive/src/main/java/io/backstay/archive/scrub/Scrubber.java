@@ -62,6 +62,7 @@ public final class Scrubber implements OperationTask<ArchiveVolumeMetadata, Scru
   private static final Logger LOG = LoggerFactory.getLogger(Scrubber.class);
 
   private static final Duration POLL_INTERVAL = Duration.ofMinutes(10);
+  private static final Duration SUSPECT_RETRY_INTERVAL = Duration.ofMinutes(1);
 
   /** A volume that is new to the scrub may be old, so its first pass comes sooner. */
   private static final Duration INITIAL_DELAY = Duration.ofDays(1);
@@ -80,6 +81,7 @@ public final class Scrubber implements OperationTask<ArchiveVolumeMetadata, Scru
   private final ScrubStateStore state;
   private final ScrubDamageTracker findings;
   private final PeriodicTask task;
+  private final PeriodicTask suspectTask;
   private final Map<String, ReentrantLock> passLocks = new ConcurrentHashMap<>();
   private final Set<String> requested = ConcurrentHashMap.newKeySet();
   private final AtomicLong readBytes = new AtomicLong();
@@ -95,6 +97,15 @@ public final class Scrubber implements OperationTask<ArchiveVolumeMetadata, Scru
     this.findings = new ScrubDamageTracker(archive, state);
     this.task =
         new PeriodicTask(env, "scrub", POLL_INTERVAL, this::scrubDue).withoutHangDetection();
+    SharedSectionChecker checker = new SharedSectionChecker(archive, findings);
+    this.suspectTask =
+        new PeriodicTask(
+                env,
+                "check shared sections",
+                SUSPECT_RETRY_INTERVAL,
+                () -> checker.checkSuspects(_ -> throwIfStopped()))
+            .withoutHangDetection();
+    archive.images().onSuspectSection(suspectTask::wake);
   }
 
   /**
@@ -106,12 +117,18 @@ public final class Scrubber implements OperationTask<ArchiveVolumeMetadata, Scru
     pool = ofVolumes;
     state.load();
     task.start();
+    suspectTask.start();
   }
 
   public void stop() {
     stopped = true;
     task.stop();
+    suspectTask.stop();
     state.save();
+  }
+
+  private void throwIfStopped() throws InterruptedException {
+    if (stopped) throw new InterruptedException("the archive is stopping");
   }
 
   // ---- by itself

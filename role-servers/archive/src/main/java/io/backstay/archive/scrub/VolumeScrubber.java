@@ -13,6 +13,7 @@ import io.backstay.archive.images.ImageNoteFile;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.ImageRef;
 import io.backstay.archive.images.StoredImageReader;
+import io.backstay.archive.images.SuspectSection;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.scrub.DamageLocation.Kind;
 import io.backstay.archive.scrub.ScrubPosition.Stage;
@@ -129,11 +130,8 @@ final class VolumeScrubber {
       for (long offset = from; offset < stored.sizeBytes(); ) {
         long section = stored.nextSection(offset / ImageRef.SECTION_BYTES);
         long end = image.ref().sectionEnd(section);
-        throttler.throttle(FILE_COST_BYTES);
-        Counts counts = Counts.NONE;
         List<DamageLocation> damage = new ArrayList<>();
-        for (long range = section * ImageRef.SECTION_BYTES; range < end; range += RANGE)
-          counts = counts.plus(Counts.ofRead(read(image, stored, range, damage)));
+        Counts counts = readSection(image, stored, section, damage);
         requireUnchanged(archive.store().get(volume), image, heal);
         if (section < image.ref().sectionCount()
             && damage.isEmpty()
@@ -146,6 +144,35 @@ final class VolumeScrubber {
         offset = end;
       }
     }
+  }
+
+  /** Reads one section outside the regular pass, if the image may depend on its file. */
+  void scanSuspect(ImageRecord image, SuspectSection suspect)
+      throws BackstayException, IOException, InterruptedException {
+    Optional<LedgerEntry> heal = lastHeal(archive.store().get(volume));
+    Optional<ImageFiles> opened = open(image, heal);
+    if (opened.isEmpty()) {
+      archive.points().lostImageTracker().recheck(volume);
+      return;
+    }
+    try (StoredImageReader stored = archive.images().openReader(opened.get())) {
+      if (!stored.mayDependOn(suspect)) return;
+      List<DamageLocation> damage = new ArrayList<>();
+      readSection(image, stored, suspect.number(), damage);
+      requireUnchanged(archive.store().get(volume), image, heal);
+      findings.recordScan(volume, _ -> false, damage);
+    }
+  }
+
+  private Counts readSection(
+      ImageRecord image, StoredImageReader stored, long section, List<DamageLocation> damage)
+      throws BackstayException, IOException, InterruptedException {
+    throttler.throttle(FILE_COST_BYTES);
+    long bytes = 0;
+    for (long range = section * ImageRef.SECTION_BYTES;
+        range < image.ref().sectionEnd(section);
+        range += RANGE) bytes += read(image, stored, range, damage);
+    return Counts.ofRead(bytes);
   }
 
   /** Empty if the image is lost. */

@@ -42,13 +42,14 @@ class ImageStoreTest {
     ImageFixture image = new ImageFixture(2 * SECTION);
     image.store.compressionBudget.charge(Long.MAX_VALUE / 2);
     image.backUp(0, text(MIB, 1)).backUp(SECTION, random(MIB, 2));
-    assertThat(image.files().sectionsToCompact().stream()).containsExactly(0);
+    assertThat(image.files().findSections(SectionMap.Entry::needsCompaction).stream())
+        .containsExactly(0);
     assertThat(image.directory().sizeBytes("000000")).isGreaterThan(MIB);
 
     image.rewrite(0);
 
     image.assertContent();
-    assertThat(image.files().sectionsToCompact().stream()).isEmpty();
+    assertThat(image.files().findSections(SectionMap.Entry::needsCompaction).stream()).isEmpty();
     assertThat(image.directory().sizeBytes("000000")).isLessThan(MIB * 6 / 10);
   }
 
@@ -71,7 +72,8 @@ class ImageStoreTest {
     assertThat(image.names()).containsExactly("000000");
     image.expected.tailMap(1L).clear();
     image.assertContent();
-    assertThat(image.files().sectionsToCompact().stream()).containsExactly(0);
+    assertThat(image.files().findSections(SectionMap.Entry::needsCompaction).stream())
+        .containsExactly(0);
   }
 
   @Test

@@ -67,6 +67,8 @@ public final class HistoryFixture {
   VolumeMetadataStore<ArchiveVolumeMetadata> store;
   DiffStoreRegistry histories;
   PointResolver points;
+  VolumeTrash trash;
+  Scrubber scrubber;
 
   /** The root of the pool that holds the volumes when the archive is next opened. */
   Optional<Directory> poolRoot = Optional.empty();
@@ -157,6 +159,8 @@ public final class HistoryFixture {
     points = new PointResolver(store, histories);
     ImageIngestService ingestService = new ImageIngestService(context, store, histories, points);
     ArchiveContext archive = new ArchiveContext(context, store, histories, points);
+    trash = new VolumeTrash(context, store, histories, points);
+    scrubber = new Scrubber(archive);
     ArchiveOperations role =
         new ArchiveOperations(
             context,
@@ -166,8 +170,8 @@ public final class HistoryFixture {
             histories,
             points,
             new StaleVolumeDetector(context, store, histories, points),
-            new VolumeTrash(context, store, histories, points),
-            new Scrubber(archive),
+            trash,
+            scrubber,
             new BucketRegistry(archive));
     operations =
         new OperationExecutor<>(context, store, role, new DestroyAuthoriser(new LenientCatalog()));
@@ -263,10 +267,15 @@ public final class HistoryFixture {
   /** Adds the logged volume to any store. */
   public static void add(VolumeMetadataStore<ArchiveVolumeMetadata> store, long sizeBytes)
       throws IOException {
+    add(store, VOLUME, sizeBytes);
+  }
+
+  static void add(VolumeMetadataStore<ArchiveVolumeMetadata> store, String volume, long sizeBytes)
+      throws IOException {
     VolumeRecord record =
         VolumeRecord.builder()
             .version(1)
-            .volume(VOLUME)
+            .volume(volume)
             .kind(VolumeKind.LOGGED)
             .sizeBytes(sizeBytes)
             .device("/dev/source")
@@ -276,7 +285,7 @@ public final class HistoryFixture {
             .log(Optional.of(RecordFixtures.writeLogConfig("/dev/log", 1 << 30, 1 << 26)))
             .build();
     store.update(
-        VOLUME,
+        volume,
         before ->
             before.record().isPresent() ? before : before.asSyncReady(signed(record), record));
   }

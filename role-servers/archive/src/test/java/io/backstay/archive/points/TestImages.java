@@ -17,6 +17,7 @@ import io.backstay.transfer.ImageRange;
 import io.backstay.wire.ImageSource;
 import io.backstay.wire.Message;
 import java.io.IOException;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.LongFunction;
 
@@ -35,7 +36,7 @@ public final class TestImages {
       LongFunction<byte[]> ranges)
       throws IOException, InterruptedException {
     long serial = store.get(volume).nextSerial();
-    ImageStore images = ImageFixture.storeWithoutCompressionBudget(serial);
+    ImageStore images = ImageFixture.storeWithoutCompressionBudget(Objects.hash(volume, serial));
     String operation = "backup-" + serial;
     Message.ImageLogStart origin = new Message.ImageLogStart(cuts.session(), cuts.begin());
     PartialImage partial =

@@ -1,0 +1,63 @@
+package io.backstay.archive.images;
+
+import io.backstay.operation.VolumeMetadataStore;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps {@link ImageStore#sharedSpace} up to date. A change to one image alters the link counts of
+ * others, and reading them all takes too long for a status request. Not thread-safe.
+ */
+final class SharedSpaceMeter {
+  private static final Logger LOG = LoggerFactory.getLogger(SharedSpaceMeter.class);
+
+  /** Limits measuring to 2% of the time. */
+  private static final int PAUSE_FACTOR = 49;
+
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
+  private final ImageStore images;
+  private long measuredChangeCount = -1;
+  private long dueNanos;
+
+  SharedSpaceMeter(VolumeMetadataStore<ArchiveVolumeMetadata> store, ImageStore images) {
+    this.store = store;
+    this.images = images;
+    this.dueNanos = images.env.nanoTime();
+  }
+
+  void measureIfDue(BooleanSupplier isStopped) {
+    long began = images.env.nanoTime();
+    if (images.changeCount() == measuredChangeCount || began - dueNanos < 0) return;
+    measuredChangeCount = images.changeCount();
+
+    List<VolumeImage> all = VolumeImage.listAll(store);
+    Set<Long> sharing = new HashSet<>();
+    for (VolumeImage image : all) {
+      Set<Long> owners = images.usage(store, image).baseOwners();
+      sharing.addAll(owners);
+      if (!owners.isEmpty()) sharing.add(image.id());
+    }
+
+    Map<Long, SharedSpace> measured = new HashMap<>();
+    for (VolumeImage image : all) {
+      if (isStopped.getAsBoolean()) return;
+      try {
+        if (sharing.contains(image.id()))
+          measured.put(image.id(), image.open(store).measureSharedSpace());
+      } catch (IOException e) {
+        LOG.debug("{}: cannot measure the shared space: {}", image.volumeName(), e.toString());
+        measuredChangeCount = -1;
+      }
+    }
+    images.setSharedSpace(measured);
+    long now = images.env.nanoTime();
+    dueNanos = now + PAUSE_FACTOR * (now - began);
+  }
+}

@@ -1,0 +1,38 @@
+package io.backstay.archive.images;
+
+import io.backstay.operation.VolumeMetadataStore;
+import java.io.IOException;
+import java.util.List;
+
+/** A complete image, with the metadata that listed it. */
+public record VolumeImage(ArchiveVolumeMetadata volume, ImageRecord record) {
+
+  /** The images of all volumes, including deleted ones. */
+  public static List<VolumeImage> listAll(VolumeMetadataStore<ArchiveVolumeMetadata> store) {
+    return store.all().stream().flatMap(volume -> listOf(volume).stream()).toList();
+  }
+
+  /** The images of a volume, newest first. */
+  static List<VolumeImage> listOf(ArchiveVolumeMetadata volume) {
+    return volume.images().reversed().stream()
+        .map(image -> new VolumeImage(volume, image))
+        .toList();
+  }
+
+  public long id() {
+    return record.id();
+  }
+
+  public String volumeName() {
+    return volume.volume();
+  }
+
+  /**
+   * Needs no lock. If the image is deleted or its volume is renamed, this call or a later read
+   * fails.
+   */
+  ImageFiles open(VolumeMetadataStore<?> store) throws IOException {
+    return ImageFiles.open(
+        store.openVolumeDirectory(volumeName()).withReserveAccess(), record.refAfterApply());
+  }
+}
