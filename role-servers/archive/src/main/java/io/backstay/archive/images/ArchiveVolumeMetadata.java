@@ -368,7 +368,9 @@ public record ArchiveVolumeMetadata(
    * @param behindDiffs a gid greater than all gids of stored diffs
    */
   public long nextGidForPlainVolume(long epoch, long behindDiffs) {
-    long next = Math.max(nextGid, behindDiffs);
+    // After a crash, only a hash backup's diff may have its gid, and an apply deletes that diff.
+    long behindImages = newest().map(image -> image.point().gid() + 1).orElse(0L);
+    long next = Math.max(nextGid, Math.max(behindImages, behindDiffs));
     return record.orElseThrow().allArchives().size() == 1 ? next : Math.max(next, epoch);
   }
 

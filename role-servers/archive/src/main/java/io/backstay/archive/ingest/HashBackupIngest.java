@@ -78,7 +78,13 @@ final class HashBackupIngest {
   Message receive(Channel channel, Message.OpenImage open)
       throws BackstayException, IOException, InterruptedException {
     Optional<Message.Committed> done = committed(open);
-    if (done.isPresent()) return new Message.ImageResume(open.sizeBytes(), done);
+    if (done.isPresent()) {
+      // A crash right after the commit leaves the hold, and the gid unrecorded.
+      store.update(
+          open.volume(),
+          before -> before.withoutHold(open.operation()).withMinNextGid(done.get().gid() + 1));
+      return new Message.ImageResume(open.sizeBytes(), done);
+    }
     Optional<PartialHashBackup> resumable = findResumable(open);
     PointRecipe recipe = hold(open, resumable);
     try {
