@@ -201,7 +201,8 @@ class HealingIT extends ReplicationFixture {
     deleteMaps();
     assertThat(((WorkResult.Healed) run(new HealRequest("a1")).result().orElseThrow()).healed())
         .isZero();
-    byte[] firstEntry = Arrays.copyOfRange(before, 32, 48);
+    // Without the flags, which the compactor sets at any time.
+    byte[] firstEntry = Arrays.copyOfRange(before, 32, 46);
     assertThat(InMemoryGroup.read(group.archive.disk, MAP)).containsSequence(firstEntry);
     assertAllAreRight();
   }
@@ -225,6 +226,9 @@ class HealingIT extends ReplicationFixture {
     long gid = runReplication().gid();
     SignedContent grant = InMemoryGroup.grant("apply", Long.toString(gid), "apply");
     runToCompletion(group.otherArchive, new Work.Apply(gid, Optional.of(grant)), 100);
+    // Otherwise, the compactor could bring the section back by replacing it with a patch.
+    LoggedVolumeFixture.await(() ->
+        volumeAt(group.archive).archive().orElseThrow().space().orElseThrow().sharedBytes() > 0);
     delete(group.archive, VOLUME + "image-000001/000000");
 
     assertThat(run(new HealRequest("a1")).error().orElseThrow().found())

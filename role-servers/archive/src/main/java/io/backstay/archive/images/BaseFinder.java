@@ -32,6 +32,8 @@ final class BaseFinder {
   private static final int COMPARISONS_MAX = 16;
   private static final int MAP_LOOKUPS_MAX = 64;
   private static final int RECENT_MATCHES_MAX = 4;
+  private static final int EQUAL_PERCENT_MIN = 25;
+  private static final int GOOD_PERCENT = 95;
 
   private final VolumeMetadataStore<?> store;
   private final Deque<VolumeImage> recentMatches = new ArrayDeque<>();
@@ -39,7 +41,12 @@ final class BaseFinder {
   private final Map<Long, ImageFiles> opened = new HashMap<>();
   private final SectionMapCache maps = new SectionMapCache();
 
-  private record Match(VolumeImage image, BaseFile base, int equalBlocks) {}
+  private record Match(VolumeImage image, BaseFile base, int equalBlocks) {
+    boolean covers(SectionTable section, long percent) {
+      return equalBlocks > 0
+          && 100L * equalBlocks * Payload.CHECKSUM_BLOCK >= percent * section.dataBytes();
+    }
+  }
 
   BaseFinder(VolumeMetadataStore<?> store, VolumeImage image, Collection<VolumeImage> all) {
     this.store = store;
@@ -54,24 +61,25 @@ final class BaseFinder {
   /** The most similar base, if it seems to contain at least a quarter of the section's data. */
   Optional<BaseFile> find(SectionTable section, LongPredicate isOwnerAllowed, Scratch scratch) {
     List<Match> matches = new ArrayList<>();
-    // Clones have the same base, so one comparison for each owner is enough.
-    Set<Long> comparedOwners = new HashSet<>();
-    LongPredicate claimOwner = owner -> isOwnerAllowed.test(owner) && comparedOwners.add(owner);
+    // Clones have the same base, so one comparison for each file is enough.
+    Set<Long> comparedFiles = new HashSet<>();
     for (VolumeImage image : recentMatches)
-      compare(section, image, claimOwner, scratch).ifPresent(matches::add);
-    for (int left = Math.min(others.size(), MAP_LOOKUPS_MAX);
-        left > 0 && comparedOwners.size() < COMPARISONS_MAX;
+      compare(section, image, isOwnerAllowed, comparedFiles, scratch).ifPresent(matches::add);
+    // The maps of many large images do not fit in the cache, so avoid searching them for little
+    // gain.
+    boolean isGoodEnough = matches.stream().anyMatch(match -> match.covers(section, GOOD_PERCENT));
+    for (int left = isGoodEnough ? 0 : Math.min(others.size(), MAP_LOOKUPS_MAX);
+        left > 0 && comparedFiles.size() < COMPARISONS_MAX;
         left--) {
       others.addLast(others.removeFirst());
-      compare(section, others.getLast(), claimOwner, scratch).ifPresent(matches::add);
+      compare(section, others.getLast(), isOwnerAllowed, comparedFiles, scratch)
+          .ifPresent(matches::add);
     }
 
     Optional<Match> best =
         matches.stream()
             .max(Comparator.comparingInt(Match::equalBlocks))
-            .filter(match ->
-                4L * match.equalBlocks * Payload.CHECKSUM_BLOCK >= section.dataBytes()
-                    && match.equalBlocks > 0);
+            .filter(match -> match.covers(section, EQUAL_PERCENT_MIN));
     best.ifPresent(match -> remember(match.image));
     return best.map(Match::base);
   }
@@ -83,18 +91,25 @@ final class BaseFinder {
   }
 
   private Optional<Match> compare(
-      SectionTable section, VolumeImage image, LongPredicate claimOwner, Scratch scratch) {
+      SectionTable section,
+      VolumeImage image,
+      LongPredicate isOwnerAllowed,
+      Set<Long> comparedFiles,
+      Scratch scratch) {
     long number = section.number();
     if (number >= image.record().ref().sectionCount()) return Optional.empty();
     try {
       if (!opened.containsKey(image.id())) opened.put(image.id(), image.open(store));
       ImageFiles files = opened.get(image.id());
       SectionMap.Entry entry = maps.entryOf(files, number);
-      if (!entry.isShareable() || !claimOwner.test(entry.ownerId())) return Optional.empty();
+      if (!entry.isShareable()
+          || comparedFiles.contains(entry.baseId())
+          || !isOwnerAllowed.test(entry.ownerId())) return Optional.empty();
 
       try (Section other = files.openSection(number, entry, scratch)) {
         return other
             .fullFile()
+            .filter(full -> comparedFiles.add(full.table().fileId()))
             .filter(
                 full -> full.table().imageId() == entry.ownerId() && full.hasBothTables(scratch))
             .map(full -> section.countEqualChecksums(full.table()))

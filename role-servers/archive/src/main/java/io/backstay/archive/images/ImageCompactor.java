@@ -10,6 +10,7 @@ import io.backstay.server.ServerContext;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.BitSet;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -60,6 +61,13 @@ public final class ImageCompactor {
 
   private record Backlog(long pendingBytes, Set<Long> forbiddenOwners, ImageUsage usage) {}
 
+  private enum Outcome {
+    DONE,
+    /** The section is left for a heal. */
+    DAMAGED,
+    NO_ROOM
+  }
+
   public ImageCompactor(
       ServerContext context, VolumeMetadataStore<ArchiveVolumeMetadata> store, ImageStore images) {
     this.context = context;
@@ -97,10 +105,9 @@ public final class ImageCompactor {
         .retainAll(policy.images().stream().map(VolumeImage::id).collect(Collectors.toSet()));
     Optional<IOException> failure = Optional.empty();
     for (VolumeImage image : policy.images()) {
-      Backlog backlog = backlogOf(image, policy);
-      if (backlog.equals(settled.get(image.id())) || !isEditable(image)) continue;
+      if (backlogOf(image, policy).equals(settled.get(image.id())) || !isEditable(image)) continue;
       try {
-        compact(image, backlog);
+        compact(image, policy);
       } catch (CorruptImageException | NoRedundancyException e) {
         // Lost images and disks have their own findings.
         LOG.debug("{}: compaction must wait: {}", image.volumeName(), e.getMessage());
@@ -131,7 +138,7 @@ public final class ImageCompactor {
   }
 
   /** Gives way to an apply, a deletion, a change of settings or a shutdown. */
-  private void compact(VolumeImage image, Backlog backlog)
+  private void compact(VolumeImage image, SharingPolicy initialPolicy)
       throws IOException, InterruptedException {
     ImageFiles files = image.open(store);
     if (files.hasUnfinishedEdit()) {
@@ -139,13 +146,14 @@ public final class ImageCompactor {
         if (isEditable(image)) editor.commit(); // Deletes what an interrupted edit has left.
       }
     }
+    Backlog backlog = backlogOf(image, initialPolicy);
     BitSet pending =
         files.findSections(entry ->
             entry.needsCompaction()
                 || entry.isShareable() != image.volume().allowsSharing()
                 || backlog.forbiddenOwners.contains(entry.ownerId()));
     BaseFinder finder = new BaseFinder(store, image, VolumeImage.listAll(store));
-    int damaged = 0;
+    Set<Outcome> outcomes = EnumSet.noneOf(Outcome.class);
     for (int section = pending.nextSetBit(0); section >= 0; ) {
       long transferred = images.transferredRanges();
       long began;
@@ -155,7 +163,7 @@ public final class ImageCompactor {
         began = env.nanoTime();
         SharingPolicy policy = currentPolicy();
         do {
-          if (!compactSection(editor, section, image, policy, finder)) damaged++;
+          outcomes.add(compactSection(editor, section, image, policy, finder));
           section = pending.nextSetBit(section + 1);
         } while (section >= 0 && env.nanoTime() - began < BATCH_DURATION.toNanos());
         editor.commit();
@@ -164,20 +172,27 @@ public final class ImageCompactor {
         stopSignal.await(Duration.ofNanos(PAUSE_FACTOR * (env.nanoTime() - began)));
       if (section >= 0) meter.measureIfDue(() -> isStopped);
     }
-    if (damaged == pending.cardinality()) settled.put(image.id(), backlog);
+    if (outcomes.contains(Outcome.NO_ROOM))
+      throw new IOException(
+          "it needs its own copy of shared data, but less than %d%% of the disk would remain free"
+              .formatted(FREE_PERCENT_MIN));
+    if (!outcomes.contains(Outcome.DONE)) settled.put(image.id(), backlog);
   }
 
-  /** Returns false if the section is damaged. It is then left for a heal. */
-  private boolean compactSection(
+  private Outcome compactSection(
       ImageEditor editor, long number, VolumeImage image, SharingPolicy policy, BaseFinder finder)
       throws IOException {
-    if (editor.entryOf(number).isHole()) return true;
+    SectionMap.Entry listed = editor.entryOf(number);
+    if (listed.isHole()) return Outcome.DONE;
+    // Replacing the last link to a base frees the base, so it must not wait for space.
+    if (!policy.mayKeepBase(image, listed.ownerId())
+        && !hasRoomToUnshare(listed)
+        && editor.files.isShared(number, listed)) return Outcome.NO_ROOM;
     try {
       SectionTable table = editor.refreshEntry(number);
       SectionMap.Entry entry = editor.entryOf(number);
       boolean mustUnshare = !policy.mayKeepBase(image, entry.ownerId());
       boolean allowsSharing = image.volume().allowsSharing();
-      if (mustUnshare) requireRoomToUnshare(entry);
 
       Optional<BaseFile> base =
           allowsSharing && (mustUnshare || !editor.files.isShared(number, entry))
@@ -186,20 +201,17 @@ public final class ImageCompactor {
       if (base.isPresent()) editor.rewriteAsPatch(number, base.get());
       else if (mustUnshare || entry.needsCompaction()) editor.rewrite(number);
       editor.setShareable(number, allowsSharing);
-      return true;
+      return Outcome.DONE;
     } catch (CorruptImageException e) {
       LOG.warn("{}: a damaged section is not compacted: {}", image.volumeName(), e.getMessage());
-      return false;
+      return Outcome.DAMAGED;
     }
   }
 
   /** Unlike {@link Directory#requireSpace}, this never purges deleted volumes to make room. */
-  private void requireRoomToUnshare(SectionMap.Entry section) throws IOException {
+  private boolean hasRoomToUnshare(SectionMap.Entry section) throws IOException {
     Directory disk = context.dataDirectory();
-    if (disk.usableBytes() - section.dataBytes() < disk.totalBytes() / 100 * FREE_PERCENT_MIN)
-      throw new IOException(
-          "it needs its own copy of shared data, but less than %d%% of the disk would remain free"
-              .formatted(FREE_PERCENT_MIN));
+    return disk.usableBytes() - section.dataBytes() >= disk.totalBytes() / 100 * FREE_PERCENT_MIN;
   }
 
   private boolean isEditable(VolumeImage image) {

@@ -27,7 +27,7 @@ import java.util.regex.Pattern;
  *   delete the marker
  * </pre>
  *
- * <p>An editor that finds the marker first deletes what its predecessor left. Not thread-safe.
+ * <p>An editor that finds the marker first cleans up after its predecessor. Not thread-safe.
  */
 public final class ImageEditor implements AutoCloseable {
   private static final Pattern SECTION_FILE = Pattern.compile("(\\d{6,18})(\\.\\p{XDigit}{16})?");
@@ -153,17 +153,22 @@ public final class ImageEditor implements AutoCloseable {
     });
   }
 
-  /** A file is deleted only if an intact map or table shows that nothing needs it. */
+  /**
+   * A file is deleted only if an intact map or table shows that nothing needs it. This also
+   * corrects the entries whose base has changed, because sharing is undone according to the map.
+   */
   private boolean isLeftover(String name) throws IOException {
     Matcher file = SECTION_FILE.matcher(name);
     if (!file.matches()) return name.endsWith(ImageFiles.TEMPORARY);
     long number = Long.parseLong(file.group(1));
     try {
       if (entryOf(number).isHole()) return true;
-      if (file.group(2) == null) return false;
-      try (Section section = files.openSection(number, entryOf(number), scratch)) {
-        return !name.equals(ImageFiles.baseName(number, section.table().baseId()));
-      }
+      boolean isLink = file.group(2) != null;
+      // A section that has gained or lost a base has either a link, or none that its entry names.
+      if (!isLink && directory.exists(ImageFiles.fullFileName(number, entryOf(number).baseId())))
+        return false;
+      long baseId = readTableAndUpdateEntry(number).baseId();
+      return isLink && !name.equals(ImageFiles.baseName(number, baseId));
     } catch (IOException e) {
       return false;
     }
@@ -176,6 +181,10 @@ public final class ImageEditor implements AutoCloseable {
   /** Reads a section's table, and updates its entry if a crash has left the map behind. */
   SectionTable refreshEntry(long number) throws IOException {
     begin();
+    return readTableAndUpdateEntry(number);
+  }
+
+  private SectionTable readTableAndUpdateEntry(long number) throws IOException {
     try (Section section = files.openSection(number, entryOf(number), scratch)) {
       if (section.table().version() != entryOf(number).version())
         changes.put(number, section.toMapEntry());

@@ -24,6 +24,7 @@ final class SharedSpaceMeter {
   private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final ImageStore images;
   private long measuredChangeCount = -1;
+  private List<String> measuredVolumes = List.of();
   private long dueNanos;
 
   SharedSpaceMeter(VolumeMetadataStore<ArchiveVolumeMetadata> store, ImageStore images) {
@@ -34,10 +35,14 @@ final class SharedSpaceMeter {
 
   void measureIfDue(BooleanSupplier isStopped) {
     long began = images.env.nanoTime();
-    if (images.changeCount() == measuredChangeCount || began - dueNanos < 0) return;
-    measuredChangeCount = images.changeCount();
-
+    if (began - dueNanos < 0) return;
+    long changeCount = images.changeCount();
     List<VolumeImage> all = VolumeImage.listAll(store);
+    // A volume that is renamed during a measurement is missed, although no image changes.
+    List<String> volumes = all.stream().map(VolumeImage::volumeName).toList();
+    if (changeCount == measuredChangeCount && volumes.equals(measuredVolumes)) return;
+    measuredChangeCount = changeCount;
+    measuredVolumes = volumes;
     Set<Long> sharing = new HashSet<>();
     for (VolumeImage image : all) {
       Set<Long> owners = images.usage(store, image).baseOwners();

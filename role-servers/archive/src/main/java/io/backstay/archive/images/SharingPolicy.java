@@ -1,6 +1,7 @@
 package io.backstay.archive.images;
 
-import java.util.Collection;
+import java.time.Instant;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -22,8 +23,17 @@ final class SharingPolicy {
     this.hasParity = hasParity;
   }
 
-  Collection<VolumeImage> images() {
-    return images.values();
+  /** The images that will be kept longest come first, so that they become the owners. */
+  List<VolumeImage> images() {
+    return images.values().stream()
+        .sorted(Comparator.comparing(SharingPolicy::keptUntil).reversed())
+        .toList();
+  }
+
+  private static Instant keptUntil(VolumeImage image) {
+    return image.volume().isDeleted()
+        ? image.volume().deletion().orElseThrow().until()
+        : Instant.MAX;
   }
 
   /**
@@ -44,10 +54,10 @@ final class SharingPolicy {
             sibling.id() == ownerId || usages.apply(sibling).baseOwners().contains(ownerId));
   }
 
-  /** Whether the image may link a new base of this owner. */
+  /** Whether the image may link a new base of this owner, which must not be purged before it. */
   boolean mayLinkBase(VolumeImage image, long ownerId) {
     return ownerId != image.id()
         && mayKeepBase(image, ownerId)
-        && !images.get(ownerId).volume().isDeleted();
+        && !keptUntil(images.get(ownerId)).isBefore(keptUntil(image));
   }
 }

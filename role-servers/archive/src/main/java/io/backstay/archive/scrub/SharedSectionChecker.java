@@ -4,7 +4,9 @@ import io.backstay.archive.images.SuspectSection;
 import io.backstay.archive.images.VolumeImage;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.model.BackstayException;
+import io.backstay.platform.Env;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -21,11 +23,18 @@ import org.slf4j.LoggerFactory;
 final class SharedSectionChecker {
   private static final Logger LOG = LoggerFactory.getLogger(SharedSectionChecker.class);
 
+  /** Every scrub, heal and restore of a clone reports the same damage again. */
+  private static final Duration RECHECK_DELAY = Duration.ofHours(1);
+
+  private static final int RECENT_CHECKS_MAX = 4096;
+
   private final ArchiveContext archive;
   private final ScrubDamageTracker findings;
 
-  /** The ids of the images that are done, for each section that still has a busy one. */
-  private final Map<SuspectSection, Set<Long>> checked = new HashMap<>();
+  /** The ids of the images that were busy, for each section that has any. */
+  private final Map<SuspectSection, Set<Long>> postponed = new HashMap<>();
+
+  private final Map<SuspectSection, Long> checkedAtNanos = new HashMap<>();
 
   SharedSectionChecker(ArchiveContext archive, ScrubDamageTracker findings) {
     this.archive = archive;
@@ -34,9 +43,11 @@ final class SharedSectionChecker {
 
   void checkSuspects(VolumeScrubber.Throttler throttler)
       throws BackstayException, InterruptedException {
+    Env env = archive.context().env();
+    checkedAtNanos.values().removeIf(at -> env.nanoTime() - at >= RECHECK_DELAY.toNanos());
     for (SuspectSection suspect : archive.images().suspectSections()) {
-      if (!check(suspect, throttler)) continue;
-      checked.remove(suspect);
+      if (checkedAtNanos.containsKey(suspect) || !check(suspect, throttler)) continue;
+      if (checkedAtNanos.size() < RECENT_CHECKS_MAX) checkedAtNanos.put(suspect, env.nanoTime());
       archive.images().clearSuspect(suspect);
     }
   }
@@ -44,24 +55,25 @@ final class SharedSectionChecker {
   /** Returns false if some image must be checked later. */
   private boolean check(SuspectSection suspect, VolumeScrubber.Throttler throttler)
       throws BackstayException, InterruptedException {
-    Set<Long> done = checked.computeIfAbsent(suspect, _ -> new HashSet<>());
-    boolean isComplete = true;
+    Set<Long> remaining = postponed.remove(suspect);
+    Set<Long> busy = new HashSet<>();
     for (VolumeImage image : imagesSharingWith(suspect.ownerId())) {
-      if (done.contains(image.id())) continue;
+      if (remaining != null && !remaining.contains(image.id())) continue;
       try {
         new VolumeScrubber(archive, findings, image.volumeName(), throttler, (_, _) -> {})
             .scanSuspect(image.record(), suspect);
-        done.add(image.id());
+
       } catch (IOException e) {
         LOG.debug(
             "{}: section {} will be checked later: {}",
             image.volumeName(),
             suspect.number(),
             e.toString());
-        isComplete = false;
+        busy.add(image.id());
       }
     }
-    return isComplete;
+    if (!busy.isEmpty()) postponed.put(suspect, busy);
+    return busy.isEmpty();
   }
 
   /** The owner and the images that use its bases; empty if no other image does. */

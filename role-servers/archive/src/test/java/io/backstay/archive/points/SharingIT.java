@@ -9,11 +9,13 @@ import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.CorruptImageException;
 import io.backstay.archive.images.ImageCompactor;
 import io.backstay.archive.images.ImageCutInterval;
+import io.backstay.archive.images.ImageEditor;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageFixture;
 import io.backstay.archive.images.ImageInspector;
 import io.backstay.archive.images.ImageStore;
 import io.backstay.archive.images.PointImage;
+import io.backstay.archive.images.SectionDraft;
 import io.backstay.fake.ProcessDiedError;
 import io.backstay.model.VolumeRecord;
 import io.backstay.platform.Directory;
@@ -29,6 +31,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterEach;
@@ -169,6 +172,7 @@ class SharingIT {
     fixture.disk.capacity(usedBytes() + SIZE);
 
     assertThatThrownBy(this::compact).hasMessageContaining("b: it needs its own copy");
+    assertThat(directory("b", 0).list()).doesNotContain("editing");
     assertContents();
   }
 
@@ -310,6 +314,126 @@ class SharingIT {
         .filteredOn(ArchiveVolumeMetadata::isDeleted)
         .map(ArchiveVolumeMetadata::volume)
         .containsExactly(clone);
+  }
+
+  @Test
+  void aSectionStaysFullAtTheLinkLimit() throws Exception {
+    fixture.disk.setLinksMax(2);
+
+    addClones("a", "b", "c");
+
+    assertThat(links("b")).isEqualTo(2);
+    assertThat(directory("c", 0).list()).containsExactly("000000", "map-0", "map-0-copy");
+    assertThat(compactAndListOperations()).noneMatch(operation -> operation.startsWith("create"));
+    assertContents();
+  }
+
+  @Test
+  void anArchiveCopiedWithoutHardLinksIsCorrectButLarger() throws Exception {
+    addClones("a", "b", "c");
+    for (Directory image : List.of(directory("b", 0), directory("c", 0)))
+      for (String name : image.list()) image.writeAtomically(name, image.read(name));
+    fixture.reopen();
+
+    compact();
+    assertContents();
+    assertThat(fixture.store.all())
+        .allMatch(volume -> images().sharedSpace(volume).savedBytes() == 0);
+
+    purge("a");
+    compact();
+    assertContents();
+    assertThat(links("c")).isEqualTo(2);
+  }
+
+  @Test
+  void optingOutAlsoUndoesSharingThatACrashKeptOutOfTheMap() throws Exception {
+    addClones("a", "b");
+    update("b", record -> record.withSharing(false));
+    compact();
+    update("b", record -> record.withSharing(true));
+    compactUntilTheMapIsWritten();
+    assertThat(links("a")).isEqualTo(2);
+
+    update("b", record -> record.withSharing(false));
+    compact();
+
+    assertThat(links("a")).isEqualTo(1);
+  }
+
+  @Test
+  void optingBackInAfterAnInterruptedOptOutSharesAgain() throws Exception {
+    addClones("a", "b");
+    update("b", record -> record.withSharing(false));
+    compactUntilTheMapIsWritten();
+    assertThat(links("a")).isEqualTo(1);
+
+    update("b", record -> record.withSharing(true));
+    compact();
+
+    assertThat(links("a")).isEqualTo(2);
+  }
+
+  private void compactUntilTheMapIsWritten() throws IOException {
+    fixture.disk.beforeEachOperation(operation -> {
+      if (operation.endsWith("map-0.tmp")) fixture.disk.killProcess();
+    });
+    assertThatThrownBy(this::compact).isInstanceOf(ProcessDiedError.class);
+    fixture.reopen();
+  }
+
+  @Test
+  void deletedClonesStillShareAfterTheirOwnerIsPurged() throws Exception {
+    addClones("a", "b", "c");
+    fixture.trash.moveToTrash("b", "first");
+    now = now.plusSeconds(60);
+    String last = fixture.trash.moveToTrash("c", "second").volume();
+
+    purge("a");
+    compact();
+
+    assertThat(directory(last, 0).linkCount("000000")).isEqualTo(2);
+  }
+
+  @Test
+  void aPurgedOwnersSpaceIsFreedOnANearlyFullDisk() throws Exception {
+    addClones("a", "b");
+    purge("a");
+    fixture.disk.capacity(usedBytes() + SIZE);
+
+    compact();
+
+    assertThat(directory("b", 0).list()).containsExactly("000000", "map-0", "map-0-copy");
+    assertContents();
+  }
+
+  @Test
+  void aNewCloneFindsABaseThatItsOwnerNoLongerUses() throws Exception {
+    addClones("a", "b");
+    ImageFiles owner =
+        ImageFiles.open(
+            fixture.store.openVolumeDirectory("a"),
+            fixture.store.get("a").images().getFirst().ref());
+    try (ImageEditor editor = images().openEditor("a", owner)) {
+      try (SectionDraft draft = editor.draft(0, ImageEditor.Layout.FULL)) {
+        draft.buffer(0).put(ImageFixture.text(SIZE, 2));
+        draft.write(0);
+        draft.install();
+      }
+      editor.commit();
+    }
+
+    addClones("c");
+
+    assertThat(links("c")).isEqualTo(2);
+  }
+
+  private List<String> compactAndListOperations() throws Exception {
+    List<String> operations = new CopyOnWriteArrayList<>();
+    fixture.disk.beforeEachOperation(operations::add);
+    compact();
+    fixture.disarmCrash();
+    return operations;
   }
 
   private static byte[] clone(String volume) {
