@@ -32,7 +32,7 @@ final class PlainWorkflowScripts {
   }
 
   /** An operator's grant for one destructive step. */
-  private SignedContent grant(RunAttempt steps, String command, String target) {
+  SignedContent grant(RunAttempt steps, String command, String target) {
     return group
         .keys()
         .operatorSigner()

@@ -25,6 +25,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.random.RandomGenerator;
 import org.slf4j.LoggerFactory;
@@ -246,6 +247,34 @@ public final class SimulatedPool {
       case FULL -> inspect(path, this::fill);
       case ERRORS, HANGS -> {}
     }
+  }
+
+  /** Loses as many disks as the pool tolerates, if it has recovered. Returns their number. */
+  int loseDisks() {
+    if (!created || faults != faultsRepaired) return 0;
+    faults++;
+    List<String> paths = new ArrayList<>(disks.keySet());
+    Collections.shuffle(paths, random);
+    lost.addAll(paths.subList(0, scheme.parity()));
+    lost.forEach(mounts::unplug);
+    return lost.size();
+  }
+
+  /** The size of the shard files on all disks. */
+  long shardBytes() throws IOException {
+    AtomicLong sum = new AtomicLong();
+    for (String path : disks.keySet())
+      inspect(path, (_, top) -> sum.addAndGet(bytesBelow(top.child("shards"))));
+    return sum.get();
+  }
+
+  private static long bytesBelow(Directory directory) throws IOException {
+    long sum = 0;
+    for (String name : directory.list()) {
+      Optional<Directory> folder = PoolMirror.folder(directory, name);
+      sum += folder.isPresent() ? bytesBelow(folder.get()) : directory.sizeBytes(name);
+    }
+    return sum;
   }
 
   private interface DiskAccess {

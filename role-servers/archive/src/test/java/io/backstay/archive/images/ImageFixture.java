@@ -51,6 +51,45 @@ public final class ImageFixture {
     return store;
   }
 
+  /** Creates an image that has this data at the start of each of the sections. */
+  public static ImageFiles createSparse(
+      Directory volume, ImageRef ref, long[] sections, byte[] data)
+      throws IOException, InterruptedException {
+    ImageFixture fixture = new ImageFixture(ref.id() * MIB); // The size seeds the file ids.
+
+    fixture.ref = ref;
+    ImageFiles files = ImageFiles.create(volume, ref);
+    try (ImageWriter writer = fixture.store.openWriter(files)) {
+      for (long section : sections) {
+        fixture.write(writer, section * SECTION, data);
+        fixture.expected.clear();
+      }
+      writer.sync();
+    }
+    return files;
+  }
+
+  /** Makes the maps list every hole as a full, compacted section, without creating its file. */
+  public static void listAllSections(ImageFiles files) throws IOException {
+    var full =
+        new SectionMap.Entry(
+            1,
+            SECTION / 2,
+            ImageRef.SECTION_BYTES,
+            0,
+            SectionTable.NO_BASE,
+            files.ref().id(),
+            false,
+            true);
+    for (long index = 0; index < files.mapCount(); index++) {
+      SectionMap map = files.readMap(index);
+      SortedMap<Long, SectionMap.Entry> changes = new TreeMap<>();
+      for (long section = map.firstSection(); section < map.endSection(); section++)
+        if (map.get(section).isHole()) changes.put(section, full);
+      files.updateMaps(changes);
+    }
+  }
+
   static byte[] random(int length, long seed) {
     byte[] bytes = new byte[length];
     new SplittableRandom(seed).nextBytes(bytes);

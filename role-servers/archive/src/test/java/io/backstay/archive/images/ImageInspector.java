@@ -1,5 +1,7 @@
 package io.backstay.archive.images;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.backstay.archive.images.ScratchPool.Scratch;
 import io.backstay.fake.MemoryDisk;
 import io.backstay.platform.Directory;
@@ -7,8 +9,13 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /** Reads and damages the files of images, bypassing their archive. Not thread-safe. */
 public final class ImageInspector {
@@ -91,6 +98,37 @@ public final class ImageInspector {
       scratch.range().get(bytes);
       return bytes;
     }
+  }
+
+  /**
+   * A section as it is on the disk.
+   *
+   * @param ownerId the image that its base, or else the section itself, was written for
+   * @param fileSizes the sizes of its file and its base, by file id
+   */
+  public record StoredSection(long ownerId, int dataBytes, Map<Long, Long> fileSizes) {}
+
+  /** Lists the sections of an idle image. Fails if a map is outdated or a file is left over. */
+  public List<StoredSection> listSections(Directory volume, ImageRef image) throws IOException {
+    ImageFiles files = ImageFiles.open(volume, image);
+    List<StoredSection> sections = new ArrayList<>();
+    Set<String> needed = new HashSet<>();
+    for (long index = 0; index < files.mapCount(); index++)
+      needed.addAll(SectionMap.fileNames(index));
+    files.forEachSection((number, entry) -> {
+      try (Section section = files.openSection(number, entry, scratch)) {
+        assertThat(entry.withShareable(false))
+            .as("section %d of %s", number, files.directory())
+            .isEqualTo(section.toMapEntry());
+        needed.add(ImageFiles.sectionName(number));
+        needed.add(ImageFiles.fullFileName(number, entry.baseId()));
+        Map<Long, Long> sizes = new HashMap<>(Map.of(section.table().fileId(), entry.fileBytes()));
+        if (section.table().isPatch()) sizes.put(entry.baseId(), entry.baseBytes());
+        sections.add(new StoredSection(entry.ownerId(), entry.dataBytes(), sizes));
+      }
+    });
+    assertThat(files.directory().list()).as("%s", files.directory()).isSubsetOf(needed);
+    return sections;
   }
 
   private Optional<Section> openSection(Directory volume, ImageRef image, long offset)
