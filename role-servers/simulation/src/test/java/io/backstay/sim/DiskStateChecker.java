@@ -404,11 +404,14 @@ final class DiskStateChecker {
           "6", "files of %s are %s, its metadata names %s".formatted(volume.name(), found, named));
   }
 
-  /** Nothing is applied in this simulation, so there are no bases. */
+  /** Nothing is applied or cloned here, so only the parity of a pool lets images have bases. */
   private void checkImageFiles(VolumeModel volume, String image) throws IOException {
     List<String> found = group.archive().host().list("volumes", volume.name(), image);
+    String section =
+        group.archive().host().pool().isPresent() ? "\\d+(\\.\\p{XDigit}{16})?" : "\\d+";
     if (!found.containsAll(List.of("map-0", "map-0-copy"))
-        || !found.stream().allMatch(name -> name.matches("map-0(-copy)?|\\d+|editing|.*\\.tmp")))
+        || !found.stream()
+            .allMatch(name -> name.matches("map-0(-copy)?|editing|.*\\.tmp|" + section)))
       throw new InvariantViolation(
           "6", "files of %s of %s are %s".formatted(image, volume.name(), found));
   }
