@@ -90,7 +90,8 @@ final class ArchiveDeleteVolumeTask
 
   private WorkResult.VolumeDeleted result(
       ArchiveVolumeMetadata volume, Optional<ArchiveVolumeMetadata> trashed) throws IOException {
-    long images = volume.images().stream().mapToLong(image -> image.point().storedBytes()).sum();
+    long images =
+        volume.images().stream().mapToLong(image -> diffStores.exclusiveBytes(volume, image)).sum();
     long diffs = diffStores.diffStore(volume.volume()).all().bytes();
     return new WorkResult.VolumeDeleted(
         points.restorablePoints(volume).points().size(),

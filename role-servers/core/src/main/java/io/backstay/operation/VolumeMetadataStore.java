@@ -6,7 +6,6 @@ import io.backstay.model.Names;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Directory;
 import java.io.IOException;
-import java.nio.file.NoSuchFileException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -149,7 +148,10 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
         .toList();
   }
 
-  private CloseableLock.Handle lock(String volume) {
+  /**
+   * Prevents changes to a volume's metadata, and renames of its directory. Hold it only briefly.
+   */
+  public CloseableLock.Handle lock(String volume) {
     return locks.computeIfAbsent(volume, _ -> new CloseableLock()).acquire();
   }
 
@@ -267,9 +269,7 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
   public void deleteQuarantined(String quarantined) throws IOException {
     if (!Names.isQuarantined(quarantined))
       throw new IllegalArgumentException(quarantined + " is in use");
-    try (var _ = lock(quarantined)) {
-      known.remove(quarantined);
-    }
+    known.remove(quarantined);
     deleteCacheDirectory(quarantined);
     volumes.delete(quarantined);
     volumes.sync();
@@ -289,18 +289,6 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
     if (caches.isEmpty()) return;
     caches.get().delete(volume);
     caches.get().sync();
-  }
-
-  /**
-   * Opens an existing volume's directory, for a caller that does not prevent it from being renamed.
-   *
-   * @throws NoSuchFileException if there is no such volume
-   */
-  public Directory openVolumeDirectory(String volume) throws IOException {
-    try (var _ = lock(volume)) {
-      if (!known.containsKey(volume)) throw new NoSuchFileException(volume);
-      return volumes.child(volume);
-    }
   }
 
   /** The volume's directory, for files other than the metadata. Created durably if necessary. */

@@ -35,7 +35,7 @@ final class BaseFinder {
   private static final int EQUAL_PERCENT_MIN = 25;
   private static final int GOOD_PERCENT = 95;
 
-  private final VolumeMetadataStore<?> store;
+  private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final Deque<VolumeImage> recentMatches = new ArrayDeque<>();
   private final Deque<VolumeImage> others = new ArrayDeque<>();
   private final Map<Long, ImageFiles> opened = new HashMap<>();
@@ -48,7 +48,10 @@ final class BaseFinder {
     }
   }
 
-  BaseFinder(VolumeMetadataStore<?> store, VolumeImage image, Collection<VolumeImage> all) {
+  BaseFinder(
+      VolumeMetadataStore<ArchiveVolumeMetadata> store,
+      VolumeImage image,
+      Collection<VolumeImage> all) {
     this.store = store;
     all.stream()
         .filter(other -> other.id() != image.id() && other.volume().allowsSharing())
@@ -65,8 +68,7 @@ final class BaseFinder {
     Set<Long> comparedFiles = new HashSet<>();
     for (VolumeImage image : recentMatches)
       compare(section, image, isOwnerAllowed, comparedFiles, scratch).ifPresent(matches::add);
-    // The maps of many large images do not fit in the cache, so avoid searching them for little
-    // gain.
+    // Searching further would gain little, and may have to read many maps.
     boolean isGoodEnough = matches.stream().anyMatch(match -> match.covers(section, GOOD_PERCENT));
     for (int left = isGoodEnough ? 0 : Math.min(others.size(), MAP_LOOKUPS_MAX);
         left > 0 && comparedFiles.size() < COMPARISONS_MAX;

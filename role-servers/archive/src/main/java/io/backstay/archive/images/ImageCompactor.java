@@ -57,6 +57,7 @@ public final class ImageCompactor {
   /** The backlog of each image when nothing more could be done. Only damage leaves work in it. */
   private final Map<Long, Backlog> settled = new HashMap<>();
 
+  private boolean isFirstRun = true;
   private volatile boolean isStopped;
 
   private record Backlog(long pendingBytes, Set<Long> forbiddenOwners, ImageUsage usage) {}
@@ -77,13 +78,20 @@ public final class ImageCompactor {
     this.meter = new SharedSpaceMeter(store, images);
     this.stopSignal = env.newSignal();
     this.task =
-        new PeriodicTask(env, "compact images", POLL_INTERVAL, this::compactAll)
+        new PeriodicTask(env, "compact images", POLL_INTERVAL, this::poll)
             .withRetryDelay(RETRY_DELAY)
             .withoutHangDetection();
   }
 
   public void start() {
-    task.start();
+    task.startNow();
+  }
+
+  /** The first run only measures the shared space, so that it does not slow down the startup. */
+  private void poll() throws IOException, InterruptedException {
+    if (isFirstRun) meter.measureIfDue(() -> isStopped);
+    else compactAll();
+    isFirstRun = false;
   }
 
   /** Waits for the section that is being written. */

@@ -105,13 +105,14 @@ public final class ImageStore {
   }
 
   /** The space of a volume's complete images. An unreadable image counts as uncompressed. */
-  public ImageUsage usage(VolumeMetadataStore<?> store, ArchiveVolumeMetadata volume) {
+  public ImageUsage usage(
+      VolumeMetadataStore<ArchiveVolumeMetadata> store, ArchiveVolumeMetadata volume) {
     return VolumeImage.listOf(volume).stream()
         .map(image -> usage(store, image))
         .reduce(ImageUsage.NONE, ImageUsage::plus);
   }
 
-  public ImageUsage usage(VolumeMetadataStore<?> store, VolumeImage image) {
+  public ImageUsage usage(VolumeMetadataStore<ArchiveVolumeMetadata> store, VolumeImage image) {
     try {
       return usages.get(image.id(), () -> image.open(store).usage());
     } catch (IOException e) {
@@ -125,6 +126,14 @@ public final class ImageStore {
     return volume.images().stream()
         .map(image -> sharedSpace.getOrDefault(image.id(), SharedSpace.NONE))
         .reduce(SharedSpace.NONE, SharedSpace::plus);
+  }
+
+  /** The space that deleting this image frees at once. */
+  public long exclusiveBytes(VolumeMetadataStore<ArchiveVolumeMetadata> store, VolumeImage image) {
+    return Math.max(
+        0,
+        usage(store, image).fileBytes()
+            - sharedSpace.getOrDefault(image.id(), SharedSpace.NONE).sharedBytes());
   }
 
   void setSharedSpace(Map<Long, SharedSpace> byImageId) {

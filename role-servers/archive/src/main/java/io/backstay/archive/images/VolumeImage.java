@@ -2,6 +2,7 @@ package io.backstay.archive.images;
 
 import io.backstay.operation.VolumeMetadataStore;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.util.List;
 
 /** A complete image, with the metadata that listed it. */
@@ -28,11 +29,17 @@ public record VolumeImage(ArchiveVolumeMetadata volume, ImageRecord record) {
   }
 
   /**
-   * Needs no lock. If the image is deleted or its volume is renamed, this call or a later read
-   * fails.
+   * Needs no writer lock. If the image is deleted or its volume is renamed, this call or a later
+   * read fails.
    */
-  ImageFiles open(VolumeMetadataStore<?> store) throws IOException {
-    return ImageFiles.open(
-        store.openVolumeDirectory(volumeName()).withReserveAccess(), record.refAfterApply());
+  ImageFiles open(VolumeMetadataStore<ArchiveVolumeMetadata> store) throws IOException {
+    // Opening a directory that has just been deleted or renamed would create it again.
+    try (var _ = store.lock(volumeName())) {
+      if (store.get(volumeName()).images().stream().noneMatch(image -> image.id() == id()))
+        throw new NoSuchFileException(
+            volumeName() + "/" + ImageFiles.directoryName(record.serial()));
+      return ImageFiles.open(
+          store.ensureVolumeDirectory(volumeName()).withReserveAccess(), record.refAfterApply());
+    }
   }
 }

@@ -9,6 +9,7 @@ import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageNoteFile;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.ImageStore;
+import io.backstay.archive.images.VolumeImage;
 import io.backstay.archive.points.QuietTimeTracker.QuietReport;
 import io.backstay.chain.Snap;
 import io.backstay.diff.DiffDraft;
@@ -133,6 +134,11 @@ public final class DiffStoreRegistry implements DiffIngestStore {
 
   public ImageStore imageStore() {
     return imageStore;
+  }
+
+  /** See {@link ImageStore#exclusiveBytes}. */
+  public long exclusiveBytes(ArchiveVolumeMetadata volume, ImageRecord image) {
+    return imageStore.exclusiveBytes(store, new VolumeImage(volume, image));
   }
 
   Env env() {

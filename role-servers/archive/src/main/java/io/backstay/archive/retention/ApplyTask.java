@@ -173,9 +173,11 @@ public final class ApplyTask implements OperationTask<ArchiveVolumeMetadata, Wor
             .map(storedDiff -> storedDiff.end().time())
             .reduce(image.lastFullSourceReadTime(), (_, later) -> later);
     StoredDiff last = chain.getLast();
+    long bytesBefore = archive.diffStores().exclusiveBytes(now, image);
     long storedBytes = rewrite(operation, image, chain);
+    long growth = archive.diffStores().exclusiveBytes(now, image) - bytesBefore;
     ImageRecord applied = appliedImage(image, applying, last, storedBytes, lastBackup);
-    long freed = chainBytes + droppedBytes(now, applied);
+    long freed = Math.max(0, chainBytes + droppedBytes(now, applied) - growth);
     return new Completion<>(
         new WorkResult.Applied(
             applying.to().gid(),
@@ -263,11 +265,11 @@ public final class ApplyTask implements OperationTask<ArchiveVolumeMetadata, Wor
     return left;
   }
 
-  private static long droppedBytes(ArchiveVolumeMetadata now, ImageRecord applied) {
+  private long droppedBytes(ArchiveVolumeMetadata now, ImageRecord applied) {
     List<ImageRecord> left = remainingImages(now, applied);
     return now.images().stream()
         .filter(image -> left.stream().noneMatch(record -> record.serial() == image.serial()))
-        .mapToLong(image -> image.point().storedBytes())
+        .mapToLong(image -> archive.diffStores().exclusiveBytes(now, image))
         .sum();
   }
 

@@ -62,7 +62,6 @@ final class SharedSectionChecker {
       try {
         new VolumeScrubber(archive, findings, image.volumeName(), throttler, (_, _) -> {})
             .scanSuspect(image.record(), suspect);
-
       } catch (IOException e) {
         LOG.debug(
             "{}: section {} will be checked later: {}",

@@ -91,7 +91,7 @@ class HugeImageIT {
     long sectionBytes =
         fixture
             .store
-            .openVolumeDirectory("a")
+            .ensureVolumeDirectory("a")
             .child(ImageFiles.directoryName(0))
             .sizeBytes(ImageFiles.sectionName(0));
     assertThat(images.sharedSpace(huge).sharedBytes())

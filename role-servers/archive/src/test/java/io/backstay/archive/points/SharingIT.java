@@ -412,7 +412,7 @@ class SharingIT {
     addClones("a", "b");
     ImageFiles owner =
         ImageFiles.open(
-            fixture.store.openVolumeDirectory("a"),
+            fixture.store.ensureVolumeDirectory("a"),
             fixture.store.get("a").images().getFirst().ref());
     try (ImageEditor editor = images().openEditor("a", owner)) {
       try (SectionDraft draft = editor.draft(0, ImageEditor.Layout.FULL)) {
