@@ -38,6 +38,7 @@ public interface DeletePointWorkflow {
   }
 
   /**
+   * @param bytesFreed an upper limit: the size of the point's data before compression and sharing
    * @param recoverableUntil until this time, the point still uses disk space and can be undeleted
    */
   record Result(String volume, long gid, long bytesFreed, @Nullable Instant recoverableUntil) {}
