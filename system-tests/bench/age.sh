@@ -39,7 +39,7 @@ questions() {
   (settle() { :; } && race "$1")
 }
 
-# up_aged [OPTION...]: creates a group with a generated history. Sets `last` to its last gid, and `started` to the archive's pid.
+# up_aged [OPTION...]: creates a group with a generated, bundled history. Sets `last` to its last gid, and `started` to the archive's pid.
 up_aged() {
   bs up "$@" >/dev/null
   add_aged
@@ -57,6 +57,15 @@ up_aged() {
     "[[ -z \$(find $work/group/servers/a0/archive -path '*/index/*' -newermt '-10 seconds' -print -quit) ]]"
 }
 
+# replicated VOLUME: copies the history to a1. The rate includes the first image and the start of the run.
+replicated() {
+  local count
+  timed "replicate" replicate "$1" --to a1
+  count=$(bs point list "$1" --archive a1 | jq length)
+  echo "a1 has $count points: $(jq -n "$count / $seconds | floor") per second"
+  restored "$1" "$last" "$last" --archive a1
+}
+
 # A history from the generator, without an index, as an earlier release would have left it.
 age() {
   local volume=${aged_volumes[0]} last gid files started round
@@ -71,7 +80,7 @@ age() {
   rm -rf "$work/group"
 
   files=$work/group/servers/a0/archive/volumes/$volume
-  up_aged
+  up_aged --archives 2
   settle
   kill -9 "$started"
   awaited "restart after SIGKILL, cold cache" "$launcher point list $volume --last 1 $at" 0
@@ -86,7 +95,7 @@ age() {
   settle
   # The newest point is made of the second image and the last nine tenths of the diffs.
   timed_shell "read the image and the diffs once" \
-    "{ find $files/image-000001* -type f; find $files/diffs -maxdepth 1 -type f | awk -F '[-.]' '\$(NF - 1) > $((points / 10))'; } | xargs cat | wc -c"
+    "{ find $files/image-000001* -type f; find $files/diffs -maxdepth 1 -type f | awk -F '[-.]' '\$(NF - 1 - /bundle\$/) > $((points / 10))'; } | xargs cat | wc -c"
   settle
   restored "$volume" "$last" "$last"
   for volume in "${aged_volumes[@]}"; do
@@ -96,9 +105,10 @@ age() {
   du -sh --apparent-size "$files/diffs/index" "$files/diffs" | sed "s|$files/||"
   sleep 65 # An idle archive empties its caches.
   heap_of_a0
-  bs retention set "$volume" --keep-within $(((points - 17280) * 5))s >/dev/null
-  timed_shell "retention removes the oldest day" "$launcher retention apply $volume $at"
+  bs retention set "$volume" --keep-within $(((points - points / 7) * 5))s >/dev/null
+  timed_shell "retention removes the oldest seventh" "$launcher retention apply $volume $at"
   restored "$volume" "$last" "$last"
+  replicated "$volume"
   [[ $(pid_of a0) == "$started" ]] || die 1 "the archive was restarted: see its log"
   peaks
 }

@@ -31,12 +31,14 @@ import io.backstay.platform.Env;
 import io.backstay.platform.PoolMounts;
 import io.backstay.pool.Pool;
 import io.backstay.server.ServerConfig;
+import io.backstay.wdiff.DiffRecord;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -68,6 +70,28 @@ class ConvertCommandIT extends OfflineCli {
         .containsExactlyInAnyOrder("diffs", "image-000000.raw", "order-0.tsv");
     assertThat(Files.readAllBytes(image())).isEqualTo(history.imageAt(1));
     assertThat(rebuildPoints()).containsExactly(2L, 3L, 4L, 5L);
+  }
+
+  /** Rule Z9. */
+  @Test
+  void bundledDiffsAreWrittenAsTheOriginalWdiffs() throws Exception {
+    createArchive();
+    DiffStore diffs = DiffStore.open(volume);
+    Map<String, byte[]> originals = new HashMap<>();
+    for (int i = 0; i < 2; i++) {
+      history.write(i, 200, DiffRecord.Kind.NORMAL);
+      DiffGenerator.GeneratedDiff small = history.cut();
+      originals.put(DiffGenerator.store(diffs, small).diff().fileName(), small.wdiff());
+    }
+    diffs.bundleNext(2);
+    assertThat(volume.child("diffs").list()).doesNotContainAnyElementsOf(originals.keySet());
+    Map<Path, String> before = archiveContents();
+
+    convert(0, "a0");
+
+    assertThat(archiveContents()).isEqualTo(before);
+    originals.forEach((name, bytes) -> assertThat(at("out/diffs/" + name)).hasBinaryContent(bytes));
+    assertThat(rebuildPoints()).containsExactly(2L, 3L, 4L, 5L, 6L, 7L);
   }
 
   @Test

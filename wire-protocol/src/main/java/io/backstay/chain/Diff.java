@@ -50,18 +50,13 @@ public record Diff(Snap from, Snap to, boolean mergeable, boolean compared, Inst
   /** The gids as in file names: two for a clean diff, four for a dirty one. */
   public String formatGids() {
     return isClean()
-        ? "%d-%d".formatted(from.begin(), to.begin())
+        ? from.begin() + "-" + to.begin()
         : "%d-%d-%d-%d".formatted(from.begin(), from.end(), to.begin(), to.end());
   }
 
   public String fileName() {
-    return "%s-%s%s-%s%s"
-        .formatted(
-            TIME.format(time.atOffset(ZoneOffset.UTC)),
-            mergeable ? "M" : "-",
-            compared ? "C" : "-",
-            formatGids(),
-            SUFFIX);
+    String flags = (mergeable ? "M" : "-") + (compared ? "C" : "-");
+    return TIME.format(time.atOffset(ZoneOffset.UTC)) + "-" + flags + "-" + formatGids() + SUFFIX;
   }
 
   /** Empty if this is not the name of a wdiff. */

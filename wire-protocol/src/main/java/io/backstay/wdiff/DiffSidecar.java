@@ -224,7 +224,7 @@ public record DiffSidecar(
 
   /** The sidecar file name for a diff of the given session. */
   public static String fileNameOf(int session, Diff diff) {
-    return "%d-%s%s".formatted(session, diff.formatGids(), SUFFIX);
+    return session + "-" + diff.formatGids() + SUFFIX;
   }
 
   /**

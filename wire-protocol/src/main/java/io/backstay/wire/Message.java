@@ -409,6 +409,17 @@ public sealed interface Message {
   record WdiffOffer(Bytes sidecar) implements Message {}
 
   /**
+   * Offers consecutive small diffs, which the archive stores all at once or not at all. The
+   * verdicts name the last diff. Unless the batch is stored, the sender offers each diff on its
+   * own.
+   */
+  record WdiffBatchOffer(List<Bytes> sidecars) implements Message {
+    public WdiffBatchOffer {
+      sidecars = List.copyOf(sidecars);
+    }
+  }
+
+  /**
    * The payload contains the wdiff's bytes starting at {@code offset}. All pieces except the last
    * consist of whole 64 KiB blocks.
    */

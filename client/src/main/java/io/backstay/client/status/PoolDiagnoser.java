@@ -1,5 +1,6 @@
 package io.backstay.client.status;
 
+import io.backstay.chain.BundleName;
 import io.backstay.chain.Diff;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Problem.Kind;
@@ -133,13 +134,17 @@ record PoolDiagnoser(List<PoolStatus> pools, UnaryOperator<Problem> adaptToHost)
         List.of());
   }
 
-  /** The name of a diff contains its gids. The name of an image does not. */
+  /** The name of a diff or bundle contains its gids. The name of an image does not. */
   private static Optional<String> points(List<String> paths) {
     if (paths.stream().anyMatch(path -> path.matches(".*/image-\\d+/.*")))
       return Optional.of("every point that is based on that image may be damaged");
     return paths.stream()
-        .flatMap(path -> Diff.parseFileName(path.substring(path.lastIndexOf('/') + 1)).stream())
-        .map(diff -> diff.from().begin())
+        .map(path -> path.substring(path.lastIndexOf('/') + 1))
+        .flatMap(name ->
+            Diff.parseFileName(name)
+                .map(diff -> diff.from().begin())
+                .or(() -> BundleName.parse(name).map(BundleName::fromGid))
+                .stream())
         .min(Comparator.naturalOrder())
         .map("the points after gid %d may be damaged, up to the next full backup"::formatted);
   }

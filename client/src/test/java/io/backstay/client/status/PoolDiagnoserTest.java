@@ -203,6 +203,14 @@ class PoolDiagnoserTest {
   }
 
   @Test
+  void aLostBundleIsReportedWithItsFirstPoint() {
+    PoolDiagnoser problems =
+        problems(pool(State.DEGRADED, "HHHHHH", -1, 0, DIFF, "volumes/vol0/diffs/1-4-9-2.bundle"));
+    assertThat(problems.refine(VOL0, List.of()).getFirst().summary())
+        .contains("the points after gid 4");
+  }
+
+  @Test
   void damageThatTheArchiveAlsoReportsIsOneFinding() {
     Problem damaged =
         at(

@@ -92,7 +92,7 @@ final class ArchiveDeleteVolumeTask
       ArchiveVolumeMetadata volume, Optional<ArchiveVolumeMetadata> trashed) throws IOException {
     long images =
         volume.images().stream().mapToLong(image -> diffStores.exclusiveBytes(volume, image)).sum();
-    long diffs = diffStores.diffStore(volume.volume()).all().bytes();
+    long diffs = diffStores.diffStore(volume.volume()).storedBytes();
     return new WorkResult.VolumeDeleted(
         points.restorablePoints(volume).points().size(),
         images + diffs,

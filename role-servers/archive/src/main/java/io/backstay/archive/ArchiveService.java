@@ -11,6 +11,7 @@ import io.backstay.archive.ingest.DiffIngest;
 import io.backstay.archive.ingest.ImageIngestService;
 import io.backstay.archive.ingest.SessionNegotiator;
 import io.backstay.archive.points.ArchiveContext;
+import io.backstay.archive.points.BundleMaintainer;
 import io.backstay.archive.points.DamageAssessor;
 import io.backstay.archive.points.DiffStoreRegistry;
 import io.backstay.archive.points.PointResolver;
@@ -86,6 +87,7 @@ public final class ArchiveService implements RoleService {
   private final ImageCompactor compactor;
   private final BucketRegistry buckets;
   private final DiffIngest diffs;
+  private final BundleMaintainer bundler;
   private final PointResolver points;
   private final PointCommandHandler pointCommands;
   private final ArchiveOperations role;
@@ -137,6 +139,7 @@ public final class ArchiveService implements RoleService {
             ArchiveVolumeMetadata::empty);
     this.rights = new CommandAuthoriser(context.servers(), volume -> store.get(volume).record());
     this.diffStores = new DiffStoreRegistry(store, context.env());
+    this.bundler = new BundleMaintainer(context, diffStores);
     this.targets = new RestoreTargetService(context);
     this.restoreExpiry =
         new PeriodicTask(
@@ -196,6 +199,12 @@ public final class ArchiveService implements RoleService {
         new ArchivePointProvider(context, store, points));
   }
 
+  /** For simulations, whose histories are too short to fill a bundle of the normal size. */
+  public ArchiveService withDiffsPerBundle(int count) {
+    diffStores.setDiffsPerBundle(count);
+    return this;
+  }
+
   @Override
   public void start() throws IOException {
     start(Optional.empty());
@@ -222,6 +231,7 @@ public final class ArchiveService implements RoleService {
     buckets.start();
     operations.resume();
     staleVolumes.start();
+    bundler.start();
     trashPurger.start();
   }
 
@@ -352,6 +362,7 @@ public final class ArchiveService implements RoleService {
     buckets.stop();
     for (ArchiveVolumeMetadata volume : store.all())
       ingestService.stopTransferAndWait(volume.volume());
+    bundler.stop();
     diffStores.stop();
   }
 

@@ -238,7 +238,7 @@ final class PointCommandHandler {
     long incoming = volume.partial().map(PartialImage::storedBytes).orElse(0L);
     try {
       return Optional.of(
-          imageBytes + incoming + diffStores.diffStore(volume.volume()).all().bytes());
+          imageBytes + incoming + diffStores.diffStore(volume.volume()).storedBytes());
     } catch (IOException e) {
       logListFailure(volume, e);
       return Optional.empty();

@@ -1,5 +1,6 @@
 package io.backstay.archive;
 
+import io.backstay.archive.diffs.BundlePlan;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.points.DamageAssessor;
 import io.backstay.archive.points.DiffStoreRegistry;
@@ -23,6 +24,7 @@ import io.backstay.wire.Command;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.Semaphore;
 
 /**
  * Copies the newest point of this archive to another archive. The point is held as soon as the
@@ -36,6 +38,7 @@ final class ReplicateTask implements OperationTask<ArchiveVolumeMetadata, Work.R
   private final ServerContext context;
   private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffStoreRegistry diffStores;
+  private final Semaphore batches = new Semaphore(BundlePlan.TRANSFERS_MAX);
   private final PointResolver points;
   private final MergeTask mergeWork;
   private final RetentionLocker locks;
@@ -61,6 +64,10 @@ final class ReplicateTask implements OperationTask<ArchiveVolumeMetadata, Work.R
 
   VolumeMetadataStore<ArchiveVolumeMetadata> store() {
     return store;
+  }
+
+  Semaphore batches() {
+    return batches;
   }
 
   DiffStoreRegistry diffStores() {

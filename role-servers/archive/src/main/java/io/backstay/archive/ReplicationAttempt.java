@@ -1,5 +1,6 @@
 package io.backstay.archive;
 
+import io.backstay.archive.diffs.BundlePlan;
 import io.backstay.archive.diffs.DiffList;
 import io.backstay.archive.diffs.DiffListSpan;
 import io.backstay.archive.diffs.DiffStore;
@@ -237,8 +238,16 @@ final class ReplicationAttempt {
       LongPredicate stays = retainedGids();
       for (int sent = 0; sent < diffs.size(); ) {
         List<StoredDiff> group = MergePlanner.mergeGroupFromIndex(diffs, sent, stays);
+        boolean isSent;
+        if (group.size() > 1) isSent = sendMerged(transfer, group, done);
+        else {
+          group = nextBatch(diffs, sent, stays);
+          int stored = sendBatch(transfer, pin, group, done);
+          isSent = stored > 0;
+          if (isSent) group = group.subList(0, stored);
+        }
         sent += group.size();
-        if (group.size() > 1 && sendMerged(transfer, group, done)) {
+        if (isSent) {
           done += group.stream().mapToLong(StoredDiff::fileBytes).sum();
           continue;
         }
@@ -248,6 +257,45 @@ final class ReplicationAttempt {
         }
       }
       return true;
+    }
+  }
+
+  /**
+   * The diff at this index. If it is small, also the next small diffs that are not to be merged.
+   */
+  private List<StoredDiff> nextBatch(DiffList diffs, int first, LongPredicate stays) {
+    int limit = Math.min(diffs.size(), first + owner.diffStores().diffsPerBundle());
+    int end = first;
+    while (end < limit
+        && BundlePlan.isEligible(diffs.get(end))
+        && MergePlanner.mergeGroupFromIndex(diffs, end, stays).size() == 1) end++;
+    return diffs.subList(first, Math.max(end, first + 1));
+  }
+
+  /**
+   * Sends the first diffs as one bundle, and returns their number: 0 if they must be sent one by
+   * one. A few diffs are not worth a bundle; the other archive collects them into a full one later.
+   */
+  private int sendBatch(
+      WdiffStreamSender transfer, DiffStore.Pin pin, List<StoredDiff> batch, long done)
+      throws BackstayException, IOException, InterruptedException {
+    operation.throwIfStopped();
+    if (batch.size() < Math.max(2, owner.diffStores().diffsPerBundle() / 4)
+        || !owner.batches().tryAcquire()) return 0;
+    try {
+      BundlePlan plan = new BundlePlan();
+      for (StoredDiff diff : batch)
+        if (!plan.add(pin.readSidecar(diff), diff.diff().mergeable())) break;
+      if (plan.diffs().isEmpty()) return 0;
+      WdiffVerdict verdict =
+          transfer.offerAndSendBatch(
+              plan.sidecars(), index -> () -> pin.openDiff(plan.diffs().get(index)));
+      if (verdict.verdict() != WdiffVerdict.Verdict.HAVE_IT) return 0;
+      operation.onTransferred(done + plan.wdiffBytes(), plan.wdiffBytes());
+      operation.onDurable(done + plan.wdiffBytes());
+      return plan.diffs().size();
+    } finally {
+      owner.batches().release();
     }
   }
 

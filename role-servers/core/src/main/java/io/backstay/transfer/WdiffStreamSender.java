@@ -13,7 +13,9 @@ import io.backstay.wire.Message.WdiffVerdict;
 import io.backstay.wire.Payload;
 import io.backstay.wire.Reply;
 import java.io.IOException;
+import java.util.List;
 import java.util.function.BooleanSupplier;
+import java.util.function.IntFunction;
 
 /**
  * Sends diffs to an archive, one after the other. See {@link Message.OpenWdiffs} for the protocol.
@@ -44,10 +46,31 @@ public final class WdiffStreamSender {
   public WdiffVerdict offerAndSend(DiffSidecar sidecar, WdiffSupplier wdiffSupplier)
       throws BackstayException, IOException, InterruptedException {
     channel.send(Frame.of(new Message.WdiffOffer(Bytes.of(sidecar.encode()))));
+    return sendIfAccepted(List.of(sidecar), _ -> wdiffSupplier);
+  }
+
+  /**
+   * Like {@link #offerAndSend}, for a {@link Message.WdiffBatchOffer}.
+   *
+   * @param wdiffs the data for each index of {@code sidecars}
+   */
+  public WdiffVerdict offerAndSendBatch(
+      List<DiffSidecar> sidecars, IntFunction<WdiffSupplier> wdiffs)
+      throws BackstayException, IOException, InterruptedException {
+    channel.send(
+        Frame.of(
+            new Message.WdiffBatchOffer(
+                sidecars.stream().map(sidecar -> Bytes.of(sidecar.encode())).toList())));
+    return sendIfAccepted(sidecars, wdiffs);
+  }
+
+  private WdiffVerdict sendIfAccepted(List<DiffSidecar> sidecars, IntFunction<WdiffSupplier> wdiffs)
+      throws BackstayException, IOException, InterruptedException {
+    DiffSidecar sidecar = sidecars.getLast();
     WdiffVerdict verdict = receiveVerdict(sidecar);
     if (verdict.verdict() != WdiffVerdict.Verdict.ACCEPT) return verdict;
     try {
-      send(wdiffSupplier, sidecar.fileBytes());
+      for (int i = 0; i < sidecars.size(); i++) send(wdiffs.apply(i), sidecars.get(i).fileBytes());
     } catch (ChannelClosedException e) {
       // If the archive's last message has arrived, it explains why the connection was closed.
     }

@@ -17,6 +17,7 @@ import java.util.random.RandomGenerator;
  */
 public final class FaultScheduler {
   private static final double YIELDS = 0.3;
+  private static final int BUNDLE_COMMIT_OPERATIONS = 25;
 
   /** Operations before or after which a crash is most likely to expose bugs. */
   private static final List<String> MOMENTS =
@@ -190,12 +191,22 @@ public final class FaultScheduler {
     if (process.isDead()) SeededScheduler.parkForever();
     if (process.name().equals("world")) return;
     scheduler.trace().addLine(scheduler.nanos(), process.name(), operation);
+    if (active && operation.startsWith("flush") && operation.contains("/bundle-"))
+      beforeBundleCommit(nameOf(process));
     if (active) strike(process, operation);
     if (trap.filter(set -> isMeant(set, process, operation)).isPresent()) spring(trap.get());
     if (process.isDead()) SeededScheduler.parkForever();
     double chance = random.nextDouble();
     if (chance < waits) sleep(random.nextLong(waitNanosMax) + 1);
     else if (chance < waits + YIELDS) Thread.yield();
+  }
+
+  /** A bundle is committed in a few operations, which randomly timed faults would rarely hit. */
+  private void beforeBundleCommit(String archive) {
+    Fault fault = isEnabled(Fault.POWER_LOSS) ? Fault.POWER_LOSS : Fault.DEATH;
+    if (isEnabled(fault) && random.nextInt(4) == 0)
+      armed.putIfAbsent(
+          archive, new ArmedFault("", random.nextInt(BUNDLE_COMMIT_OPERATIONS), fault));
   }
 
   private void spring(Breakpoint sprung) {

@@ -66,6 +66,9 @@ public final class SimulatedGroup {
   /** Small, so that a full disk sometimes uses all of it. */
   private static final long RESERVED_BYTES = 256 << 10;
 
+  /** So few that most histories have both bundles and loose diffs. */
+  private static final int DIFFS_PER_BUNDLE = 3;
+
   /** Only a few, because every new process allocates them. */
   private static final int BUFFERS_LOGGED = 4;
 
@@ -177,6 +180,7 @@ public final class SimulatedGroup {
             context ->
                 logged
                     ? new ArchiveService(context, incarnation.mount().sharedMemoryStore(), endpoint)
+                        .withDiffsPerBundle(DIFFS_PER_BUNDLE)
                     : new ArchiveService(context);
         ServerContext context = context(serverSpec.name(), incarnation);
         Optional<SimulatedPool> pool = server(serverSpec.name()).host().pool();

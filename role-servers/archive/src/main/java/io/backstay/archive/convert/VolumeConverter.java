@@ -199,13 +199,14 @@ public final class VolumeConverter {
 
   private void copyDiffs(DiffStore diffs, Directory target) throws IOException {
     if (diffs.all().isEmpty()) return;
-    Directory directory = source.child(DiffStore.DIRECTORY);
+
     long total = diffs.all().stream().mapToLong(StoredDiff::fileBytes).sum();
     long done = 0;
     for (StoredDiff stored : diffs.all()) {
       String name = stored.diff().fileName();
       DiffChecksums checksums = new DiffChecksums(diffs.readSidecar(stored));
-      try (BlockDevice in = directory.openDevice(name);
+      try (DiffStore.Pin pin = diffs.pin(List.of(stored)).orElseThrow();
+          BlockDevice in = pin.openDiff(stored);
           BlockDevice out = target.createDevice(name, stored.fileBytes())) {
         for (long at = 0; at < stored.fileBytes(); at += RANGE) {
           int length = (int) Math.min(RANGE, stored.fileBytes() - at);

@@ -49,6 +49,7 @@ final class AppliedCutLog {
   /** The file is read in parts of this size, a multiple of both 4096 and the entry size. */
   private static final int PART_BYTES = 2048 * ENTRY_BYTES;
 
+  private final DiffFiles diffFiles;
   private final Directory directory;
   private final ChainReadCache chainCache;
   private final CloseableLock lock = new CloseableLock();
@@ -56,8 +57,9 @@ final class AppliedCutLog {
   /** The gid range of each part of the file, computed on first use. */
   private Optional<List<LongSummaryStatistics>> parts = Optional.empty();
 
-  AppliedCutLog(Directory directory, ChainReadCache chainCache) {
-    this.directory = directory;
+  AppliedCutLog(DiffFiles diffFiles, ChainReadCache chainCache) {
+    this.diffFiles = diffFiles;
+    this.directory = diffFiles.directory();
     this.chainCache = chainCache;
   }
 
@@ -146,7 +148,7 @@ final class AppliedCutLog {
     try {
       return storedDiff.cuts() == 1
           ? List.of(storedDiff.end())
-          : storedDiff.readSidecar(directory).cuts();
+          : storedDiff.readSidecar(diffFiles).cuts();
     } catch (DamagedDiffException e) {
       return List.of(storedDiff.end());
     }

@@ -18,7 +18,7 @@ final class BounceBufferReader {
 
   private final BufferPool pool;
 
-  private interface BufferConsumer {
+  interface BufferConsumer {
     void accept(ByteBuffer bytes);
   }
 
@@ -67,7 +67,8 @@ final class BounceBufferReader {
         });
   }
 
-  private void read(BlockDevice device, long position, int bytes, BufferConsumer consumer)
+  /** Like the methods above, for a consumer that copies what it needs. */
+  void read(BlockDevice device, long position, int bytes, BufferConsumer consumer)
       throws IOException {
     try (BufferPool.Lease lease = pool.acquire()) {
       ByteBuffer buffer = lease.buffer().limit(bytes);

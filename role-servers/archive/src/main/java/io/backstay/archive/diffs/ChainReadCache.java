@@ -3,6 +3,7 @@ package io.backstay.archive.diffs;
 import io.backstay.platform.BufferPool;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Payload;
+import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -35,6 +36,7 @@ public final class ChainReadCache {
   private static final long APPLIED_BYTES = 1 << 20;
   private static final long SEGMENT_BYTES = 6 << 20;
   private static final long SIDECAR_BYTES = 6 << 20;
+  private static final long BUNDLE_TABLE_BYTES = 3 << 20;
 
   /** Approximate sizes in memory. */
   private static final int CUT_BYTES = 250;
@@ -83,6 +85,16 @@ public final class ChainReadCache {
    */
   final BufferPool staging = new BufferPool(1, PayloadReadAheadStager.RUN_BYTES);
 
+  final SharedCache<Bundle, BundleTable> bundleTables =
+      new SharedCache<>(BUNDLE_TABLE_BYTES, BundleTable::memoryBytes);
+
+  /** The frames of a bundle are not aligned, so reading one may take more than a block. */
+  final BounceBufferReader bundleReads =
+      new BounceBufferReader(READ_AHEAD_CONCURRENCY, 2 * Payload.CHECKSUM_BLOCK);
+
+  /** Two, because the bundler holds one while it waits for a change that may need the other. */
+  private final BufferPool bundleWrites = new BufferPool(2, 4 * Payload.CHECKSUM_BLOCK);
+
   final BounceBufferReader reads = new BounceBufferReader();
   final BounceBufferReader readAheads =
       new BounceBufferReader(
@@ -107,6 +119,15 @@ public final class ChainReadCache {
     return memory.acquire();
   }
 
+  BufferPool.Lease acquireBundleBuffer() throws InterruptedIOException {
+    try {
+      return bundleWrites.acquire();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException("interrupted before a bundle was written");
+    }
+  }
+
   void release(List<ByteBuffer> blocks) {
     blocks.forEach(memory::release);
   }
@@ -128,6 +149,7 @@ public final class ChainReadCache {
   public void evictUnownedCaches() {
     segments.invalidateIf(_ -> true);
     merged.invalidateIf(_ -> true);
+    bundleTables.invalidateIf(_ -> true);
     applied.invalidateIf(_ -> true);
   }
 

@@ -7,6 +7,10 @@ import java.io.IOException;
 public final class DamagedDiffException extends DamagedDataException {
   private static final long serialVersionUID = 1L;
 
+  DamagedDiffException(String message) {
+    super(message);
+  }
+
   DamagedDiffException(StoredDiff storedDiff, IOException found) {
     super(
         "the wdiff %s cannot be read: %s"

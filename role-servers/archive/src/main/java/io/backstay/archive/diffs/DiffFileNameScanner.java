@@ -24,6 +24,11 @@ final class DiffFileNameScanner {
     private static final Comparator<ParsedName> BY_GIDS =
         Comparator.comparingLong(ParsedName::fromGid).thenComparingLong(ParsedName::toGid);
 
+    /** The name of the diff's wdiff. */
+    static ParsedName of(StoredDiff stored) {
+      return new ParsedName(stored.fromGid(), stored.toGid(), stored.diff().fileName());
+    }
+
     /**
      * Empty unless this names a wdiff or sidecar. Faster and less strict than {@link
      * Diff#parseFileName}.
@@ -148,7 +153,7 @@ final class DiffFileNameScanner {
       for (int from = 0, to = 1; to <= names.size(); to++) {
         if (to < names.size() && ParsedName.BY_GIDS.compare(names.get(from), names.get(to)) == 0)
           continue;
-        visitor.visit(names.subList(from, to).stream().map(ParsedName::text).toList());
+        visitor.visit(names.subList(from, to).stream().map(ParsedName::text).distinct().toList());
         from = to;
       }
     }

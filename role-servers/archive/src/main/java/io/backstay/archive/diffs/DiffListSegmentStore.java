@@ -34,7 +34,7 @@ final class DiffListSegmentStore {
   /** On a full disk, leave this much of the reserve for metadata that cannot be rebuilt. */
   private static final long SPARED_BYTES = 2 << 20;
 
-  private final Directory diffs;
+  private final DiffFiles diffs;
   private final Directory index;
   private final ChainReadCache chainCache;
   private final AtomicLong serial = new AtomicLong();
@@ -42,7 +42,7 @@ final class DiffListSegmentStore {
   /** The files that were already unused at the last {@link #deleteUnused}. */
   private Set<String> unused = Set.of();
 
-  DiffListSegmentStore(Directory diffs, Directory index, ChainReadCache chainCache) {
+  DiffListSegmentStore(DiffFiles diffs, Directory index, ChainReadCache chainCache) {
     this.diffs = diffs;
     this.index = index;
     this.chainCache = chainCache;
@@ -140,7 +140,7 @@ final class DiffListSegmentStore {
     for (Diff diff : wdiffs) {
       if (!diff.from().equals(found.getLast().diff().to())) continue;
       String name = DiffSidecar.fileNameOf(segment.first().session().number(), diff);
-      found.add(StoredDiff.of(DiffSidecar.decodeFile(name, diffs.read(name)), diff));
+      found.add(StoredDiff.of(DiffSidecar.decodeFile(name, diffs.readSidecar(name)), diff));
     }
     if (found.size() != segment.size()
         || DiffList.of(found).fingerprint() != segment.summary().fingerprint())

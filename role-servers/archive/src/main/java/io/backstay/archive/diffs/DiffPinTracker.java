@@ -78,6 +78,10 @@ final class DiffPinTracker {
             pinnedChain -> pinnedChain.pendingDelete.findWithSameFiles(storedDiff).isPresent());
   }
 
+  boolean hasPendingDeletes() {
+    return readers.stream().anyMatch(pinnedChain -> !pinnedChain.pendingDelete.isEmpty());
+  }
+
   /** The spans whose segments must stay readable. */
   Stream<DiffListSpan> pinnedSpans() {
     return readers.stream().flatMap(pinnedChain -> pinnedChain.chain.spans().stream());

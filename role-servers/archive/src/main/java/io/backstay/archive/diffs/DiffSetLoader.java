@@ -34,6 +34,7 @@ final class DiffSetLoader {
 
   private static final Logger LOG = LoggerFactory.getLogger(DiffSetLoader.class);
 
+  private final DiffFiles files;
   private final Directory directory;
   private final DiffSet diffs;
   private final UnreadableDiffTracker unreadable;
@@ -45,11 +46,12 @@ final class DiffSetLoader {
   private final List<String> orphans = new ArrayList<>();
 
   DiffSetLoader(
-      Directory directory,
+      DiffFiles files,
       DiffSet diffs,
       UnreadableDiffTracker unreadable,
       OfferedDiffClassifier matcher) {
-    this.directory = directory;
+    this.files = files;
+    this.directory = files.directory();
     this.diffs = diffs;
     this.unreadable = unreadable;
     this.matcher = matcher;
@@ -57,14 +59,12 @@ final class DiffSetLoader {
 
   /** Populates an empty set at startup, and deletes temporary files left by earlier processes. */
   void loadAll(List<DiffListSegment> stored) throws IOException {
-    // An earlier process may have renamed files without an fsync. The names must be durable before
-    // they are used.
-    directory.sync();
+
     DiffFileNameScanner.SegmentMatcher segmentMatcher =
         new DiffFileNameScanner.SegmentMatcher(stored);
     DiffFileNameScanner.NameBatch first = new DiffFileNameScanner.NameBatch();
     List<String> drafts = new ArrayList<>();
-    directory.scan(text -> {
+    files.scan(text -> {
       if (text.endsWith(TEMPORARY) || text.endsWith(DRAFT)) drafts.add(text);
       DiffFileNameScanner.ParsedName.parse(text)
           .filter(name -> !segmentMatcher.add(name))
@@ -89,7 +89,7 @@ final class DiffSetLoader {
   private DiffFileNameScanner.NameBatch list(
       DiffFileNameScanner.NameBatch nameBatch, Predicate<DiffFileNameScanner.ParsedName> which)
       throws IOException {
-    directory.scan(text -> {
+    files.scan(text -> {
       DiffFileNameScanner.ParsedName.parse(text).filter(which).ifPresent(nameBatch::add);
     });
     return nameBatch;

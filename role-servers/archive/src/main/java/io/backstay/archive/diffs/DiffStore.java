@@ -1,5 +1,6 @@
 package io.backstay.archive.diffs;
 
+import io.backstay.chain.BundleName;
 import io.backstay.chain.Diff;
 import io.backstay.diff.DiffDraft;
 import io.backstay.model.LogSession;
@@ -35,6 +36,9 @@ import org.slf4j.LoggerFactory;
  * acknowledged. On deletion, the wdiff is removed first, then the sidecar. The directory listing is
  * therefore the only record needed.
  *
+ * <p><b>Bundles.</b> Small diffs later move into bundles ({@link DiffBundler}, {@link BundleSet}).
+ * If a removed diff is still in its bundle after a restart, it is removed again, like a pinned one.
+ *
  * <p><b>Index.</b> The subdirectory {@code index} contains the list of diffs ({@link
  * DiffListSegmentStore}) and merged tables of their extents ({@link ExtentIndexStore}), so that
  * memory does not grow with the history. This subdirectory is derived from the other files, and may
@@ -53,6 +57,10 @@ public final class DiffStore {
   private static final Logger LOG = LoggerFactory.getLogger(DiffStore.class);
 
   private final Directory directory;
+  private final DiffFiles files;
+  private final BundleSet bundles;
+  private final DiffBundler bundler;
+  private final LostBundleTracker lostBundles;
   private final UnreadableDiffTracker unreadable;
   private final AppliedCutLog applied;
   private final DiffListSegmentStore segments;
@@ -72,14 +80,17 @@ public final class DiffStore {
     Directory index = LazyDirectory.of(cache.orElse(directory), INDEX);
     Directory scratch = cache.isPresent() ? index : directory;
     this.directory = directory;
-    this.unreadable = new UnreadableDiffTracker(directory);
-    this.applied = new AppliedCutLog(directory, memory);
-    this.segments = new DiffListSegmentStore(directory, index, memory);
+    this.files = new DiffFiles(directory, memory);
+    this.bundles = files.bundles();
+    this.unreadable = new UnreadableDiffTracker(files);
+    this.applied = new AppliedCutLog(files, memory);
+    this.segments = new DiffListSegmentStore(files, index, memory);
     this.indexes = new ExtentIndexStore(index, scratch, this::temporaryName, memory);
     this.diffs = new DiffSet(segments::create);
-    this.offerClassifier =
-        new OfferedDiffClassifier(directory, diffs, applied, memory, this::isIntact);
+    this.offerClassifier = new OfferedDiffClassifier(files, diffs, applied, memory, this::isIntact);
     this.diffTracker = new FailedDiffRenameTracker(directory);
+    this.bundler = new DiffBundler(files, diffs, changeLock, memory);
+    this.lostBundles = new LostBundleTracker(files, diffs);
   }
 
   /** Opens a store that has its index next to the diffs, and does not share its memory. */
@@ -100,6 +111,10 @@ public final class DiffStore {
     DiffStore store = new DiffStore(directory, cache, memory);
     try {
       store.indexes.deleteDrafts();
+      // An earlier process may have renamed files without an fsync. The names must be durable
+      // before they are used.
+      directory.sync();
+      store.bundler.onLooseDiffs(store.bundles.loadAll(), 0);
       store.loader().loadAll(store.segments.loadExisting());
       store.removeMergedParts();
     } catch (UncheckedIOException e) {
@@ -114,8 +129,13 @@ public final class DiffStore {
     AtomicLong names = new AtomicLong();
     try {
       LazyDirectory.of(volume, DIRECTORY)
-          .scan(_ -> {
-            if (names.incrementAndGet() > FEW_NAMES) throw new Enough();
+          .scan(name -> {
+            long files =
+                BundleName.parse(name)
+                    .map(bundle ->
+                        2 * Math.min(BundlePlan.DIFFS_MAX, bundle.toGid() - bundle.fromGid()))
+                    .orElse(1L);
+            if (names.addAndGet(files) > FEW_NAMES) throw new Enough();
           });
       return false;
     } catch (Enough e) {
@@ -124,7 +144,7 @@ public final class DiffStore {
   }
 
   private DiffSetLoader loader() {
-    return new DiffSetLoader(directory, diffs, unreadable, offerClassifier);
+    return new DiffSetLoader(files, diffs, unreadable, offerClassifier);
   }
 
   /** Deletes leftover diffs that a completed merge has already replaced. */
@@ -158,6 +178,13 @@ public final class DiffStore {
                 && stored.session().uuid().equals(session.uuid()));
   }
 
+  /** The size of the bundles and the loose wdiffs. */
+  public long storedBytes() {
+    List<Bundle> all = bundles.all();
+    long looseBytes = all().bytes() - all.stream().mapToLong(Bundle::wdiffBytes).sum();
+    return Math.max(0, looseBytes) + all.stream().mapToLong(Bundle::fileBytes).sum();
+  }
+
   /** Increases whenever the set of diffs changes. */
   public long modificationCount() {
     return diffs.version();
@@ -165,7 +192,7 @@ public final class DiffStore {
 
   /** Stored diffs that are temporarily or permanently unusable. */
   public List<UnreadableDiff> excludedDiffs() {
-    return unreadable.all();
+    return lostBundles.addGapsTo(unreadable.all());
   }
 
   /**
@@ -173,7 +200,7 @@ public final class DiffStore {
    * readable.
    */
   public boolean hasRetryableDiffs() {
-    return unreadable.hasRetryable();
+    return unreadable.hasRetryable() || !lostBundles.all().isEmpty();
   }
 
   /** A gid greater than all gids of the stored diffs. */
@@ -191,7 +218,7 @@ public final class DiffStore {
     List<DiffListSegment> listed = diffs.segments();
     DiffFileNameScanner.SegmentMatcher segmentMatcher =
         new DiffFileNameScanner.SegmentMatcher(listed);
-    directory.scan(name -> {
+    files.scan(name -> {
       DiffFileNameScanner.ParsedName.parse(name).ifPresent(segmentMatcher::add);
     });
     Set<DiffListSegment> matching = Set.copyOf(segmentMatcher.matchingSegments());
@@ -201,8 +228,7 @@ public final class DiffStore {
         if (!isReadable(segment)) continue;
         List<StoredDiff> missing = new ArrayList<>();
         for (StoredDiff stored : diffs.currentDiffs(segment.asSpan()))
-          if (!directory.exists(stored.diff().fileName())
-              || !directory.exists(stored.sidecarName())) missing.add(stored);
+          if (!files.exists(stored)) missing.add(stored);
         if (!missing.isEmpty()) unlist(missing, List.of());
         missing.forEach(unreadable::recordMissing);
       }
@@ -238,8 +264,7 @@ public final class DiffStore {
 
   private boolean agrees(StoredDiff stored) throws IOException {
     try {
-      return stored.readSidecar(directory).fileBytes()
-          == directory.sizeBytes(stored.diff().fileName());
+      return stored.readSidecar(files).fileBytes() == files.wdiffBytes(stored.diff().fileName());
     } catch (DamagedDiffException | NoSuchFileException e) {
       return false;
     }
@@ -257,11 +282,72 @@ public final class DiffStore {
   public boolean retryUnreadable() throws IOException {
     try (var _ = changeLock.acquire()) {
       List<StoredDiff> found = unreadable.retryAll();
-      if (found.isEmpty()) return unreadable.hasRetryable();
-      diffs.add(found);
-      removeMergedParts();
-      return unreadable.hasRetryable();
+      long before = diffs.version();
+      if (!found.isEmpty()) diffs.add(found);
+      for (Bundle bundle : lostBundles.all()) retry(bundle);
+      if (diffs.version() != before) removeMergedParts();
+      return hasRetryableDiffs();
     }
+  }
+
+  private void retry(Bundle lost) throws IOException {
+    List<StoredDiff> found = new ArrayList<>();
+    // A loose copy replaces a member only if it is durable.
+    directory.sync();
+    for (BundleTable.Member member : bundles.load(lost, _ -> true)) {
+      Diff diff = Diff.parseFileName(member.wdiffName()).orElseThrow();
+      if (!diffs.hasGids(diff) && !isPendingDelete(diff))
+        found.add(
+            StoredDiff.of(
+                DiffSidecar.decodeFile(member.sidecarName(), member.sidecarFile()), diff));
+    }
+    found.forEach(unreadable::untrack);
+    if (!found.isEmpty()) diffs.add(found);
+    try (var _ = pinLock.acquire()) {
+      if (lost.failure().isEmpty() || pins.hasPendingDeletes()) return;
+    }
+    if (!lostBundles.isReplaced(lost)) return;
+    LOG.info(
+        "{}: deleting {}, which is no longer needed",
+        directory.description(),
+        lost.name().fileName());
+    bundles.dropAll(lost);
+    bundles.saveEdits(Bundle::isEmpty);
+  }
+
+  private boolean isPendingDelete(Diff diff) {
+    try (var _ = pinLock.acquire()) {
+      return pins.isPendingDelete(diff);
+    }
+  }
+
+  // ---- bundles
+
+  /**
+   * Writes at most one bundle, if this many small diffs are loose. Returns whether to call again.
+   */
+  public boolean bundleNext(int count) throws IOException {
+    return bundler.bundleNext(count);
+  }
+
+  /** Rewrites the readable bundles in which diffs have been removed or renamed. */
+  public void compactBundles() throws IOException {
+    bundles.saveEdits(bundle -> bundle.failure().isEmpty());
+  }
+
+  /** A bundle that cannot be rewritten must not stop the work that frees space. */
+  private void tryCompactBundles() {
+    try {
+      compactBundles();
+    } catch (IOException e) {
+      LOG.warn("{}: a bundle will be rewritten later: {}", directory.description(), e.toString());
+    }
+  }
+
+  /** Call before the directory is moved, deleted or opened again. Readers may continue. */
+  public void detach() {
+    bundler.stop();
+    bundles.detach();
   }
 
   // ---- the index
@@ -318,15 +404,21 @@ public final class DiffStore {
    * @throws DamagedDiffException if the sidecar is missing or damaged
    */
   public DiffSidecar readSidecar(StoredDiff stored) throws IOException {
-    return stored.readSidecar(directory);
+    return stored.readSidecar(files);
   }
 
   /**
-   * Compares the two copies in a diff's sidecar. If one is damaged, rewrites the file and returns
-   * true.
+   * Compares the two copies in a diff's sidecar, or of its bundle's table. If one is damaged,
+   * rewrites the file and returns true.
    */
   public boolean repairSidecar(StoredDiff stored) throws IOException {
-    byte[] bytes = directory.read(stored.sidecarName());
+    if (bundles.repairTables(stored)) return true;
+    byte[] bytes;
+    try {
+      bytes = files.readSidecar(stored.sidecarName());
+    } catch (NoSuchFileException e) {
+      throw new DamagedDiffException(stored, e);
+    }
     int half = bytes.length / 2;
     if (Arrays.equals(bytes, 0, half, bytes, half, bytes.length)) return false;
     try (var _ = changeLock.acquire()) {
@@ -385,12 +477,43 @@ public final class DiffStore {
           && offerClassifier.compare(known.get(), sidecar).orElse(null)
               instanceof DiffOfferVerdict.AlreadyStored) return known.get();
       requireFree(stored);
+      diffTracker.begin(stored);
       directory.writeAtomically(sidecar.fileName(), sidecar.encodeFile());
       draft.rename(stored.diff().fileName());
       directory.sync();
       diffTracker.complete(stored);
       diffs.add(List.of(stored));
+      onStoredLoose(stored);
       return stored;
+    }
+  }
+
+  private void onStoredLoose(StoredDiff stored) {
+    bundles.drop(stored);
+    if (BundlePlan.isEligible(stored)) bundler.onLooseDiffs(1, stored.fromGid());
+  }
+
+  /** Like {@link #createDraft}, for many small diffs. */
+  public BundleDraft createBundleDraft(BundlePlan plan, ByteBuffer memory) throws IOException {
+    return bundles.createDraft(directory, plan.members(), memory);
+  }
+
+  /**
+   * Commits all diffs of the plan at once. They are durable when this returns true.
+   *
+   * @return false if some of their gids or names are in use; then nothing is stored
+   */
+  public boolean commitBundle(BundleDraft draft, BundlePlan plan) throws IOException {
+    draft.finish();
+    try (var _ = changeLock.acquire()) {
+      for (StoredDiff stored : plan.diffs()) {
+        if (diffs.hasGids(stored.diff()) || isPendingDelete(stored.diff())) return false;
+        for (String name : stored.fileNames()) if (directory.exists(name)) return false;
+      }
+      bundles.publish(plan.diffs().getFirst().session().number(), draft);
+      plan.diffs().forEach(unreadable::untrack);
+      diffs.add(plan.diffs());
+      return true;
     }
   }
 
@@ -400,12 +523,9 @@ public final class DiffStore {
       throw new IOException(
           "another diff already has gids %s: cannot store %s"
               .formatted(stored.diff().formatGids(), stored));
-    try (var _ = pinLock.acquire()) {
-      if (pins.isPendingDelete(stored.diff()))
-        throw new IOException("%s is being deleted but still has readers".formatted(stored));
-    }
+    if (isPendingDelete(stored.diff()))
+      throw new IOException("%s is being deleted but still has readers".formatted(stored));
     unreadable.quarantineConflicts(stored);
-    diffTracker.begin(stored);
   }
 
   // ---- keeping
@@ -419,6 +539,7 @@ public final class DiffStore {
     try (var _ = changeLock.acquire()) {
       DiffList here = all().touchingGidRange(gid, gid).filter(diff -> diff.fromGid() == gid);
       rename(here.stream().filter(diff -> diff.diff().mergeable() == kept).toList());
+      bundles.saveEdits(bundle -> bundle.hasRenames() && bundle.name().covers(gid, gid + 1));
       if (!here.isEmpty()) directory.sync();
       return !here.isEmpty();
     }
@@ -434,6 +555,7 @@ public final class DiffStore {
                 .toList());
       }
     directory.sync();
+    tryCompactBundles();
   }
 
   /** Toggles each diff between mergeable and kept. */
@@ -443,7 +565,10 @@ public final class DiffStore {
       for (StoredDiff diff : which) {
         StoredDiff next = diff.with(!diff.diff().mergeable());
         try (var _ = pinLock.acquire()) {
-          directory.rename(diff.diff().fileName(), next.diff().fileName());
+          if (files.isLoose(diff)) {
+            directory.rename(diff.diff().fileName(), next.diff().fileName());
+            bundles.drop(diff); // Only a failed deletion leaves both copies.
+          } else bundles.toggleMergeable(diff);
         }
         renamed.add(next);
       }
@@ -454,14 +579,17 @@ public final class DiffStore {
 
   /**
    * Replaces a damaged file with a draft that holds the correct data. The draft is made durable
-   * before it is renamed.
+   * before it is renamed. A bundled diff becomes loose.
    */
   public void replaceDamagedFile(StoredDiff stored, DiffDraft draft) throws IOException {
     draft.finishAndFlush();
     try (var _ = changeLock.acquire()) {
-      Optional<StoredDiff> now = diffs.find(stored);
-      draft.rename(now.orElseThrow(() -> new IOException(stored + " is gone")).diff().fileName());
+      StoredDiff now = diffs.find(stored).orElseThrow(() -> new IOException(stored + " is gone"));
+      if (!files.isLoose(now))
+        directory.writeAtomically(now.sidecarName(), readSidecar(now).encodeFile());
+      draft.rename(now.diff().fileName());
       directory.sync();
+      onStoredLoose(now);
     }
   }
 
@@ -494,7 +622,9 @@ public final class DiffStore {
               .filterSpansByFirstDiff(stored -> stored.diff().to().end() <= gid);
       applied.record(gone);
       remove(gone, successor);
+      if (!gone.isEmpty()) tryCompactBundles();
       unreadable.untrackUpTo(gid);
+      lostBundles.untrackUpTo(gid);
       return gone.size();
     }
   }
@@ -529,6 +659,7 @@ public final class DiffStore {
   public void deleteDiffs(DiffList gone, String reason) throws IOException {
     try (var _ = changeLock.acquire()) {
       remove(gone, reason);
+      tryCompactBundles();
     }
   }
 
@@ -553,18 +684,19 @@ public final class DiffStore {
   }
 
   /**
-   * Durably deletes all wdiffs and then their sidecars, so that a crash never leaves a wdiff
-   * without its sidecar.
+   * Deletes loose files and empty bundles. Other bundles are rewritten later, unless space is
+   * short, because a merge removes their members a few at a time.
    *
    * @param names returns the names that a wdiff may have
    */
   private void delete(List<StoredDiff> gone, Function<StoredDiff, List<Diff>> names)
       throws IOException {
     if (gone.isEmpty()) return;
-    for (StoredDiff stored : gone)
-      for (Diff diff : names.apply(stored)) directory.delete(diff.fileName());
-    directory.sync();
-    for (StoredDiff stored : gone) directory.delete(stored.sidecarName());
+    gone.forEach(bundles::drop);
+    files.deleteLoose(gone, names);
+    if (bundles.all().isEmpty()) return;
+    bundles.saveEdits(Bundle::isEmpty);
+    if (!hasSpaceForCacheFile(directory, 0)) tryCompactBundles();
   }
 
   // ---- reading
@@ -580,11 +712,15 @@ public final class DiffStore {
     /** Opens a diff for reading, even if it was renamed after being pinned. */
     public BlockDevice openDiff(StoredDiff stored) throws IOException {
       try {
-        return directory.openDevice(stored.diff().fileName());
+        return files.openWdiff(stored.diff().fileName());
       } catch (NoSuchFileException e) {
         try (var _ = pinLock.acquire()) {
           for (Diff diff : nameVariants(stored))
-            if (directory.exists(diff.fileName())) return directory.openDevice(diff.fileName());
+            try {
+              return files.openWdiff(diff.fileName());
+            } catch (NoSuchFileException other) {
+              e.addSuppressed(other);
+            }
         }
         throw new DamagedDiffException(stored, e);
       }

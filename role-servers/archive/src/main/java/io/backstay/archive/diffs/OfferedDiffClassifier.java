@@ -1,7 +1,6 @@
 package io.backstay.archive.diffs;
 
 import io.backstay.model.Cut;
-import io.backstay.platform.Directory;
 import io.backstay.wdiff.DiffSidecar;
 import java.io.IOException;
 import java.util.List;
@@ -14,7 +13,7 @@ import java.util.stream.Stream;
  * one.
  */
 public final class OfferedDiffClassifier {
-  private final Directory directory;
+  private final DiffFiles sidecars;
   private final DiffSet diffs;
   private final AppliedCutLog applied;
   private final ChainReadCache chainCache;
@@ -30,12 +29,12 @@ public final class OfferedDiffClassifier {
    *     delete its own copy
    */
   OfferedDiffClassifier(
-      Directory directory,
+      DiffFiles sidecars,
       DiffSet diffs,
       AppliedCutLog applied,
       ChainReadCache chainCache,
       FilesIntactCheck files) {
-    this.directory = directory;
+    this.sidecars = sidecars;
     this.diffs = diffs;
     this.applied = applied;
     this.chainCache = chainCache;
@@ -200,7 +199,7 @@ public final class OfferedDiffClassifier {
     return stored.cuts() > 1
         && chainCache
             .merged
-            .get(stored.fingerprint(), () -> stored.readSidecar(directory))
+            .get(stored.fingerprint(), () -> stored.readSidecar(sidecars))
             .containsCut(cut);
   }
 

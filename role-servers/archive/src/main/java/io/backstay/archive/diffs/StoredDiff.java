@@ -5,7 +5,6 @@ import io.backstay.diff.SortedDiffWriter;
 import io.backstay.model.Cut;
 import io.backstay.model.LogSession;
 import io.backstay.model.Point;
-import io.backstay.platform.Directory;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wlog.LogLayout;
 import java.io.IOException;
@@ -149,10 +148,10 @@ public record StoredDiff(
    * @throws DamagedDiffException if the sidecar is missing, damaged or inconsistent with this
    *     record
    */
-  DiffSidecar readSidecar(Directory directory) throws IOException {
+  DiffSidecar readSidecar(DiffFiles files) throws IOException {
     byte[] bytes;
     try {
-      bytes = directory.read(sidecarName());
+      bytes = files.readSidecar(sidecarName());
     } catch (NoSuchFileException e) {
       throw new DamagedDiffException(this, e);
     }

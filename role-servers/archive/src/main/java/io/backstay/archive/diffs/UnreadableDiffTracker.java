@@ -33,6 +33,7 @@ final class UnreadableDiffTracker {
 
   static final int TRACKED_MAX = 2000;
 
+  private final DiffFiles files;
   private final Directory directory;
 
   /** Keyed by the name of the wdiff, or of its sidecar if the wdiff is missing. */
@@ -49,8 +50,9 @@ final class UnreadableDiffTracker {
     }
   }
 
-  UnreadableDiffTracker(Directory directory) {
-    this.directory = directory;
+  UnreadableDiffTracker(DiffFiles files) {
+    this.files = files;
+    this.directory = files.directory();
   }
 
   /** The diff with this name. Empty if it cannot be used. */
@@ -58,8 +60,8 @@ final class UnreadableDiffTracker {
     byte[] sidecar;
     long bytes;
     try {
-      sidecar = directory.read(sidecarName);
-      bytes = directory.sizeBytes(name);
+      sidecar = files.readSidecar(sidecarName);
+      bytes = files.wdiffBytes(name);
     } catch (IOException e) {
       if (!isFull())
         LOG.warn("{}: {} is tried again: {}", directory.description(), sidecarName, e.toString());
@@ -147,7 +149,13 @@ final class UnreadableDiffTracker {
     else if (hasUntracked)
       for (String name : good.fileNames()) if (directory.exists(name)) names.add(name);
     for (String name : names) directory.rename(name, name + QUARANTINE_SUFFIX);
-    if (!all.isEmpty()) untrack(diff -> diff.formatGids().equals(gids));
+    untrack(good);
+  }
+
+  /** Called when a diff is usable again. */
+  void untrack(StoredDiff good) {
+    if (!all.isEmpty())
+      untrack(diff -> diff.from().equals(good.diff().from()) && diff.to().equals(good.diff().to()));
   }
 
   private static Optional<String> gidsIn(String name) {

@@ -1,10 +1,15 @@
 package io.backstay.archive.ingest;
 
+import io.backstay.archive.diffs.BundleDraft;
+import io.backstay.archive.diffs.BundlePlan;
+import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.points.DiffIngestStore;
 import io.backstay.archive.points.StaleVolumeDetector;
 import io.backstay.diff.DiffChecksums;
+import io.backstay.diff.DiffOutput;
 import io.backstay.model.BackstayException;
+import io.backstay.model.Bytes;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.LogSession;
 import io.backstay.model.Role;
@@ -26,9 +31,11 @@ import io.backstay.wire.Payload;
 import io.backstay.wire.Peer;
 import java.io.IOException;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.Semaphore;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -46,6 +53,7 @@ public final class DiffIngest {
   private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffIngestStore diffs;
   private final StaleVolumeDetector staleVolumes;
+  private final Semaphore batches = new Semaphore(BundlePlan.TRANSFERS_MAX);
 
   public DiffIngest(
       ServerContext context,
@@ -75,6 +83,7 @@ public final class DiffIngest {
       if (newest.isPresent()) authorise(channel.peer(), newest.get());
       switch (frame.message()) {
         case Message.WdiffOffer offer -> handleOffer(channel, volume, known, offer);
+        case Message.WdiffBatchOffer offer -> handleBatch(channel, volume, known, offer.sidecars());
         case Message.WdiffIdle idle ->
             diffs.recordNoWritesSinceCut(volume, idle.session(), idle.gid(), clampToNow(idle.at()));
         case Message other -> {
@@ -136,18 +145,63 @@ public final class DiffIngest {
    */
   private void handleOffer(Channel channel, String volume, long known, Message.WdiffOffer offer)
       throws BackstayException, IOException, InterruptedException {
-    DiffSidecar sidecar = DiffSidecar.decode("an offered sidecar", offer.sidecar().toArray());
-    if (!sidecar.volume().equals(volume))
-      throw new IOException(
-          "received a diff for %s in a transfer for %s".formatted(sidecar.volume(), volume));
-    requirePlausible(store.get(volume), sidecar);
+    DiffSidecar sidecar = decode(volume, offer.sidecar());
     OfferResponse offerResponse = evaluateOffer(volume, known, sidecar);
+    if (offerResponse.verdict == Verdict.ACCEPT)
+      offerResponse = checkSpace(volume, sidecar.fileBytes());
     if (offerResponse.verdict == Verdict.ACCEPT) {
       expectSession(volume, sidecar.session());
       sendVerdict(channel, sidecar, offerResponse);
       offerResponse = receive(channel, volume, sidecar);
     }
     sendVerdict(channel, sidecar, offerResponse);
+  }
+
+  private void handleBatch(Channel channel, String volume, long known, List<Bytes> offer)
+      throws IOException, InterruptedException {
+    if (offer.isEmpty() || offer.size() > BundlePlan.DIFFS_MAX)
+      throw new IOException(
+          "received a batch of %d diffs; expected 1 to %d"
+              .formatted(offer.size(), BundlePlan.DIFFS_MAX));
+    DiffSidecar last = decode(volume, offer.getLast());
+    OfferResponse response = OfferResponse.ONE_BY_ONE;
+    if (batches.tryAcquire()) {
+      try {
+        Optional<BundlePlan> plan = evaluateBatch(volume, known, offer);
+        if (plan.isPresent()) {
+          expectSession(volume, last.session());
+          sendVerdict(channel, last, new OfferResponse(Verdict.ACCEPT, ""));
+          response = receiveBatch(channel, volume, plan.get());
+        }
+      } finally {
+        batches.release();
+      }
+    }
+    sendVerdict(channel, last, response);
+  }
+
+  /** Empty unless each diff would be accepted on its own. */
+  private Optional<BundlePlan> evaluateBatch(String volume, long known, List<Bytes> offer)
+      throws IOException {
+    List<DiffSidecar> sidecars = new ArrayList<>();
+    for (Bytes encoded : offer) {
+      sidecars.add(decode(volume, encoded));
+      if (evaluateOffer(volume, known, sidecars.getLast()).verdict != Verdict.ACCEPT)
+        return Optional.empty();
+    }
+    Optional<BundlePlan> plan = diffs.planBundle(volume, sidecars);
+    return plan.isPresent() && checkSpace(volume, plan.get().wdiffBytes()).verdict == Verdict.ACCEPT
+        ? plan
+        : Optional.empty();
+  }
+
+  private DiffSidecar decode(String volume, Bytes encoded) throws IOException {
+    DiffSidecar sidecar = DiffSidecar.decode("an offered sidecar", encoded.toArray());
+    if (!sidecar.volume().equals(volume))
+      throw new IOException(
+          "received a diff for %s in a transfer for %s".formatted(sidecar.volume(), volume));
+    requirePlausible(store.get(volume), sidecar);
+    return sidecar;
   }
 
   /** Rejects implausible diffs, because one bad diff could block all later ones. */
@@ -163,7 +217,10 @@ public final class DiffIngest {
             .formatted(session, gid, known.nextGid()));
   }
 
-  private record OfferResponse(Verdict verdict, String detail) {}
+  private record OfferResponse(Verdict verdict, String detail) {
+    static final OfferResponse ONE_BY_ONE =
+        new OfferResponse(Verdict.STOPPED, "offer these diffs one by one");
+  }
 
   private static void sendVerdict(Channel channel, DiffSidecar sidecar, OfferResponse offerResponse)
       throws IOException, InterruptedException {
@@ -200,8 +257,12 @@ public final class DiffIngest {
           Verdict.TOO_SMALL,
           "the volume size is %d bytes on this archive, but %d bytes in the diff"
               .formatted(known.record().get().sizeBytes(), sidecar.volumeBytes()));
+    return new OfferResponse(Verdict.ACCEPT, "");
+  }
+
+  private OfferResponse checkSpace(String volume, long bytes) throws IOException {
     try {
-      store.ensureVolumeDirectory(volume).requireSpace(sidecar.fileBytes());
+      store.ensureVolumeDirectory(volume).requireSpace(bytes);
     } catch (NoSpaceException | NoRedundancyException e) {
       return new OfferResponse(Verdict.NO_SPACE, e.getMessage());
     }
@@ -230,36 +291,59 @@ public final class DiffIngest {
    */
   private OfferResponse receive(Channel channel, String volume, DiffSidecar sidecar)
       throws IOException, InterruptedException {
-    Optional<String> fault = Optional.empty();
-    Optional<NoSpaceException> full = Optional.empty();
-    DiffChecksums.StreamVerifier offered = new DiffChecksums(sidecar).new StreamVerifier();
+
     try (BufferPool.Lease lease = context.bufferPool().acquire();
         DiffIngestStore.IncomingDiff incomingDiff =
             diffs.beginReceive(volume, sidecar, lease.buffer())) {
-      for (long at = 0; at < sidecar.fileBytes(); ) {
-        try (Payload payload = piece(channel, sidecar, at)) {
-          boolean damaged =
-              payload.firstDamagedBlock() >= 0
-                  || !Arrays.stream(payload.checksums()).allMatch(offered::verifyNext);
-          if (damaged && fault.isEmpty()) fault = Optional.of("damaged data at byte " + at);
-          // After an error, read and discard the remaining data, so that the proxy gets the reply.
-          if (fault.isEmpty() && full.isEmpty()) {
-            try {
-              incomingDiff.write(at, payload.bytes());
-            } catch (NoSpaceException e) {
-              full = Optional.of(e);
-            }
-          }
-          at += payload.sizeBytes();
-        }
-      }
-      if (fault.isPresent()) return new OfferResponse(Verdict.DAMAGED, fault.get());
-      if (full.isPresent()) return new OfferResponse(Verdict.NO_SPACE, full.get().getMessage());
+      Optional<OfferResponse> failure = receiveData(channel, List.of(sidecar), incomingDiff::write);
+      if (failure.isPresent()) return failure.get();
       incomingDiff.commit();
       return new OfferResponse(Verdict.HAVE_IT, "");
     } catch (NoSpaceException e) {
       return new OfferResponse(Verdict.NO_SPACE, e.getMessage());
     }
+  }
+
+  private OfferResponse receiveBatch(Channel channel, String volume, BundlePlan plan)
+      throws IOException, InterruptedException {
+    DiffStore target = diffs.diffStore(volume);
+    try (BufferPool.Lease lease = context.bufferPool().acquire();
+        BundleDraft draft = target.createBundleDraft(plan, lease.buffer())) {
+      Optional<OfferResponse> failure = receiveData(channel, plan.sidecars(), draft::write);
+      if (failure.isPresent()) return failure.get();
+      return target.commitBundle(draft, plan)
+          ? new OfferResponse(Verdict.HAVE_IT, "")
+          : OfferResponse.ONE_BY_ONE;
+    } catch (NoSpaceException e) {
+      return new OfferResponse(Verdict.NO_SPACE, e.getMessage());
+    }
+  }
+
+  /**
+   * Returns the first failure. The data after it is read and discarded, so that the sender gets the
+   * reply.
+   */
+  private static Optional<OfferResponse> receiveData(
+      Channel channel, List<DiffSidecar> sidecars, DiffOutput out)
+      throws IOException, InterruptedException {
+    Optional<OfferResponse> failure = Optional.empty();
+    for (DiffSidecar sidecar : sidecars) {
+      DiffChecksums.StreamVerifier offered = new DiffChecksums(sidecar).new StreamVerifier();
+      for (long at = 0; at < sidecar.fileBytes(); ) {
+        try (Payload payload = piece(channel, sidecar, at)) {
+          boolean damaged =
+              payload.firstDamagedBlock() >= 0
+                  || !Arrays.stream(payload.checksums()).allMatch(offered::verifyNext);
+          if (damaged && failure.isEmpty())
+            failure = Optional.of(new OfferResponse(Verdict.DAMAGED, "damaged data at byte " + at));
+          at += payload.sizeBytes();
+          if (failure.isEmpty()) out.write(payload.bytes());
+        } catch (NoSpaceException e) {
+          failure = Optional.of(new OfferResponse(Verdict.NO_SPACE, e.getMessage()));
+        }
+      }
+    }
+    return failure;
   }
 
   private static Payload piece(Channel channel, DiffSidecar sidecar, long at)

@@ -1,5 +1,7 @@
 package io.backstay.archive.points;
 
+import io.backstay.archive.diffs.BundlePlan;
+import io.backstay.archive.diffs.DiffStore;
 import io.backstay.model.Cut;
 import io.backstay.model.LogSession;
 import io.backstay.wdiff.DiffSidecar;
@@ -8,6 +10,8 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
 
 /** Access to a volume's diffs for the transfers that add new diffs. */
 public interface DiffIngestStore {
@@ -49,6 +53,11 @@ public interface DiffIngestStore {
   IncomingDiff beginReceive(String volume, DiffSidecar offered, ByteBuffer memory)
       throws IOException;
 
+  /** Empty unless the diffs are consecutive, entirely new, and fit into one bundle. */
+  Optional<BundlePlan> planBundle(String volume, List<DiffSidecar> offered) throws IOException;
+
+  DiffStore diffStore(String volume) throws IOException;
+
   /**
    * Called when the storage server reports that, as of {@code at}, this cut was still the newest
    * and nothing had been written after it.
@@ -61,7 +70,7 @@ public interface DiffIngestStore {
      * @param bytes the next chunk, preferably aligned for direct IO; every chunk except the last
      *     must be a multiple of 64 KiB
      */
-    void write(long offset, ByteBuffer bytes) throws IOException;
+    void write(ByteBuffer bytes) throws IOException;
 
     /**
      * The wdiff is durable when this returns. The data is made durable first, then the sidecar,

@@ -1,9 +1,11 @@
 package io.backstay.archive.points;
 
+import io.backstay.archive.diffs.BundlePlan;
 import io.backstay.archive.diffs.ChainReadCache;
 import io.backstay.archive.diffs.DiffList;
 import io.backstay.archive.diffs.DiffOfferVerdict;
 import io.backstay.archive.diffs.DiffStore;
+import io.backstay.archive.diffs.OfferedDiffClassifier;
 import io.backstay.archive.diffs.StoredDiff;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageNoteFile;
@@ -76,6 +78,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   private final Semaphore openers = new Semaphore(2, true);
 
   private volatile Optional<DiffIndexMaintainer> maintainer = Optional.empty();
+  private volatile int diffsPerBundle = BundlePlan.DIFFS_MAX;
 
   /** Thrown while the volume's diffs are still being listed or indexed. Retry later. */
   public static final class StillOpeningException extends IOException {
@@ -141,6 +144,15 @@ public final class DiffStoreRegistry implements DiffIngestStore {
     return imageStore.exclusiveBytes(store, new VolumeImage(volume, image));
   }
 
+  /** How many small diffs must be loose before they are bundled. */
+  public int diffsPerBundle() {
+    return diffsPerBundle;
+  }
+
+  public void setDiffsPerBundle(int count) {
+    diffsPerBundle = count;
+  }
+
   Env env() {
     return env;
   }
@@ -155,6 +167,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   /**
    * @throws StillOpeningException if the volume has a long history that is not open yet
    */
+  @Override
   public DiffStore diffStore(String volume) throws IOException {
     DiffStore known = stores.get(volume);
     if (known == null) {
@@ -382,16 +395,14 @@ public final class DiffStoreRegistry implements DiffIngestStore {
     DiffDraft draft = diffs.createDraft(memory);
     return new IncomingDiff() {
       @Override
-      public void write(long offset, ByteBuffer bytes) throws IOException {
+      public void write(ByteBuffer bytes) throws IOException {
         draft.write(bytes);
       }
 
       @Override
       public void commit() throws IOException {
         DiffSidecar rest = diffs.offerClassifier().unstoredRemainder(offered, images(volume));
-        // If the diff begins at a snapshot that a user asked for, merges must keep that point. This
-        // does not apply to hash backups.
-        diffs.commitDraft(draft, rest, !rest.compared() && !rest.begin().explicit());
+        diffs.commitDraft(draft, rest, isMergeable(rest));
       }
 
       @Override
@@ -399,6 +410,30 @@ public final class DiffStoreRegistry implements DiffIngestStore {
         draft.close();
       }
     };
+  }
+
+  /** If a diff begins at a snapshot that a user asked for, merges must keep that point. */
+  private static boolean isMergeable(DiffSidecar sidecar) {
+    return !sidecar.compared() && !sidecar.begin().explicit();
+  }
+
+  @Override
+  public Optional<BundlePlan> planBundle(String volume, List<DiffSidecar> offered)
+      throws IOException {
+    OfferedDiffClassifier classifier = diffStore(volume).offerClassifier();
+    List<Cut> images = images(volume);
+    BundlePlan plan = new BundlePlan();
+    Cut reached = offered.getFirst().begin();
+    for (DiffSidecar sidecar : offered) {
+      boolean continues =
+          sidecar.begin().gid() == reached.gid()
+              && sidecar.begin().hasFingerprint(reached.fingerprint());
+      if (!continues
+          || !classifier.unstoredRemainder(sidecar, images).equals(sidecar)
+          || !plan.add(sidecar, isMergeable(sidecar))) return Optional.empty();
+      reached = sidecar.endCut();
+    }
+    return Optional.of(plan);
   }
 
   /**
@@ -461,16 +496,21 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   public void onRenamed(String volume) {
     try (var _ = openLock.acquire()) {
       openings.remove(volume);
-      stores.remove(volume);
+      evict(volume);
       quietTimes.evict(volume);
     }
+  }
+
+  private void evict(String volume) {
+    DiffStore diffs = stores.remove(volume);
+    if (diffs != null) diffs.detach();
   }
 
   /** Deletes all diffs of a deleted volume. */
   private void forget(String volume) throws IOException {
     diffStore(volume).deleteDiffs(diffStore(volume).all(), "nothing (the volume was deleted)");
     try (var _ = openLock.acquire()) {
-      stores.remove(volume);
+      evict(volume);
       quietTimes.remove(volume);
       store.deleteCacheDirectory(volume);
       store.ensureVolumeDirectory(volume).delete(DiffStore.DIRECTORY);

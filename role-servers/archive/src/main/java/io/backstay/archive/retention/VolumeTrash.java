@@ -217,7 +217,7 @@ public final class VolumeTrash {
     try {
       return 2 * shared
           > images.usage(store, volume).fileBytes()
-              + diffStores.diffStore(volume.volume()).all().bytes();
+              + diffStores.diffStore(volume.volume()).storedBytes();
     } catch (IOException e) {
       return false;
     }

@@ -216,6 +216,19 @@ public final class DiffGenerator {
     }
   }
 
+  /** Stores the first diffs as one bundle, as a replication does. Returns how many it stored. */
+  public static int storeBundle(DiffStore store, List<GeneratedDiff> diffs, ByteBuffer memory)
+      throws IOException {
+    BundlePlan plan = new BundlePlan();
+    for (GeneratedDiff diff : diffs)
+      if (!plan.add(diff.sidecar(), !diff.sidecar().begin().explicit())) break;
+    try (BundleDraft draft = store.createBundleDraft(plan, memory)) {
+      for (GeneratedDiff diff : diffs.subList(0, plan.diffs().size()))
+        draft.write(ByteBuffer.wrap(diff.wdiff()));
+      return store.commitBundle(draft, plan) ? plan.diffs().size() : 0;
+    }
+  }
+
   /** All diffs in order. */
   public List<GeneratedDiff> cuts(int count, int writesEach) throws IOException {
     List<GeneratedDiff> all = new ArrayList<>();

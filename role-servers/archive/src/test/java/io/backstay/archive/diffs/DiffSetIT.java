@@ -23,7 +23,9 @@ class DiffSetIT {
   private final MemoryDisk disk = new MemoryDisk();
   private final DiffListSegmentStore files =
       new DiffListSegmentStore(
-          disk.directory("/diffs"), disk.directory("/index"), new ChainReadCache());
+          new DiffFiles(disk.directory("/diffs"), new ChainReadCache()),
+          disk.directory("/index"),
+          new ChainReadCache());
   private final DiffSet set = new DiffSet(files::create);
   private final Map<String, StoredDiff> model = new TreeMap<>();
 

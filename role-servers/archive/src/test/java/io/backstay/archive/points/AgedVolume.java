@@ -1,5 +1,7 @@
 package io.backstay.archive.points;
 
+import io.backstay.archive.diffs.BundlePlan;
+import io.backstay.archive.diffs.ChainReadCache;
 import io.backstay.archive.diffs.DiffGenerator;
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
@@ -7,6 +9,7 @@ import io.backstay.archive.images.ImageCutInterval;
 import io.backstay.chain.Snap;
 import io.backstay.diff.DiffDraft;
 import io.backstay.diff.SortedDiffWriter;
+import io.backstay.fake.MemoryDisk;
 import io.backstay.model.Compression;
 import io.backstay.model.Cut;
 import io.backstay.model.Hold;
@@ -27,6 +30,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
@@ -174,31 +178,57 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
     writeImage(store, volume, 0, 0);
     writeImage(store, volume, secondImageGid(), secondImageGid() + DIRTY_CUTS);
     VolumeRecord record = store.get(volume).record().orElseThrow();
-    writeDiffs(store.ensureVolumeDirectory(volume), volume, record.version(), record.archives());
+    writeBundledDiffs(
+        store.ensureVolumeDirectory(volume), volume, record.version(), record.archives());
     if (lastGid() > LABEL_INTERVAL) {
       Hold lock = Hold.forRetentionLock(LABEL_INTERVAL, env.now().plus(Duration.ofDays(30)));
       store.update(volume, before -> before.withHold(lock));
     }
   }
 
-  /** Writes only the diffs into the directory of a volume. */
+  /** Writes the diffs as the bundler leaves them: those that do not fill a bundle are loose. */
+  private void writeBundledDiffs(
+      Directory directory, String volume, long version, List<String> archives) throws IOException {
+    Directory diffs = directory.child(DiffStore.DIRECTORY);
+    DiffStore store =
+        DiffStore.open(
+            directory, Optional.of(new MemoryDisk().directory("/cache")), new ChainReadCache());
+    ByteBuffer memory = BufferPool.allocateAligned(MIB);
+    List<DiffGenerator.GeneratedDiff> waiting = new ArrayList<>();
+    for (long from = 0, to = 1; to <= lastGid(); to++) {
+      if (!isPoint(to)) continue;
+      waiting.add(diff(volume, version, archives, from, to));
+      if (from == hashBackupGid() || to == lastGid()) {
+        for (DiffGenerator.GeneratedDiff diff : waiting) writeLoose(diffs, diff, memory);
+        waiting.clear();
+      } else if (waiting.size() == BundlePlan.DIFFS_MAX)
+        waiting.subList(0, DiffGenerator.storeBundle(store, waiting, memory)).clear();
+      from = to;
+    }
+  }
+
+  /** Writes only the diffs into the directory of a volume, all as loose files. */
   public void writeDiffs(Directory directory, String volume, long version, List<String> archives)
       throws IOException {
     Directory diffs = directory.child(DiffStore.DIRECTORY);
     ByteBuffer memory = BufferPool.allocateAligned(MIB);
     for (long from = 0, to = 1; to <= lastGid(); to++) {
       if (!isPoint(to)) continue;
-      DiffGenerator.GeneratedDiff generatedDiff = diff(volume, version, archives, from, to);
-      DiffSidecar sidecar = generatedDiff.sidecar();
-      boolean isMergeable = !sidecar.compared() && !sidecar.begin().explicit();
-      write(diffs, sidecar.fileName(), sidecar.encodeFile());
-      // As the archive writes it: a pool would keep an appended file among its names.
-      try (DiffDraft draft = new DiffDraft(diffs, "draft", memory)) {
-        draft.write(ByteBuffer.wrap(generatedDiff.wdiff()));
-        draft.finish();
-        draft.rename(sidecar.toDiff(isMergeable).fileName());
-      }
+      writeLoose(diffs, diff(volume, version, archives, from, to), memory);
       from = to;
+    }
+  }
+
+  private static void writeLoose(
+      Directory diffs, DiffGenerator.GeneratedDiff diff, ByteBuffer memory) throws IOException {
+    DiffSidecar sidecar = diff.sidecar();
+    boolean isMergeable = !sidecar.compared() && !sidecar.begin().explicit();
+    write(diffs, sidecar.fileName(), sidecar.encodeFile());
+    // As the archive writes it: a pool would keep an appended file among its names.
+    try (DiffDraft draft = new DiffDraft(diffs, "draft", memory)) {
+      draft.write(ByteBuffer.wrap(diff.wdiff()));
+      draft.finish();
+      draft.rename(sidecar.toDiff(isMergeable).fileName());
     }
   }
 

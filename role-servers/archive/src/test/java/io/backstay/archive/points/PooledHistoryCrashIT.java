@@ -6,6 +6,8 @@ import static io.backstay.archive.points.HistoryFixture.mergeWork;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.archive.diffs.DiffGenerator;
+import io.backstay.archive.diffs.DiffStore;
+import io.backstay.chain.BundleName;
 import io.backstay.fake.CaseSampler;
 import io.backstay.fake.MemoryDisk;
 import io.backstay.fake.ProcessDiedError;
@@ -97,7 +99,10 @@ class PooledHistoryCrashIT {
     }
   }
 
-  /** One archive with a dirty image |0,2| and diffs up to gid 7. The volume grows after gid 5. */
+  /**
+   * One archive with a dirty image |0,2| and diffs up to gid 7. The volume grows after gid 5. Three
+   * diffs are bundled.
+   */
   private static final class Trial {
     private final HistoryFixture fixture = new HistoryFixture();
     private final List<DiffGenerator.GeneratedDiff> unsent = new ArrayList<>();
@@ -129,6 +134,9 @@ class PooledHistoryCrashIT {
       fixture.add(2L * SECTORS * 512);
       fixture.addImage(history, 0, 2, new Random(1));
       sendUntil(work.isPresent() ? 0 : 5);
+      if (work.isPresent())
+        assertThat(fixture.store.ensureVolumeDirectory(VOLUME).child(DiffStore.DIRECTORY).list())
+            .anyMatch(name -> name.endsWith(BundleName.SUFFIX));
     }
 
     /** Returns the number of changes to the disks before the crash. */
@@ -248,6 +256,7 @@ class PooledHistoryCrashIT {
 
     private void sendUntil(int remaining) throws IOException {
       for (; unsent.size() > remaining; unsent.removeFirst()) fixture.send(unsent.getFirst());
+      fixture.histories.diffStore(VOLUME).bundleNext(3);
     }
 
     private void finish() throws Exception {

@@ -1,6 +1,10 @@
 package io.backstay.sim.flow;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.archive.diffs.BundleReader;
+import io.backstay.archive.diffs.BundleTable;
+import io.backstay.archive.diffs.ChainReadCache;
+import io.backstay.chain.BundleName;
 import io.backstay.chain.Diff;
 import io.backstay.model.Cut;
 import io.backstay.sim.InvariantViolation;
@@ -35,6 +39,7 @@ final class DurabilityChecker {
   private final List<FlowVolumeModel> volumes;
   private final Map<String, Map<Integer, NavigableSet<Long>>> once = new HashMap<>();
   private final Set<String> known = new HashSet<>();
+  private final ChainReadCache bundleMemory = new ChainReadCache();
 
   /** Cached results by file name, because they are needed often. */
   private final Map<String, Optional<Diff>> diffs = new HashMap<>();
@@ -193,7 +198,7 @@ final class DurabilityChecker {
     return false;
   }
 
-  /** Wdiffs with both their final name and their sidecar. */
+  /** Wdiffs with both their final name and their sidecar, and the members of bundles. */
   private StoredGids diffs(FlowVolumeModel volume, SimulatedServer server, String folder)
       throws IOException {
     StoredGids storedGids = new StoredGids();
@@ -204,6 +209,9 @@ final class DurabilityChecker {
           .computeIfAbsent(name, DiffSidecar::parseGidsFromFileName)
           .ifPresent(gids -> sidecars.put(gids, name));
     for (String name : names) {
+      Optional<BundleName> bundle = BundleName.parse(name);
+      if (bundle.isPresent())
+        addMembers(volume, server, name, storedGids.of(bundle.get().session()));
       Optional<Diff> diff = diffs.computeIfAbsent(name, Diff::parseFileName);
       if (diff.isEmpty()) continue;
       String sidecar = sidecars.get(diff.get().formatGids());
@@ -216,18 +224,46 @@ final class DurabilityChecker {
     return storedGids;
   }
 
+  private void addMembers(
+      FlowVolumeModel volume, SimulatedServer server, String bundle, Set<Long> gids)
+      throws IOException {
+    String path = "%s/volumes/%s/diffs/%s".formatted(SimulatedHost.STATE, volume.name(), bundle);
+    BundleTable table =
+        server
+            .host()
+            .inspect(mount -> {
+              try (BundleReader reader =
+                  new BundleReader(mount.devices().openReadOnly(path), bundleMemory)) {
+                return reader.readTable();
+              }
+            });
+    for (BundleTable.Member member : table.members()) {
+      gids.addAll(between(member.fromGid(), member.toGid()));
+      if (isNew(volume, server, member.sidecarName()))
+        recordCuts(
+            volume, server, DiffSidecar.decodeFile(member.sidecarName(), member.sidecarFile()));
+    }
+  }
+
+  private boolean isNew(FlowVolumeModel volume, SimulatedServer server, String sidecar) {
+    return known.add(server.name() + " " + volume.name() + " " + sidecar);
+  }
+
   /** The cuts in the sidecar must match the storage's (rule M1). */
   private void compare(
       FlowVolumeModel volume, SimulatedServer server, String folder, String sidecar)
       throws IOException {
-    if (!known.add(server.name() + " " + volume.name() + " " + sidecar)) return;
+    if (!isNew(volume, server, sidecar)) return;
     byte[] bytes =
         server
             .host()
             .readAll(
                 "%s/volumes/%s/%s/%s"
                     .formatted(SimulatedHost.STATE, volume.name(), folder, sidecar));
-    DiffSidecar diff = DiffSidecar.decodeFile(sidecar, bytes);
+    recordCuts(volume, server, DiffSidecar.decodeFile(sidecar, bytes));
+  }
+
+  private static void recordCuts(FlowVolumeModel volume, SimulatedServer server, DiffSidecar diff) {
     volume.recordCut(diff.begin(), server.name());
     for (Cut cut : diff.cuts()) volume.recordCut(cut, server.name());
   }
