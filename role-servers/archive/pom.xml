@@ -42,6 +42,10 @@
       <artifactId>zstd-jni</artifactId>
     </dependency>
     <dependency>
+      <groupId>com.google.crypto.tink</groupId>
+      <artifactId>tink</artifactId>
+    </dependency>
+    <dependency>
       <groupId>io.backstay</groupId>
       <artifactId>backstay-diff</artifactId>
       <type>test-jar</type>

@@ -174,7 +174,7 @@ function serverRow(server) {
     'data-name': server.name,
     cells: [
       el('b', server.name),
-      capital(roleOf(server)),
+      capital(roleOf(server)) + (server.encryption ? ', encrypted' : ''),
       [serverState(server), reason && el('p.reason', { title: reason }, sentence(reason))],
       server.host,
       el('code', server.address),

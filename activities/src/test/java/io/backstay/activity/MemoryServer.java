@@ -157,6 +157,7 @@ final class MemoryServer {
               Optional.empty(),
               List.of(),
               null,
+              Optional.empty(),
               Optional.empty());
       case Command.ListVolumes list ->
           new Reply.Volumes(

@@ -42,7 +42,10 @@ class ModuleTableIT {
           row("catalog", "native core", "io.micrometer org.apache.ratis"),
           row("storage", "native dqlite core nbd", "io.micrometer"),
           row("proxy", "core diff", "io.micrometer"),
-          row("archive", "native core diff nbd pool bucket", "io.micrometer com.github.luben.zstd"),
+          row(
+              "archive",
+              "native core diff nbd pool bucket",
+              "io.micrometer com.github.luben.zstd com.google.crypto.tink"),
           row("vm", "native core nbd storage", "io.micrometer javax.xml org.w3c.dom org.xml.sax"),
           row("activities", "dqlite", TEMPORAL + "io.micrometer"),
           row(

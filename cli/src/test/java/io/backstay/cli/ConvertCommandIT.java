@@ -186,7 +186,8 @@ class ConvertCommandIT extends OfflineCli {
             ServerConfig.TransferLimits.DEFAULT,
             Optional.empty(),
             Optional.empty(),
-            Optional.of(disks));
+            Optional.of(disks),
+            Optional.empty());
     Files.write(at("a0.json"), Cbor.jsonMapper().writeValueAsBytes(config));
     PoolMounts mounts = new LinuxPoolMounts(new ProgramRunner("")).withFakeDisks();
     Pool.createOnBlankDisks(Pool.Definition.of(disks, "g", "a0"), mounts, Env.system());

@@ -9,6 +9,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Optional;
 import java.util.Set;
 
@@ -110,6 +111,19 @@ public final class LinuxPoolMounts implements PoolMounts {
     }
     if (unknown.isPresent()) throw unknown.get();
     return Optional.empty();
+  }
+
+  /** Whether two existing paths are on one file system, or on file systems that share a disk. */
+  public static boolean areOnSameDisk(Path one, Path other) throws IOException {
+    return !Collections.disjoint(failureDomainsOf(one), failureDomainsOf(other));
+  }
+
+  private static Set<String> failureDomainsOf(Path path) throws IOException {
+    for (Path above = path.toRealPath(); above != null; above = above.getParent()) {
+      Optional<Mount> mount = mountAt(above.toString());
+      if (mount.isPresent()) return mount.get().failureDomains();
+    }
+    return Set.of("the root file system"); // In a chroot, it is not in the table.
   }
 
   private Mount requireMounted(String path) throws IOException {

@@ -131,6 +131,7 @@ public sealed interface Reply {
    * @param staleClones outdated clones of remote servers, as detected by this server
    * @param stability crashes on this server's host, and their consequences
    * @param pool the disks of an archive that has a pool
+   * @param encryption present for an encrypted archive
    */
   record ServerInfo(
       String name,
@@ -145,7 +146,8 @@ public sealed interface Reply {
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CatalogCopyStatus> catalog,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<DuplicateServerInfo> staleClones,
       CrashStatus stability,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PoolInfo> pool)
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PoolInfo> pool,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<EncryptionInfo> encryption)
       implements Reply {
     public ServerInfo {
       Objects.requireNonNull(certificateExpiry, "certificateExpiry");

@@ -173,6 +173,10 @@ public record Problem(
     CERTIFICATE_EXPIRED(false),
     /** The certificate that a gateway shows to browsers expires soon, or has expired. */
     CONSOLE_CERTIFICATE_EXPIRING(false),
+    /** An encrypted archive accepts no backups, because its disks have no kit with its key. */
+    ENCRYPTION_KIT_MISSING(true),
+    /** Whoever gets the disk of an encrypted archive also gets its key. */
+    ENCRYPTION_KEY_EXPOSED(false),
     /** A host's invitation was used with a different key. */
     INVITATION_MISUSED(true),
     SIMULATED_FAILURE(false);

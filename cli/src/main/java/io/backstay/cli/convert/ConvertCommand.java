@@ -5,6 +5,7 @@ import io.backstay.archive.convert.ConversionResult.Chain;
 import io.backstay.archive.convert.ConversionResult.Damage;
 import io.backstay.archive.convert.OfflinePool;
 import io.backstay.archive.convert.VolumeConverter;
+import io.backstay.archive.encryption.ArchiveEncryption;
 import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.device.DirectoryOwnerCheck;
@@ -12,6 +13,7 @@ import io.backstay.device.FileDirectory;
 import io.backstay.device.IsalErasureCode;
 import io.backstay.device.LinuxPoolMounts;
 import io.backstay.device.ProgramRunner;
+import io.backstay.host.kit.ArchiveKeyStore;
 import io.backstay.host.supervisor.DirectoryLock;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
@@ -59,6 +61,13 @@ public final class ConvertCommand extends CliCommand {
       description = "A new or empty directory for the files.")
   private Path target;
 
+  @Option(
+      names = "--key",
+      paramLabel = "FILE",
+      description =
+          "The key of an encrypted archive, such as keys/a0.secret in the group's directory. Default: the key that the configuration file names.")
+  private Optional<Path> keyFile = Optional.empty();
+
   @Override
   public Integer call() throws Exception {
     Optional<ServerConfig> config =
@@ -77,11 +86,15 @@ public final class ConvertCommand extends CliCommand {
       throw ErrorCode.WRONG_STATE
           .exception(target + " is inside the archive")
           .next("choose a directory outside " + server);
+    ArchiveEncryption encryption =
+        new ArchiveEncryption(
+            ArchiveKeyStore.readIfNamed(
+                keyFile.or(() -> config.flatMap(ServerConfig::encryptionKeyFile).map(Path::of))));
     try (var _ = lock(server)) {
       Directory directory = FileDirectory.openOrCreate(own);
-      if (pooled.isEmpty()) return convert(directory);
+      if (pooled.isEmpty()) return convert(encryption.openForReading(directory, cliContext.env()));
       try (OfflinePool pool = openPool(pooled.get(), directory)) {
-        return convert(pool.awaitRoot());
+        return convert(encryption.openForReading(pool.awaitRoot(), cliContext.env()));
       }
     }
   }

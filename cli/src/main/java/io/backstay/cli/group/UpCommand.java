@@ -9,6 +9,7 @@ import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupStartOptions;
 import io.backstay.host.group.HostNetworkConfig;
+import io.backstay.host.kit.KitKey;
 import io.backstay.model.Role;
 import java.util.EnumMap;
 import java.util.List;
@@ -91,6 +92,12 @@ public final class UpCommand extends CliCommand {
   @Mixin private PoolOptions pool;
 
   @Option(
+      names = "--encrypt",
+      description =
+          "Encrypt the archives that this command creates. They accept backups once you have run 'backstay kit write'. Cannot be changed later.")
+  private boolean encrypt;
+
+  @Option(
       names = "--location",
       paramLabel = "LABEL=VALUE",
       description =
@@ -139,7 +146,8 @@ public final class UpCommand extends CliCommand {
             address,
             listen,
             console.options(),
-            pool.options());
+            pool.options(),
+            encrypt);
     GroupConfigFile file = cliContext.localGroup().up(options, replaced, cliContext::printProgress);
     cliContext.attachments().enableUnmountAtShutdown();
     StatusReport report = cliContext.localGroup().client(file).status().report();
@@ -149,6 +157,11 @@ public final class UpCommand extends CliCommand {
       cliContext.printProgress(
           "still running a different version: %s; to restart these servers one at a time: backstay server restart"
               .formatted(String.join(", ", outdated)));
+    if (encrypt
+        && file.isFirstHost()
+        && KitKey.read(layout.directory()).filter(KitKey::hasPassphrase).isEmpty())
+      cliContext.printProgress(
+          "an encrypted archive accepts backups only after: backstay kit write FILE");
     print(
         report,
         _ ->

@@ -5,7 +5,9 @@ import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.HostNetworkConfig;
 import io.backstay.host.group.InvitationMisuseStore;
+import io.backstay.host.group.ServerNameAllocator;
 import io.backstay.host.join.Invitation;
+import io.backstay.host.kit.ArchiveKeyStore;
 import io.backstay.host.kit.KitKey;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
@@ -97,6 +99,11 @@ public final class InviteHostCommand extends CliCommand {
       description = "Location of the host, such as rack=r2.")
   private Map<String, String> labels = Map.of();
 
+  @Option(
+      names = "--encrypt",
+      description = "Encrypt the host's new archives. Cannot be changed later.")
+  private boolean encrypt;
+
   /**
    * @param line the argument for 'backstay join'
    */
@@ -110,8 +117,10 @@ public final class InviteHostCommand extends CliCommand {
     requireReady(group);
     GroupLayout layout = cliContext.layout();
     Map<String, Role> servers = existingServers(group);
+    List<String> existing = archivesOf(servers);
     boolean hasNumbers = archives != null || workers != null || proxies + storages + gateways > 0;
     if (servers.isEmpty() || hasNumbers) servers.putAll(missingServers(layout, servers));
+    if (encrypt) createKeys(existing, archivesOf(servers));
     new InvitationMisuseStore(layout).remove(host);
     String line =
         Invitation.issue(
@@ -122,6 +131,19 @@ public final class InviteHostCommand extends CliCommand {
             .formatted(host, Invitation.describeServers(servers)));
     print(new Result(host, List.copyOf(servers.keySet()), until, line), Result::line);
     return 0;
+  }
+
+  private static List<String> archivesOf(Map<String, Role> servers) {
+    return ServerNameAllocator.namesOfRole(Role.ARCHIVE, List.copyOf(servers.keySet()));
+  }
+
+  /** The keys are created here, so that the kit which the host receives already contains them. */
+  private void createKeys(List<String> existing, List<String> all)
+      throws IOException, BackstayException {
+    ArchiveKeyStore keys = new ArchiveKeyStore(cliContext.layout().directory());
+    if (existing.containsAll(all)) keys.requireAnyEncrypted(existing);
+    for (String archive : all)
+      if (!existing.contains(archive)) keys.create(archive, cliContext.env().random());
   }
 
   private void requireReady(GroupConfigFile group) throws BackstayException, IOException {

@@ -24,6 +24,7 @@ import io.backstay.host.join.InvitationCode;
 import io.backstay.host.join.JoinChannel;
 import io.backstay.host.join.JoinRequest;
 import io.backstay.host.join.JoinResponse;
+import io.backstay.host.kit.ArchiveKeyStore;
 import io.backstay.host.supervisor.GroupController;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
@@ -219,7 +220,7 @@ public final class JoinCommand extends CliCommand {
           .next("paste the line on %s; the invitation is still valid".formatted(invitation.host()));
   }
 
-  /** The servers' keys are created here and never leave this host. */
+  /** The servers' TLS keys are created here and never leave this host. */
   private static JoinRequest request(
       InvitationCode invitation, GroupLayout layout, Optional<GroupConfigFile> present)
       throws IOException {
@@ -322,6 +323,7 @@ public final class JoinCommand extends CliCommand {
     for (ServerRecord server : hostBootstrap.own())
       new OperatorKeyStore(FileDirectory.openOrCreate(layout.serverDirectory(server.name())))
           .write(hostBootstrap.operators());
+    new ArchiveKeyStore(layout.directory()).importKeys(hostBootstrap.archiveKeys());
     for (var certificate : hostBootstrap.certificates().entrySet())
       CertificateFiles.writeAtomically(
           layout

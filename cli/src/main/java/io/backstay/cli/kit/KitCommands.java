@@ -84,6 +84,12 @@ public final class KitCommands {
                   .formatted(here.firstHostCatalogNode().addressHost(), subcommand));
     }
 
+    RecoveryKit collectKit() throws IOException {
+      KitCopyStore.restoreArchiveKeys(cliContext.layout(), cliContext::printProgress);
+      return RecoveryKit.fromGroupDirectory(
+          cliContext.layout().directory(), cliContext.env().now());
+    }
+
     /** Returns the archives of this host that received the kit. */
     List<String> storeAtLocalArchives(KitKey key, byte[] kit) throws IOException {
       // Store the key first: the supervisor overwrites any kit that does not match the stored key.
@@ -124,9 +130,8 @@ public final class KitCommands {
             .exception("%s exists".formatted(file))
             .attempted("write a recovery kit")
             .next("choose a new file name; the older kit remains usable");
-      Path group = cliContext.layout().directory();
       KitKey key = passphrase.unlockOrCreateKitKey(cliContext, "write " + file);
-      RecoveryKit kit = RecoveryKit.fromGroupDirectory(group, cliContext.env().now());
+      RecoveryKit kit = collectKit();
       byte[] content = kit.encrypt(key, cliContext.env().random());
       try (PathHandle directory = PathHandle.openDirectory(file.toAbsolutePath().getParent());
           FileChannel out = directory.createChildFile(file.getFileName().toString())) {
@@ -171,8 +176,7 @@ public final class KitCommands {
           buckets.isEmpty() ? Optional.empty() : Optional.of(cliContext.localGroup().bucketAdmin());
       KitKey key =
           KitKey.of(passphrase.readNewTwice(cliContext, attempted), cliContext.env().random());
-      RecoveryKit kit =
-          RecoveryKit.fromGroupDirectory(cliContext.layout().directory(), cliContext.env().now());
+      RecoveryKit kit = collectKit();
       List<String> archives =
           storeAtLocalArchives(key, kit.encrypt(key, cliContext.env().random()));
       Map<String, String> missed = setup.isPresent() ? setup.get().distributeSettings() : Map.of();
@@ -297,7 +301,8 @@ public final class KitCommands {
       Path group = cliContext.layout().directory();
       if (isNewPlace) return kit.restore(group).size();
       return kit.restore(group, new GroupFilesChecker(cliContext.layout()).missingRequiredFiles())
-          .size();
+              .size()
+          + kit.restore(group, kit.findLostArchiveKeys(group)).size();
     }
 
     private int takeOver(RecoveryKit kit, KitKey key)
@@ -362,7 +367,15 @@ public final class KitCommands {
       }
       return opened.stream()
           .max(Comparator.comparing(kit -> kit.kit().createdAt()))
+          .map(newest -> withAllArchiveKeys(newest, opened))
           .orElseThrow(refused::orElseThrow);
+    }
+
+    /** An older kit may have the last copy of a key. */
+    private static OpenedKit withAllArchiveKeys(OpenedKit newest, List<OpenedKit> all) {
+      RecoveryKit kit = newest.kit();
+      for (OpenedKit other : all) kit = kit.withArchiveKeysOf(other.kit());
+      return new OpenedKit(newest.name(), newest.file(), newest.key(), kit);
     }
   }
 }

@@ -3,6 +3,7 @@ package io.backstay.cli.process;
 import io.backstay.archive.ArchiveService;
 import io.backstay.archive.PoolKitCopier;
 import io.backstay.archive.PooledArchive;
+import io.backstay.archive.encryption.ArchiveEncryption;
 import io.backstay.archive.files.FileDownloadService;
 import io.backstay.archive.guestfs.GuestFileSystemProvider;
 import io.backstay.authority.Signer;
@@ -23,12 +24,14 @@ import io.backstay.host.group.FileAuditLog;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.SharedHostPaths;
 import io.backstay.host.group.Version;
+import io.backstay.host.kit.ArchiveKeyStore;
 import io.backstay.host.supervisor.DirectoryLock;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Role;
 import io.backstay.nbd.NbdLimits;
 import io.backstay.nbd.UnixSocketPublisher;
+import io.backstay.pki.ArchiveKey;
 import io.backstay.platform.BufferPool;
 import io.backstay.platform.DeviceProvider;
 import io.backstay.platform.Directory;
@@ -191,19 +194,32 @@ public final class ServerRunner {
         vms);
   }
 
-  private RoleService archive(ServerProcess process, ServerContext own)
+  private RoleService archive(ServerProcess process, ServerContext plain)
       throws IOException, BackstayException {
+    Optional<ArchiveKey> key =
+        ArchiveKeyStore.readIfNamed(config.encryptionKeyFile().map(Path::of));
+    ArchiveEncryption encryption = new ArchiveEncryption(key);
+    encryption.requireMatchingKey(plain.directory()); // Before a pool replays its journal.
+    Optional<EncryptionReporter> reporter =
+        key.map(found -> new EncryptionReporter(config, found.id(), process.directory()));
+    ServerContext own = reporter.map(found -> plain.withEncryption(found::info)).orElse(plain);
+    own.encryption().ifPresent(process::setEncryptionSupplier);
     PooledArchive.ArchiveServiceFactory archive =
         context ->
             new ArchiveService(
-                context, LinuxSharedMemoryStore.ofThisHost(), endpoint(process), fileHost());
+                encryption.open(context),
+                LinuxSharedMemoryStore.ofThisHost(),
+                endpoint(process),
+                fileHost());
     PooledArchive.requireUnchangedPoolMode(own);
     if (config.pool().isEmpty()) return archive.create(own);
     ErasureCode code = IsalErasureCode.load(config.pool().get().scheme());
     LinuxPoolMounts real = new LinuxPoolMounts(tools());
     PoolMounts mounts = failures.map(injected -> injected.wrap(real.withFakeDisks())).orElse(real);
     PooledArchive pooled = new PooledArchive(own, mounts, code, archive, process::stopWithReason);
-    new PoolKitCopier(process.directory(), pooled::poolInfo, mounts, env).start();
+    PoolKitCopier copier = new PoolKitCopier(process.directory(), pooled::poolInfo, mounts, env);
+    reporter.ifPresent(found -> found.watchPool(copier));
+    copier.start();
     return pooled;
   }
 

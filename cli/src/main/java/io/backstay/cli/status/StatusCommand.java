@@ -156,6 +156,11 @@ public final class StatusCommand extends CliCommand {
       server
           .space()
           .ifPresent(space -> text.append("\n").append(describeSpace(server.name(), space)));
+    for (StatusReport.Server server : report.servers())
+      server
+          .encryption()
+          .ifPresent(info ->
+              text.append("\n%s is encrypted with key %s".formatted(server.name(), info.keyId())));
     for (BucketStatus bucket : report.buckets()) text.append("\n").append(bucket.summary());
     report
         .catalog()

@@ -182,6 +182,7 @@ class JoinedHostIT {
             null,
             Optional.empty(),
             Optional.empty(),
+            Optional.empty(),
             Optional.empty());
     return ServerProcess.open(config, "test", FileDirectory.openOrCreate(files), now);
   }

@@ -6,8 +6,12 @@ import io.backstay.cli.command.CliContext;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupSetup;
 import io.backstay.host.group.GroupStartOptions;
+import io.backstay.host.group.KitCopyStore;
+import io.backstay.host.kit.ArchiveKeyStore;
 import io.backstay.host.kit.KitKey;
 import io.backstay.host.kit.RecoveryKit;
+import io.backstay.pki.ArchiveKey;
+import io.backstay.pki.KitTrailer;
 import io.backstay.platform.Env;
 import java.io.IOException;
 import java.io.InputStream;
@@ -17,6 +21,8 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -61,6 +67,31 @@ class KitCommandsTest {
         .isEqualTo("rw-------");
     assertThat(RecoveryKit.decrypt(Files.readAllBytes(kit), key()).files())
         .containsKey("ca/ca.key");
+  }
+
+  /** Rule Z10. */
+  @Test
+  void laterKitsKeepEveryArchiveKey() throws Exception {
+    ArchiveKeyStore keys = new ArchiveKeyStore(layout.directory());
+    keys.create("a7", new Random(1));
+    Path file = keys.find("a7").orElseThrow();
+    ArchiveKey original = ArchiveKeyStore.readIfNamed(Optional.of(file)).orElseThrow();
+    Path copy = Files.createDirectories(layout.serverDirectory("a0")).resolve("recovery.kit");
+    new KitCopyStore(layout, Env.system()).updateIfDue();
+    assertThat(KitTrailer.keyIds(Files.readAllBytes(copy))).as("without a passphrase").isEmpty();
+
+    Files.delete(file);
+    assertThat(succeeds(PASSPHRASE, "passphrase")).isTrue();
+    Files.writeString(file, "damaged");
+    new KitCopyStore(layout, Env.system()).updateIfDue();
+    assertThat(file).hasBinaryContent(original.encode());
+
+    Files.write(file, ArchiveKey.generate(new Random(2)).encode());
+    new KitCopyStore(layout, Env.system()).updateIfDue();
+    byte[] kit = Files.readAllBytes(copy);
+    assertThat(KitTrailer.keyIds(kit)).containsExactly(original.id());
+    assertThat(RecoveryKit.decrypt(kit, key()).files().get("keys/a7.secret"))
+        .isEqualTo(original.encode());
   }
 
   @Test

@@ -225,6 +225,7 @@ class StatusOutputTest {
         Optional.empty(),
         List.of(),
         Optional.empty(),
+        Optional.empty(),
         Optional.empty());
   }
 
@@ -277,6 +278,7 @@ class StatusOutputTest {
             Map.of(),
             Optional.empty(),
             List.of(),
+            Optional.empty(),
             Optional.empty(),
             Optional.empty());
     assertThat(StatusCommand.formatServers(report(ProcessState.UP, server)).lines().toList().get(1))

@@ -66,6 +66,7 @@ class CrashLoopDiagnoserTest {
             Optional.empty(),
             List.of(),
             new CrashStatus(crashes, List.of(delayed), List.of(), 96 << 20),
+            Optional.empty(),
             Optional.empty()));
   }
 

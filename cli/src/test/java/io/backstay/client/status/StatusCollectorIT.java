@@ -91,6 +91,7 @@ class StatusCollectorIT {
                 Optional.empty(),
                 List.of(),
                 CrashStatus.UNKNOWN,
+                Optional.empty(),
                 Optional.empty());
         case Command.ListVolumes _ ->
             new Reply.Volumes(
@@ -302,7 +303,8 @@ class StatusCollectorIT {
             Optional.empty(),
             List.of(),
             CrashStatus.UNKNOWN,
-            Optional.of(pool));
+            Optional.of(pool),
+            Optional.empty());
     ServerRpc servers =
         new ServerRpc() {
           @Override
@@ -367,6 +369,7 @@ class StatusCollectorIT {
                 List.of(),
                 List.of(),
                 0),
+            Optional.empty(),
             Optional.empty());
     ServerRpc servers =
         new ServerRpc() {

@@ -13,6 +13,7 @@ import io.backstay.model.ServerRecord;
 import io.backstay.policy.Plan;
 import io.backstay.wire.CatalogCopyStatus;
 import io.backstay.wire.DiskSpaceInfo;
+import io.backstay.wire.EncryptionInfo;
 import io.backstay.wire.Reply;
 import java.time.Duration;
 import java.time.Instant;
@@ -261,6 +262,8 @@ final class ServerDiagnoser {
     all.addAll(checkDuplicates());
     all.addAll(checkHistories());
     all.addAll(checkDisks());
+    for (StatusReport.Server server : report.servers())
+      server.encryption().ifPresent(info -> all.addAll(checkEncryption(server.name(), info)));
     all.addAll(checkCertificates());
     for (StatusReport.Server server : report.servers())
       checkConsoleCertificate(server).ifPresent(all::add);
@@ -701,6 +704,30 @@ final class ServerDiagnoser {
                 describeExpiry(server.name(), server.certificateDaysLeft().get()),
                 renewRemedy(server)))
         .toList();
+  }
+
+  private static List<Problem> checkEncryption(String archive, EncryptionInfo info) {
+    List<Problem> problems = new ArrayList<>();
+    info.refusal(archive)
+        .ifPresent(refusal ->
+            problems.add(
+                new Problem(
+                    Kind.ENCRYPTION_KIT_MISSING,
+                    Subject.server(archive),
+                    refusal.message() + ": " + refusal.found(),
+                    Remedy.manual(refusal.next()))));
+    info.diskWithKey()
+        .ifPresent(data ->
+            problems.add(
+                new Problem(
+                    Kind.ENCRYPTION_KEY_EXPOSED,
+                    Subject.server(archive),
+                    "the key %s is on the same disk as %s, so anyone who gets that disk can read the backups"
+                        .formatted(info.keyFile(), data),
+                    Remedy.manual(
+                        "move the data of %s to a disk that does not hold the group's directory"
+                            .formatted(archive)))));
+    return problems;
   }
 
   /** Backstay cannot renew this certificate, because it comes from an outside authority. */

@@ -312,6 +312,7 @@ public final class StatusCollector {
         reported.catalog(),
         List.of(),
         CrashStatus.UNKNOWN,
+        Optional.empty(),
         Optional.empty());
   }
 
@@ -460,7 +461,8 @@ public final class StatusCollector {
         answer.flatMap(Reply.ServerInfo::catalog).filter(catalog -> catalog.other().isPresent()),
         answer.map(Reply.ServerInfo::staleClones).orElse(List.of()),
         crashes.crashesOf(server.name()),
-        answer.flatMap(Reply.ServerInfo::pool));
+        answer.flatMap(Reply.ServerInfo::pool),
+        answer.flatMap(Reply.ServerInfo::encryption));
   }
 
   /** Why a server is not UP: the location of its log and, if it has exited, its last output. */

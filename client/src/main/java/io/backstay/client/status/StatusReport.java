@@ -9,6 +9,7 @@ import io.backstay.model.VolumeKind;
 import io.backstay.wire.AttachmentStatus;
 import io.backstay.wire.CatalogCopyStatus;
 import io.backstay.wire.CrashSeries;
+import io.backstay.wire.EncryptionInfo;
 import io.backstay.wire.PoolInfo;
 import io.backstay.wire.ReplicaReplacementInfo;
 import io.backstay.wire.Reply;
@@ -149,6 +150,7 @@ public record StatusReport(
    * @param copies outdated duplicates of other servers that this server has stopped
    * @param crashes present if it has crashed within the last day
    * @param pool present for an archive that stores its data in a pool of disks
+   * @param encryption present for an encrypted archive
    */
   public record Server(
       String name,
@@ -168,7 +170,8 @@ public record StatusReport(
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CatalogCopyStatus> otherCatalog,
       @JsonIgnore List<Reply.DuplicateServerInfo> copies,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CrashSeries> crashes,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PoolInfo> pool) {}
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PoolInfo> pool,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<EncryptionInfo> encryption) {}
 
   /**
    * The log of a volume.

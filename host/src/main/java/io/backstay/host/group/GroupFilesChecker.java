@@ -119,20 +119,27 @@ public final class GroupFilesChecker {
    *     from
    */
   public void restore(Consumer<String> onProgress) throws IOException, BackstayException {
+    restoreRequiredFiles(onProgress);
+    if (layout.exists()) KitCopyStore.restoreArchiveKeys(layout, onProgress);
+  }
+
+  private void restoreRequiredFiles(Consumer<String> onProgress)
+      throws IOException, BackstayException {
     List<String> broken = brokenFiles();
     if (broken.isEmpty()) return;
     Optional<RecoveryKit> newest = KitCopyStore.newest(layout);
     if (newest.isPresent()) {
       RecoveryKit kit = RemovalsSinceKit.find(layout, newest.get()).applyTo(newest.get());
       // The list of servers is needed to find out which other files are missing.
-      restore(kit, broken, onProgress);
-      restore(kit, brokenFiles(), onProgress);
+      restore(layout, kit, broken, onProgress);
+      restore(layout, kit, brokenFiles(), onProgress);
     }
     for (String name : brokenFiles())
       if (name.equals(GROUP) || name.startsWith("ca/")) throw noCopyError(name);
   }
 
-  private void restore(RecoveryKit kit, List<String> names, Consumer<String> onProgress)
+  static void restore(
+      GroupLayout layout, RecoveryKit kit, List<String> names, Consumer<String> onProgress)
       throws IOException {
     for (String name : kit.restore(layout.directory(), names))
       onProgress.accept(

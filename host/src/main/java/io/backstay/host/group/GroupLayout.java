@@ -17,6 +17,7 @@ import java.util.Optional;
  * group.json            group id, servers, ports: chosen once ({@link GroupConfigFile})
  * ca/                   key and certificate of the group's CA
  * certs/NAME.crt, .key  one pair per server
+ * keys/NAME.secret      see {@link io.backstay.host.kit.ArchiveKeyStore}
  * operator/             certificate and keys of the operator
  * configs/NAME.json     what "server run --config" reads; NAME.identity and NAME.former-*: see {@link LostDirectoryCheck}
  * restores/             target for restores without an operator's signature

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.backstay.device.AtomicFiles;
 import io.backstay.device.LinuxPoolMounts;
 import io.backstay.device.ProgramRunner;
+import io.backstay.host.kit.ArchiveKeyStore;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ConsoleEndpoint;
 import io.backstay.model.ErrorCode;
@@ -58,8 +59,11 @@ public final class GroupSetup implements Closeable {
   public GroupConfigFile createOrUpdateFiles(GroupStartOptions options)
       throws IOException, BackstayException {
     PoolCreator pools = planPools(options);
+    List<String> encrypted = planEncryption(options);
     layout.createDirectories();
     GroupConfigFile group = layout.exists() ? existing(options) : choose(options);
+    for (String archive : encrypted)
+      new ArchiveKeyStore(layout.directory()).create(archive, env.random());
     pools.create(group, env);
     group = withStandbyTemporal(withConsoles(group, options.console()));
     Path caFile =
@@ -108,6 +112,33 @@ public final class GroupSetup implements Closeable {
 
   /** Refuses disks that cannot form the pools of the new archives. Changes nothing. */
   public PoolCreator planPools(GroupStartOptions options) throws IOException, BackstayException {
+    LinuxPoolMounts mounts = new LinuxPoolMounts(new ProgramRunner(""));
+    boolean isTest = layout.exists() ? GroupConfigFile.read(layout).test() : options.test();
+    return PoolCreator.plan(
+        layout,
+        plannedArchives(options),
+        options.disks(),
+        isTest ? mounts.withFakeDisks() : mounts);
+  }
+
+  /** The new archives that get a key. Refuses to encrypt existing ones. Changes nothing. */
+  public List<String> planEncryption(GroupStartOptions options)
+      throws IOException, BackstayException {
+    if (!options.encrypt()) return List.of();
+    List<String> archives = plannedArchives(options);
+    // A key that another host created would not get into the recovery kit.
+    boolean isFirstHost = !layout.exists() || GroupConfigFile.read(layout).isFirstHost();
+    List<String> created =
+        archives.stream()
+            .filter(archive -> isFirstHost && PoolCreator.isNewArchive(layout, archive))
+            .toList();
+    if (created.isEmpty()) new ArchiveKeyStore(layout.directory()).requireAnyEncrypted(archives);
+    return created;
+  }
+
+  /** The existing and the new archives of this host. */
+  private List<String> plannedArchives(GroupStartOptions options)
+      throws IOException, BackstayException {
     List<String> names = new ArrayList<>();
     List<ServerNameAllocator.PlannedServer> planned;
     if (layout.exists()) {
@@ -116,13 +147,7 @@ public final class GroupSetup implements Closeable {
       planned = missingServers(group, options);
     } else planned = new ServerNameAllocator(List.of(), Set.of()).missingServers(options.servers());
     planned.forEach(plannedServer -> names.add(plannedServer.name()));
-    LinuxPoolMounts mounts = new LinuxPoolMounts(new ProgramRunner(""));
-    boolean isTest = layout.exists() ? GroupConfigFile.read(layout).test() : options.test();
-    return PoolCreator.plan(
-        layout,
-        ServerNameAllocator.namesOfRole(Role.ARCHIVE, names),
-        options.disks(),
-        isTest ? mounts.withFakeDisks() : mounts);
+    return ServerNameAllocator.namesOfRole(Role.ARCHIVE, names);
   }
 
   /** Whether {@link #createOrUpdateFiles} would add servers to an existing group. */
@@ -506,7 +531,8 @@ public final class GroupSetup implements Closeable {
             null,
             Optional.empty(),
             web,
-            pool);
+            pool,
+            new ArchiveKeyStore(layout.directory()).find(server.name()).map(Path::toString));
     AtomicFiles.replace(
         file, Cbor.jsonMapper().writerWithDefaultPrettyPrinter().writeValueAsBytes(config));
   }

@@ -22,6 +22,7 @@ import java.util.Set;
  * @param listen IP address that the servers listen on; used only with {@code address}
  * @param console settings of the gateways
  * @param disks the pools of new archives
+ * @param encrypt whether new archives are encrypted
  */
 public record GroupStartOptions(
     Optional<String> temporal,
@@ -33,7 +34,8 @@ public record GroupStartOptions(
     Optional<String> address,
     String listen,
     WebConsoleOptions console,
-    PoolDiskOptions disks) {
+    PoolDiskOptions disks,
+    boolean encrypt) {
   public static final GroupStartOptions DEFAULT =
       new GroupStartOptions(Optional.empty(), Optional.empty(), Optional.empty());
   private static final String NAMESPACE = "backstay";
@@ -87,7 +89,8 @@ public record GroupStartOptions(
         address,
         listen,
         WebConsoleOptions.UNCHANGED,
-        PoolDiskOptions.NONE);
+        PoolDiskOptions.NONE,
+        false);
   }
 
   /** The defaults for a group that must stop with this process, even if the process is killed. */
@@ -108,7 +111,8 @@ public record GroupStartOptions(
         Optional.of(newAddress),
         HostNetworkConfig.WILDCARD_ADDRESS,
         console,
-        disks);
+        disks,
+        encrypt);
   }
 
   public String temporalNamespace() {
@@ -120,17 +124,29 @@ public record GroupStartOptions(
     Map<Role, Integer> numbers = new HashMap<>(servers);
     numbers.put(role, number);
     return new GroupStartOptions(
-        temporal, namespace, ownerPid, numbers, labels, test, address, listen, console, disks);
+        temporal, namespace, ownerPid, numbers, labels, test, address, listen, console, disks,
+        encrypt);
   }
 
   public GroupStartOptions with(WebConsoleOptions newConsole) {
     return new GroupStartOptions(
-        temporal, namespace, ownerPid, servers, labels, test, address, listen, newConsole, disks);
+        temporal,
+        namespace,
+        ownerPid,
+        servers,
+        labels,
+        test,
+        address,
+        listen,
+        newConsole,
+        disks,
+        encrypt);
   }
 
   public GroupStartOptions with(PoolDiskOptions newDisks) {
     return new GroupStartOptions(
-        temporal, namespace, ownerPid, servers, labels, test, address, listen, console, newDisks);
+        temporal, namespace, ownerPid, servers, labels, test, address, listen, console, newDisks,
+        encrypt);
   }
 
   /** The number of servers per role that a new group starts with. */

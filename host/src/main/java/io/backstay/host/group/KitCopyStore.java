@@ -7,6 +7,7 @@ import io.backstay.host.kit.RecoveryKit;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.pki.KitTrailer;
 import io.backstay.platform.Env;
 import io.backstay.server.ServerProcess;
 import java.io.IOException;
@@ -18,6 +19,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -76,18 +78,21 @@ public final class KitCopyStore {
   private boolean update(KitKey key) throws IOException {
     if (!new GroupFilesChecker(layout).brokenFiles().isEmpty())
       return false; // Do not overwrite the copies with broken files.
+    restoreArchiveKeys(layout, LOG::warn);
     RecoveryKit newest = RecoveryKit.fromGroupDirectory(layout.directory(), env.now());
     boolean hasChanged = last.filter(newest::hasSameFiles).isEmpty();
     last = Optional.of(newest);
+    byte[] kit = newest.encrypt(key, env.random());
     for (Path copy : directories()) {
       if (Files.exists(copy)) {
         byte[] former = AtomicFiles.readUntrusted(copy);
         if (isSame(former, key, newest)) continue;
+        KitTrailer.requireKeepsKeys(former, kit, copy.getParent().toString());
         // Keep a kit that does not match the stored key: somebody may know its passphrase.
         if (!RecoveryKit.isEncryptedWith(key, former))
           Files.move(copy, copy.resolveSibling(PREVIOUS_FILE), StandardCopyOption.REPLACE_EXISTING);
       }
-      write(copy, newest.encrypt(key, env.random()));
+      write(copy, kit);
       LOG.info("{} was updated with the group's newest files", copy);
     }
     return hasChanged;
@@ -121,7 +126,7 @@ public final class KitCopyStore {
   }
 
   private static void write(Path copy, byte[] kit) throws IOException {
-    FileDirectory.openOrCreate(copy.getParent()).writeAtomically(FILE, kit);
+    KitTrailer.replaceKeepingKeys(FileDirectory.openOrCreate(copy.getParent()), FILE, kit);
   }
 
   private List<Path> directories() throws IOException {
@@ -154,6 +159,25 @@ public final class KitCopyStore {
     List<byte[]> kits = new ArrayList<>();
     for (Path file : files(layout)) kits.add(AtomicFiles.readUntrusted(file));
     return kits.stream().filter(RecoveryKit::hasPassphrase).toList();
+  }
+
+  /** Puts back lost keys of encrypted archives, so that the next kit has all of them. */
+  public static void restoreArchiveKeys(GroupLayout layout, Consumer<String> onProgress)
+      throws IOException {
+    Optional<KitKey> key = KitKey.read(layout.directory());
+    if (key.isEmpty()) return;
+    for (ServerRecord archive : GroupConfigFile.read(layout).servers(Role.ARCHIVE)) {
+      Path file = layout.serverDirectory(archive.name()).resolve(FILE);
+      RecoveryKit kit;
+      try {
+        kit = RecoveryKit.decrypt(AtomicFiles.readUntrusted(file), key.get());
+      } catch (BackstayException | IOException e) {
+        LOG.debug("{} is not used: {}", file, e.toString());
+        continue;
+      }
+      GroupFilesChecker.restore(
+          layout, kit, kit.findLostArchiveKeys(layout.directory()), onProgress);
+    }
   }
 
   /** The newest kit that can be decrypted with the group's own key. */

@@ -81,6 +81,10 @@ public final class PoolCreator {
   }
 
   private boolean isNew(String archive) {
+    return isNewArchive(layout, archive);
+  }
+
+  static boolean isNewArchive(GroupLayout layout, String archive) {
     return !Files.exists(layout.serverConfigFile(archive))
         && !Files.exists(layout.serverDirectory(archive).resolve(Role.ARCHIVE.externalName()));
   }

@@ -80,7 +80,9 @@ public final class FirstHostPromotion {
                 name.startsWith("ca/")
                     || name.startsWith("operator/") && !name.endsWith(CatalogCopy.FILE))
             .toList();
-    int files = kit.restore(layout.directory(), names).size();
+    int files =
+        kit.restore(layout.directory(), names).size()
+            + kit.restore(layout.directory(), kit.findLostArchiveKeys(layout.directory())).size();
     key.write(layout.directory());
     boolean hasLeader = claim(joined, known.list().map(CatalogNodeList::authority));
 

@@ -1,5 +1,6 @@
 package io.backstay.host.join;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.host.group.GroupConfigFile;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
@@ -25,6 +26,7 @@ public record JoinResponse(
    * @param operators the operators that the host's servers accept, as lines of {@link
    *     io.backstay.server.OperatorKeyStore}
    * @param test whether failures may be simulated in the group
+   * @param archiveKeys the key files of the host's encrypted archives, by archive
    */
   public record HostBootstrap(
       String group,
@@ -37,7 +39,12 @@ public record JoinResponse(
       List<ServerRecord> own,
       List<ServerRecord> others,
       String kit,
-      List<String> operators) {}
+      List<String> operators,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, String> archiveKeys) {
+    public HostBootstrap {
+      archiveKeys = archiveKeys == null ? Map.of() : Map.copyOf(archiveKeys);
+    }
+  }
 
   static JoinResponse refused(ErrorInfo error) {
     return new JoinResponse(Optional.of(error), Optional.empty(), Map.of());

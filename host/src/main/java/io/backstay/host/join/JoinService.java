@@ -9,6 +9,7 @@ import io.backstay.host.group.HostNetworkConfig;
 import io.backstay.host.group.InvitationMisuseStore;
 import io.backstay.host.group.OperatorStore;
 import io.backstay.host.group.ProcessSpec;
+import io.backstay.host.kit.ArchiveKeyStore;
 import io.backstay.host.kit.KitKey;
 import io.backstay.host.kit.RecoveryKit;
 import io.backstay.host.supervisor.GroupController;
@@ -234,7 +235,7 @@ public final class JoinService {
       Invitation invitation,
       Map<String, PublicKey> keys,
       List<ServerRecord> own)
-      throws IOException, InterruptedException {
+      throws IOException, InterruptedException, BackstayException {
     CertificateAuthority authority =
         CertificateAuthority.open(layout.caDirectory(), group.group(), env);
     Map<String, String> certificates = new TreeMap<>();
@@ -261,7 +262,8 @@ public final class JoinService {
             .encodeToString(
                 RecoveryKit.fromGroupDirectory(layout.directory(), env.now())
                     .encrypt(kitKey, env.random())),
-        OperatorKeyStore.toKeyFileLines(new OperatorStore(layout).list(group.group())));
+        OperatorKeyStore.toKeyFileLines(new OperatorStore(layout).list(group.group())),
+        new ArchiveKeyStore(layout.directory()).exportKeys(invitation.servers().keySet()));
   }
 
   private static String text(byte[] pem) {

@@ -2,6 +2,7 @@ package io.backstay.host.kit;
 
 import io.backstay.authority.Pem;
 import io.backstay.device.AtomicFiles;
+import io.backstay.pki.ArchiveKey;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -30,6 +31,7 @@ public final class KitSourceFile {
     try {
       byte[] content = read(file);
       if (name.endsWith(".json")) return Cbor.jsonMapper().readTree(content).isObject();
+      if (name.endsWith(ArchiveKeyStore.SUFFIX)) return ArchiveKey.decode(content).isPresent();
       if (name.endsWith(".crt")) Pem.parseCertificate(content, name);
       if (name.endsWith(".key")) Pem.parsePrivateKey(content, name);
       return content.length > 0;

@@ -7,6 +7,8 @@ import io.backstay.files.GuestPaths;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.UnsupportedFormatException;
+import io.backstay.pki.ArchiveKey;
+import io.backstay.pki.KitTrailer;
 import io.backstay.server.CatalogCopy;
 import io.backstay.wire.Cbor;
 import java.io.ByteArrayInputStream;
@@ -52,6 +54,7 @@ import javax.crypto.spec.SecretKeySpec;
  *   24    12  nonce
  *   36     n  AES-256-GCM of a ZIP archive, whose entry "made" holds the time; the first 36
  *             bytes are authenticated, too
+ * 36+n        a {@link KitTrailer}, if the kit has a passphrase and keys of archives
  * </pre>
  *
  * @param createdAt when the files were read
@@ -65,7 +68,14 @@ public record RecoveryKit(Instant createdAt, SortedMap<String, byte[]> files) {
   private static final int NONCE_BYTES = 12;
   private static final int HEADER_BYTES = MAGIC.length + KitKey.SALT_BYTES + NONCE_BYTES;
   private static final List<String> INCLUDED_PATHS =
-      List.of("group.json", "ca", "certs", "configs", "operator", "notify.json");
+      List.of(
+          "group.json",
+          "ca",
+          "certs",
+          "configs",
+          "operator",
+          "notify.json",
+          ArchiveKeyStore.DIRECTORY);
   private static final String CREATED_ENTRY = "made";
 
   private static final int UNPACKED_BYTES_MAX = 96 << 20;
@@ -143,6 +153,13 @@ public record RecoveryKit(Instant createdAt, SortedMap<String, byte[]> files) {
     return with(CATALOG_COPY, catalog.encode());
   }
 
+  /** Adds the other kit's archive keys that this one lacks. */
+  public RecoveryKit withArchiveKeysOf(RecoveryKit other) {
+    SortedMap<String, byte[]> all = new TreeMap<>(files);
+    other.archiveKeyFiles().forEach(name -> all.putIfAbsent(name, other.files.get(name)));
+    return new RecoveryKit(createdAt, all);
+  }
+
   public RecoveryKit withoutCatalog() {
     SortedMap<String, byte[]> all = new TreeMap<>(files);
     all.remove(CATALOG_COPY);
@@ -160,10 +177,31 @@ public record RecoveryKit(Instant createdAt, SortedMap<String, byte[]> files) {
     }
     try {
       byte[] secret = cipher(Cipher.ENCRYPT_MODE, header, key).doFinal(zipped.toByteArray());
-      return ByteBuffer.allocate(header.length + secret.length).put(header).put(secret).array();
+      byte[] kit =
+          ByteBuffer.allocate(header.length + secret.length).put(header).put(secret).array();
+      return key.hasPassphrase() ? KitTrailer.append(kit, archiveKeyIds()) : kit;
     } catch (GeneralSecurityException e) {
       throw new IOException("the kit could not be encrypted", e);
     }
+  }
+
+  private List<String> archiveKeyIds() {
+    return archiveKeyFiles()
+        .flatMap(name -> ArchiveKey.decode(files.get(name)).stream())
+        .map(ArchiveKey::id)
+        .toList();
+  }
+
+  private Stream<String> archiveKeyFiles() {
+    return files.keySet().stream()
+        .filter(name ->
+            name.startsWith(ArchiveKeyStore.DIRECTORY + "/")
+                && name.endsWith(ArchiveKeyStore.SUFFIX));
+  }
+
+  /** The key files in this kit that are missing or damaged in a group's directory. */
+  public List<String> findLostArchiveKeys(Path group) {
+    return archiveKeyFiles().filter(name -> !KitSourceFile.isIntact(group.resolve(name))).toList();
   }
 
   private static void put(ZipOutputStream zip, String name, byte[] content) throws IOException {
@@ -251,7 +289,7 @@ public record RecoveryKit(Instant createdAt, SortedMap<String, byte[]> files) {
   private static byte[] open(byte[] file, KitKey key) throws BackstayException, IOException {
     try {
       return cipher(Cipher.DECRYPT_MODE, header(file), key)
-          .doFinal(file, HEADER_BYTES, file.length - HEADER_BYTES);
+          .doFinal(file, HEADER_BYTES, Math.max(0, KitTrailer.kitBytes(file) - HEADER_BYTES));
     } catch (AEADBadTagException e) {
       throw ErrorCode.NOT_AUTHORISED
           .exception("wrong passphrase, or the file is damaged")

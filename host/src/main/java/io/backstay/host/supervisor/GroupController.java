@@ -115,6 +115,7 @@ public final class GroupController {
     try (DirectoryLock change = acquireChangeLock(onProgress);
         GroupSetup setup = new GroupSetup(layout, env)) {
       setup.validateConsoleOptions(options);
+      setup.planEncryption(options);
       if (setup.wouldChangeAddresses(options) && isRunning(GroupConfigFile.read(layout)))
         throw stillRunningError();
       // Disks that turn out to belong to another pool must leave an existing group as it is.

@@ -65,6 +65,7 @@ class InspectedHostsTest {
                 Optional.empty(),
                 List.of(),
                 CrashStatus.UNKNOWN,
+                Optional.empty(),
                 Optional.empty());
         case Command.ListSchedules _ -> new Reply.Schedules(List.of(), Map.of());
         case Command.ListVolumes _ -> new Reply.Volumes(List.of());

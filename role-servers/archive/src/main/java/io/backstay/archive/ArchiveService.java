@@ -2,6 +2,7 @@ package io.backstay.archive;
 
 import io.backstay.archive.bucket.BucketMetrics;
 import io.backstay.archive.bucket.BucketRegistry;
+import io.backstay.archive.encryption.EncryptedDirectory;
 import io.backstay.archive.export.PointExportRegistry;
 import io.backstay.archive.export.VmRestoreReadService;
 import io.backstay.archive.files.FileDownloadService;
@@ -189,8 +190,9 @@ public final class ArchiveService implements RoleService {
   }
 
   private PointExportRegistry exports(ExportContext exportContext) throws IOException {
+    // Exports open their files by path, and their changes are not encrypted.
     return new PointExportRegistry(
-        context.directory(),
+        EncryptedDirectory.bypass(context.directory()),
         context.devices(),
         exportContext.memories(),
         context.env(),

@@ -1,5 +1,6 @@
 package io.backstay.archive;
 
+import io.backstay.pki.KitTrailer;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
 import io.backstay.platform.PeriodicTask;
@@ -70,13 +71,31 @@ public final class PoolKitCopier {
         .startOnPlatformThread();
   }
 
+  /** Whether a kit with this key would survive any loss of disks that the pool survives. */
+  public boolean hasCopiedKey(String keyId) {
+    Optional<PoolInfo> info = pool.get();
+    if (info.isEmpty()) return false;
+    List<String> disks = disksInUse(info.get());
+    long copies =
+        disks.stream()
+            .map(disk -> copied.get(new DiskFileKey(disk, ServerProcess.KIT_FILE)))
+            .filter(kit -> kit != null && KitTrailer.keyIds(kit).contains(keyId))
+            .count();
+    return copies > info.get().scheme().parity() || (copies > 0 && copies == disks.size());
+  }
+
+  /** The disks from which a kit has been read back. */
+  public List<String> disksWithKit() {
+    return copied.keySet().stream()
+        .filter(key -> key.file().equals(ServerProcess.KIT_FILE))
+        .map(DiskFileKey::disk)
+        .sorted()
+        .toList();
+  }
+
   void update(PoolInfo info) {
     if (info.state() == PoolInfo.State.UNAVAILABLE) return;
-    List<String> disks =
-        info.disks().stream()
-            .filter(disk -> IN_USE.contains(disk.state()))
-            .map(PoolInfo.Disk::path)
-            .toList();
+    List<String> disks = disksInUse(info);
     copied.keySet().removeIf(fileKey -> !disks.contains(fileKey.disk()));
     Map<String, byte[]> files = new HashMap<>();
     for (String file : FILES) {
@@ -97,6 +116,13 @@ public final class PoolKitCopier {
     }
   }
 
+  private static List<String> disksInUse(PoolInfo info) {
+    return info.disks().stream()
+        .filter(disk -> IN_USE.contains(disk.state()))
+        .map(PoolInfo.Disk::path)
+        .toList();
+  }
+
   private void update(String disk, Map<String, byte[]> files) {
     try {
       files.forEach((file, content) -> write(new DiskFileKey(disk, file), content));
@@ -107,11 +133,14 @@ public final class PoolKitCopier {
 
   private void write(DiskFileKey fileKey, byte[] content) {
     try {
-      mounts
-          .openPoolDirectory(fileKey.disk())
-          .orElseThrow(() -> new IOException("the pool's directory is gone"))
-          .writeAtomically(fileKey.file(), content);
-      copied.put(fileKey, content);
+      Directory disk =
+          mounts
+              .openPoolDirectory(fileKey.disk())
+              .orElseThrow(() -> new IOException("the pool's directory is gone"));
+      if (fileKey.file().equals(ServerProcess.KIT_FILE))
+        KitTrailer.replaceKeepingKeys(disk, fileKey.file(), content);
+      else disk.writeAtomically(fileKey.file(), content);
+      if (Arrays.equals(disk.read(fileKey.file()), content)) copied.put(fileKey, content);
     } catch (IOException e) {
       LOG.debug("{} was not copied to {}: {}", fileKey.file(), fileKey.disk(), e.toString());
     }

@@ -52,7 +52,7 @@ public final class PooledArchive implements RoleService {
 
   /** Creates the archive once the pool is open. */
   public interface ArchiveServiceFactory {
-    ArchiveService create(ServerContext context) throws IOException;
+    ArchiveService create(ServerContext context) throws BackstayException, IOException;
   }
 
   private record OpenArchive(ArchiveService archive, Directory root) {}
@@ -162,6 +162,8 @@ public final class PooledArchive implements RoleService {
         archive.start(Optional.of(pool));
         open = Optional.of(new OpenArchive(archive, root));
       }
+    } catch (BackstayException e) {
+      stopProcess.accept(Optional.of(e));
     } catch (IOException | RuntimeException e) {
       if (isStopping) return;
       LOG.error("the archive cannot start on its pool", e);

@@ -33,6 +33,7 @@ import java.util.Optional;
  *     in addition to the Unix sockets; empty for none
  * @param web only for a gateway
  * @param pool only for an archive that keeps its volumes in a pool of disks
+ * @param encryptionKeyFile only for an archive that was created with encryption
  */
 public record ServerConfig(
     String group,
@@ -52,7 +53,8 @@ public record ServerConfig(
     TransferLimits transfers,
     Optional<String> nbdListen,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ConsoleEndpoint> web,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PoolDisks> pool) {
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<PoolDisks> pool,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> encryptionKeyFile) {
 
   /**
    * Reads the configuration from a file.

@@ -1,5 +1,7 @@
 package io.backstay.server;
 
+import io.backstay.model.BackstayException;
+import io.backstay.model.ErrorInfo;
 import io.backstay.model.ServerRecord;
 import io.backstay.platform.BufferPool;
 import io.backstay.platform.DeviceProvider;
@@ -7,10 +9,13 @@ import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
 import io.backstay.platform.NoSpaceException;
 import io.backstay.wire.Channel;
+import io.backstay.wire.EncryptionInfo;
 import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Supplier;
 
 /**
  * The configuration and external interfaces passed to a role at startup. The command line passes
@@ -23,6 +28,7 @@ import java.util.Objects;
  * @param servers the other servers of the group, by name
  * @param pathClaims the users of paths on this host
  * @param bufferPool the buffers for all image transfers of this process
+ * @param encryption reports the state of an encrypted archive
  */
 public record ServerContext(
     ServerConfig config,
@@ -38,7 +44,8 @@ public record ServerContext(
     PathClaimRegistry pathClaims,
     BufferPool bufferPool,
     HoldClock holdClock,
-    CrashLoopBreaker crashLoopBreaker) {
+    CrashLoopBreaker crashLoopBreaker,
+    Optional<Supplier<EncryptionInfo>> encryption) {
   public ServerContext {
     Objects.requireNonNull(config, "config");
     Objects.requireNonNull(release, "release");
@@ -82,7 +89,8 @@ public record ServerContext(
         pathClaims,
         bufferPool,
         new HoldClock(env),
-        new CrashLoopBreaker(directory, env));
+        new CrashLoopBreaker(directory, env),
+        Optional.empty());
   }
 
   /** A copy with a different record check. */
@@ -101,16 +109,30 @@ public record ServerContext(
         pathClaims,
         bufferPool,
         holdClock,
-        crashLoopBreaker);
+        crashLoopBreaker,
+        encryption);
   }
 
   /** A copy that keeps the volumes in a pool. */
   public ServerContext withPoolRoot(Directory root) {
+    return withDirectories(directory, root);
+  }
+
+  public ServerContext withDirectories(Directory own, Directory data) {
+    return with(own, data, encryption);
+  }
+
+  public ServerContext withEncryption(Supplier<EncryptionInfo> info) {
+    return with(directory, dataDirectory, Optional.of(info));
+  }
+
+  private ServerContext with(
+      Directory own, Directory data, Optional<Supplier<EncryptionInfo>> info) {
     return new ServerContext(
         config,
         release,
-        directory,
-        root,
+        own,
+        data,
         devices,
         env,
         dialer,
@@ -120,7 +142,14 @@ public record ServerContext(
         pathClaims,
         bufferPool,
         holdClock,
-        crashLoopBreaker);
+        crashLoopBreaker,
+        info);
+  }
+
+  /** Refuses new backups while the loss of this host would make them unreadable. */
+  public void requireRecoverableKey() throws BackstayException {
+    Optional<ErrorInfo> refusal = encryption.flatMap(info -> info.get().refusal(config.name()));
+    if (refusal.isPresent()) throw new BackstayException(refusal.get());
   }
 
   public boolean usesDiskPool() {

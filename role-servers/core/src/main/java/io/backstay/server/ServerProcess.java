@@ -13,6 +13,7 @@ import io.backstay.net.NettyNetwork;
 import io.backstay.net.TlsCredentials;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.pki.CertificateFiles;
+import io.backstay.pki.KitTrailer;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
 import io.backstay.platform.PeriodicTask;
@@ -25,6 +26,7 @@ import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
 import io.backstay.wire.CrashSeries;
 import io.backstay.wire.CrashStatus;
+import io.backstay.wire.EncryptionInfo;
 import io.backstay.wire.Membership;
 import io.backstay.wire.Network;
 import io.backstay.wire.Peer;
@@ -136,6 +138,7 @@ public final class ServerProcess implements AutoCloseable {
 
   private volatile AuditLog auditLog = AuditLog.NONE;
   private volatile Supplier<List<CrashSeries>> crashes = List::of;
+  private volatile Optional<Supplier<EncryptionInfo>> encryption = Optional.empty();
   private volatile Optional<BackstayException> failure = Optional.empty();
 
   private ServerProcess(
@@ -466,6 +469,16 @@ public final class ServerProcess implements AutoCloseable {
     phase.compareAndSet(ServerPhase.STARTING, ServerPhase.SERVING);
   }
 
+  /** Only for an encrypted archive. */
+  public void setEncryptionSupplier(Supplier<EncryptionInfo> info) {
+    encryption = Optional.of(info);
+    Gauge.builder(
+            "backstay.encryption.key.recoverable",
+            () -> info.get().kit() == EncryptionInfo.KitState.STORED ? 1 : 0)
+        .description("1 once the archive's data disks have a recovery kit with its key")
+        .register(metrics.registry());
+  }
+
   private Reply.ServerInfo info() {
     return new Reply.ServerInfo(
         config.name(),
@@ -491,7 +504,8 @@ public final class ServerProcess implements AutoCloseable {
             Runtime.getRuntime().maxMemory()),
         service
             .flatMap(RoleService::poolInfo)
-            .map(pool -> pool.withOwnDisk(ownDisk.measureSpace())));
+            .map(pool -> pool.withOwnDisk(ownDisk.measureSpace())),
+        encryption.map(Supplier::get));
   }
 
   private List<TaskFailure> failingTasks() {
@@ -585,7 +599,7 @@ public final class ServerProcess implements AutoCloseable {
 
     @Override
     public void storeKit(byte[] kit) throws IOException {
-      directory.writeAtomically(KIT_FILE, kit);
+      KitTrailer.replaceKeepingKeys(directory, KIT_FILE, kit);
     }
 
     @Override

@@ -54,6 +54,7 @@ class ConnectionAcceptorTest {
           Optional.empty(),
           List.of(),
           CrashStatus.UNKNOWN,
+          Optional.empty(),
           Optional.empty());
   private static final Message.OpenImage OPENING =
       new Message.OpenImage(

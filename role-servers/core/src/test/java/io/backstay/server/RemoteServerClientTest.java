@@ -89,6 +89,7 @@ class RemoteServerClientTest {
           Optional.empty(),
           List.of(),
           CrashStatus.UNKNOWN,
+          Optional.empty(),
           Optional.empty());
 
   private static final GroupHistory HISTORY = GroupHistory.initial(new Random(1));

@@ -215,6 +215,7 @@ class ServerProcessTest {
         ServerConfig.TransferLimits.DEFAULT,
         Optional.empty(),
         Optional.empty(),
+        Optional.empty(),
         Optional.empty());
   }
 }

@@ -86,6 +86,7 @@ final class FakeServerContexts {
         new ServerConfig.TransferLimits(16, InMemoryGroup.MIB, 5, 2),
         Optional.empty(),
         Optional.empty(),
+        Optional.empty(),
         Optional.empty());
   }
 }

@@ -29,6 +29,7 @@ import io.backstay.model.WorkResult;
 import io.backstay.nbd.MemoryEndpoint;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.BufferPool;
+import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
 import io.backstay.proxy.ProxyService;
 import io.backstay.server.RoleService;
@@ -58,6 +59,7 @@ import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
@@ -150,6 +152,7 @@ final class InMemoryGroup implements AfterEachCallback {
     MemoryEndpoint endpoint = new MemoryEndpoint();
     private MemoryNetwork network;
     private KillableEnv time;
+    UnaryOperator<Directory> stateWrapper = UnaryOperator.identity();
 
     Server(Role role, String name, String host) {
       this.self = new Peer("g", name, role);
@@ -184,7 +187,8 @@ final class InMemoryGroup implements AfterEachCallback {
           new ServerContext(
               config,
               "test",
-              ReserveBackedDirectory.wrap(disk.directory("/state"), reservedBytes),
+              stateWrapper.apply(
+                  ReserveBackedDirectory.wrap(disk.directory("/state"), reservedBytes)),
               disk.devices(),
               time,
               this::dial,

@@ -32,6 +32,7 @@ abstract class ReplicationFixture {
   void setUp() throws Exception {
     group = new InMemoryGroup(clock());
     source = new LoggedVolumeFixture(group, BYTES);
+    beforeStart();
     group.start();
     group.proxy.start();
     group.otherArchive.disk.directory("/restore").list();
@@ -46,6 +47,8 @@ abstract class ReplicationFixture {
     // The archive receives this record with the log, like all later records.
     LoggedVolumeFixture.await(() -> recordVersion(group.archive) == 2);
   }
+
+  void beforeStart() {}
 
   Env clock() {
     return time;

@@ -82,7 +82,7 @@ final class CloneWorld {
     for (int i = 0; i < archives; i++)
       servers.add(new SimulatedGroup.ServerSpec("n" + i, Role.ARCHIVE, "a" + i));
     group = new SimulatedGroup(scheduler, KEYS, new NoOpObserver(), this::beforeDisk, servers);
-    group.addPools(seed);
+    group.configureArchives(seed);
     engine = new FakeWorkflowEngine(group);
     scripts = new PlainWorkflowScripts(group);
     archiveHost = group.archive().host();

@@ -156,9 +156,9 @@ final class DiskStateChecker {
   private RangeReader storedImage(VolumeModel volume, JsonNode image) {
     long sizeBytes = (image.has("point") ? image.get("point") : image).get("sizeBytes").asLong();
     var ref = new ImageRef(image.get("serial").asLong(), image.get("id").asLong(), sizeBytes);
-    String path = SimulatedHost.volumePath(volume.name());
     SimulatedHost host = group.archive().host();
-    return offset -> host.inspect(mount -> inspector.readRange(mount.directory(path), ref, offset));
+    return offset ->
+        host.inspect(_ -> inspector.readRange(host.volumeDirectory(volume.name()), ref, offset));
   }
 
   private ModelImage wholly(

@@ -1,6 +1,7 @@
 package io.backstay.sim;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.archive.encryption.EncryptedFiles;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageInspector;
 import io.backstay.archive.images.ImageInspector.Location;
@@ -102,11 +103,13 @@ final class PlainFaultInjector extends GroupFaultInjector {
   private Optional<Location> randomDataByte(VolumeModel volume, PointModel point)
       throws IOException {
     long offset = random.nextLong(point.image().sizeBytes());
-    String path = SimulatedHost.volumePath(volume.name());
-    return group
-        .archive()
-        .host()
-        .inspect(mount -> inspector.locate(mount.directory(path), point.serial(), offset));
+    SimulatedHost host = group.archive().host();
+    return host.inspect(
+            _ -> inspector.locate(host.volumeDirectory(volume.name()), point.serial(), offset))
+        .map(at ->
+            host.key().isEmpty()
+                ? at
+                : new Location(at.file(), EncryptedFiles.storedPosition(at.position())));
   }
 
   /** Any byte of a map or a section, often in a table. */

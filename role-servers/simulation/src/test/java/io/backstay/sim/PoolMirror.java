@@ -110,6 +110,9 @@ final class PoolMirror implements InvocationHandler {
   @SuppressWarnings("ReferenceEquality") // A proxy equals only itself.
   public Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
     if (method.getName().equals("equals")) return proxy == arguments[0];
+    // Encryption aligns its writes only if the device asks for it, and the mirror needs that.
+    if (method.getName().equals("alignmentBytes") && host.key().isPresent())
+      return method.invoke(mirror);
     if (INHERITED.contains(method.getName()))
       return InvocationHandler.invokeDefault(proxy, method, arguments);
     Object[] same =

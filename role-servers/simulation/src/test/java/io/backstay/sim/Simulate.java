@@ -20,7 +20,8 @@ public final class Simulate {
       """
       usage: backstay simulate [--seeds N] [--seed S] [--log | --flow [--short]] [--verbose]
         --seeds N   number of simulated groups. Default: 100
-        --seed S    the first seed. Default: 1. From 100000000 on, archives have pools of disks
+        --seed S    the first seed. Default: 1. From 100000000 on, archives have pools of disks.
+                    Add 50000000 for encrypted archives
         --log       simulate one logged volume instead of a group
         --flow      simulate a group with continuous backup
         --short     with --flow: shorter simulations, as in the tests

@@ -2,15 +2,18 @@ package io.backstay.sim;
 
 import io.backstay.archive.ArchiveService;
 import io.backstay.archive.PooledArchive;
+import io.backstay.archive.encryption.ArchiveEncryption;
 import io.backstay.catalog.CatalogService;
 import io.backstay.fake.MemoryDisk;
 import io.backstay.fake.MemoryNetwork;
 import io.backstay.fake.MemoryNetworkFabric;
+import io.backstay.model.BackstayException;
 import io.backstay.model.LogFullPolicy;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import io.backstay.nbd.Export;
 import io.backstay.nbd.MemoryEndpoint;
+import io.backstay.pki.ArchiveKey;
 import io.backstay.platform.BufferPool;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
@@ -59,6 +62,9 @@ public final class SimulatedGroup {
           new ServerSpec("n0", Role.STORAGE, "s0"),
           new ServerSpec("n1", Role.ARCHIVE, "a0"),
           new ServerSpec("n2", Role.STORAGE, "s1"));
+
+  /** Add {@link SimulatedPool#FIRST_SEED} for encrypted pools. */
+  public static final long FIRST_ENCRYPTED_SEED = 50_000_000;
 
   private static final int RANGE_BYTES = 1 << 20;
   private static final int BUFFERS = 8;
@@ -132,10 +138,12 @@ public final class SimulatedGroup {
     seats.forEach(this::place);
   }
 
-  /**
-   * Gives each archive a pool, if the seed is one of those with pools. Call it before the start.
-   */
-  public void addPools(long seed) {
+  /** Gives each archive a key and a pool, if the seed calls for them. Call it before the start. */
+  public void configureArchives(long seed) {
+    for (SimulatedServer server : servers)
+      if (server.self().role() == Role.ARCHIVE
+          && seed % SimulatedPool.FIRST_SEED >= FIRST_ENCRYPTED_SEED)
+        server.host().encryptWith(ArchiveKey.generate(random));
     if (seed < SimulatedPool.FIRST_SEED) return;
     for (SimulatedServer server : servers)
       if (server.self().role() == Role.ARCHIVE)
@@ -176,15 +184,24 @@ public final class SimulatedGroup {
       case ARCHIVE -> {
         MemoryEndpoint endpoint = new MemoryEndpoint();
         endpoints.put(serverSpec.name(), endpoint);
+        ArchiveEncryption encryption =
+            new ArchiveEncryption(server(serverSpec.name()).host().key());
         PooledArchive.ArchiveServiceFactory archive =
             context ->
                 logged
-                    ? new ArchiveService(context, incarnation.mount().sharedMemoryStore(), endpoint)
+                    ? new ArchiveService(
+                            encryption.open(context),
+                            incarnation.mount().sharedMemoryStore(),
+                            endpoint)
                         .withDiffsPerBundle(DIFFS_PER_BUNDLE)
-                    : new ArchiveService(context);
+                    : new ArchiveService(encryption.open(context));
         ServerContext context = context(serverSpec.name(), incarnation);
         Optional<SimulatedPool> pool = server(serverSpec.name()).host().pool();
-        yield pool.isPresent() ? pool.get().start(context, archive) : archive.create(context);
+        try {
+          yield pool.isPresent() ? pool.get().start(context, archive) : archive.create(context);
+        } catch (BackstayException e) {
+          throw new AssertionError(e);
+        }
       }
       default -> throw new IllegalArgumentException("no server is a " + serverSpec.role());
     };
@@ -248,7 +265,8 @@ public final class SimulatedGroup {
         transfers,
         Optional.empty(),
         Optional.empty(),
-        server.host().pool().map(SimulatedPool::config));
+        server.host().pool().map(SimulatedPool::config),
+        Optional.empty());
   }
 
   /** Whether a new process has metrics. Only some have them, because they are slow. */

@@ -1,12 +1,15 @@
 package io.backstay.sim;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.archive.encryption.EncryptedDirectory;
 import io.backstay.fake.MemoryDisk;
 import io.backstay.metadata.MetadataFile;
+import io.backstay.pki.ArchiveKey;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.BufferPool;
 import io.backstay.platform.DeviceProvider;
 import io.backstay.platform.Directory;
+import io.backstay.platform.Env;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -30,6 +33,8 @@ public final class SimulatedHost {
   private final List<SimulatedServer> servers = new ArrayList<>();
   private MemoryDisk.Mount omniscient;
   private Optional<SimulatedPool> pool = Optional.empty();
+  private Optional<ArchiveKey> key = Optional.empty();
+  private Optional<Directory> decrypted = Optional.empty();
   private boolean inspecting;
   private long clockAheadNanos;
   private int losses;
@@ -64,6 +69,27 @@ public final class SimulatedHost {
     return pool;
   }
 
+  /** The key of this host's archive, if it is encrypted. */
+  Optional<ArchiveKey> key() {
+    return key;
+  }
+
+  void encryptWith(ArchiveKey archiveKey) {
+    key = Optional.of(archiveKey);
+  }
+
+  /** A volume's directory as its server sees it. Call within {@link #inspect}. */
+  public Directory volumeDirectory(String volume) throws IOException {
+    return state().child("volumes").child(volume);
+  }
+
+  private Directory state() {
+    Directory stored = omniscient.directory(STATE);
+    decrypted =
+        decrypted.or(() -> key.map(found -> new EncryptedDirectory(stored, found, Env.system())));
+    return decrypted.orElse(stored);
+  }
+
   void add(SimulatedPool disks) {
     pool = Optional.of(disks);
   }
@@ -94,6 +120,7 @@ public final class SimulatedHost {
     losses++;
     servers.forEach(SimulatedServer::kill);
     disk.powerLoss(random);
+    decrypted = Optional.empty();
     pool.ifPresent(disks -> disks.losePower(random));
     omniscient = disk.mount("world on " + name);
   }
@@ -102,6 +129,7 @@ public final class SimulatedHost {
   public void loseDisk() {
     servers.forEach(SimulatedServer::kill);
     disk.wipe();
+    decrypted = Optional.empty();
     omniscient = disk.mount("world on " + name);
     makeDirectories();
   }
@@ -125,14 +153,13 @@ public final class SimulatedHost {
   /** Names in a directory below the state directory; empty if the directory does not exist. */
   public List<String> list(String... path) throws IOException {
     return inspect(mount -> {
-      Optional<Directory> directory = directory(mount, path);
+      Optional<Directory> directory = directory(path);
       return directory.isPresent() ? directory.get().list() : List.of();
     });
   }
 
-  private static Optional<Directory> directory(MemoryDisk.Mount mount, String... path)
-      throws IOException {
-    Directory at = mount.directory(STATE);
+  private Optional<Directory> directory(String... path) throws IOException {
+    Directory at = state();
     for (String name : path) {
       if (!at.exists(name)) return Optional.empty();
       at = at.child(name);
@@ -143,7 +170,7 @@ public final class SimulatedHost {
   /** A server's metadata file, if it exists. */
   public Optional<JsonNode> metadata(String file, String... path) throws IOException {
     return inspect(mount -> {
-      Optional<Directory> directory = directory(mount, path);
+      Optional<Directory> directory = directory(path);
       return directory.isPresent()
           ? new MetadataFile<>(directory.get(), file, JsonNode.class).load()
           : Optional.empty();

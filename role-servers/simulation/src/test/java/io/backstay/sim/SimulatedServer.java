@@ -150,6 +150,7 @@ public final class SimulatedServer {
         Optional.empty(),
         List.of(),
         CrashStatus.UNKNOWN,
+        Optional.empty(),
         Optional.empty());
   }
 

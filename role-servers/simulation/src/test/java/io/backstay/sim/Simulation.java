@@ -83,7 +83,7 @@ final class Simulation {
     this.group =
         new SimulatedGroup(
             scheduler, KEYS, replyChecker, faultScheduler::beforeDisk, SimulatedGroup.WITHOUT_LOGS);
-    group.addPools(seed);
+    group.configureArchives(seed);
     group.wire().beforeEachOperation(faultScheduler::beforeNetwork);
     group.onServerStart(faultScheduler::onProcessStart);
     this.engine = new FakeWorkflowEngine(group);

@@ -3,6 +3,7 @@ package io.backstay.sim;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.fake.CaseSampler;
+import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -24,6 +25,15 @@ class SimulationIT {
   @Test
   void everyByteIsRestoredAndAllWorkFinishesDespiteFaults() {
     CaseSampler.ofSeeds(FIRST, SAMPLE_SIZE, SEEDS).forEach(SimulationIT::live);
+  }
+
+  /** Rule Z10. */
+  @Test
+  @Tag("campaign")
+  void soItIsWithEncryption() {
+    for (long first : List.of(0L, SimulatedPool.FIRST_SEED))
+      CaseSampler.ofSeeds(first + SimulatedGroup.FIRST_ENCRYPTED_SEED, 2, SEEDS / 10)
+          .forEach(SimulationIT::live);
   }
 
   /** Rules Q13 to Q17. */

@@ -20,6 +20,13 @@ import java.util.stream.LongStream;
  */
 record SectionFile(BlockDevice device, SectionTable table, long tableEnd) implements Closeable {
   /**
+   * A third way to read the table: the first page of copy 0, and the rest of copy 1. In an
+   * encrypted file, the two pages where the copies meet share a disk block, and can be lost
+   * together.
+   */
+  private static final int OUTER_PAGES = 2;
+
+  /**
    * Empty if the file is missing, or has no intact table that is acceptable.
    *
    * @param expectedEnd where to look for the table before trying the end of the file. An
@@ -52,7 +59,7 @@ record SectionFile(BlockDevice device, SectionTable table, long tableEnd) implem
       throws IOException {
     Optional<IOException> failure = Optional.empty();
     for (long end : LongStream.of(expectedEnd, device.sizeBytes()).distinct().toArray()) {
-      for (int copy = 0; copy < 2; copy++) {
+      for (int copy = 0; copy <= OUTER_PAGES; copy++) {
         try {
           Optional<SectionTable> table = readTable(device, end, copy, scratch).filter(isAcceptable);
           if (table.isPresent()) return Optional.of(new SectionFile(device, table.get(), end));
@@ -68,12 +75,14 @@ record SectionFile(BlockDevice device, SectionTable table, long tableEnd) implem
 
   private static Optional<SectionTable> readTable(
       BlockDevice device, long end, int copy, Scratch scratch) throws IOException {
-    long position = end - SectionTable.TRAILER_BYTES + (long) copy * SectionTable.SIZE_BYTES;
-    if (position < 0
+    long position = end - (copy == 0 ? SectionTable.TRAILER_BYTES : SectionTable.SIZE_BYTES);
+    if (end < SectionTable.TRAILER_BYTES
         || position % Pages.BYTES != 0
         || position + SectionTable.SIZE_BYTES > device.sizeBytes()) return Optional.empty();
     ByteBuffer bytes = scratch.io().limit(SectionTable.SIZE_BYTES);
-    device.read(position, bytes);
+    if (copy == OUTER_PAGES)
+      device.read(end - SectionTable.TRAILER_BYTES, bytes.limit(Pages.BYTES));
+    device.read(position + bytes.position(), bytes.limit(SectionTable.SIZE_BYTES));
     return SectionTable.decode(bytes.flip());
   }
 

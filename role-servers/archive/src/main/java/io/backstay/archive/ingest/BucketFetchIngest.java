@@ -1,5 +1,6 @@
 package io.backstay.archive.ingest;
 
+import io.backstay.archive.encryption.DamagedPageException;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.CorruptImageException;
 import io.backstay.archive.images.ImageCutInterval;
@@ -106,6 +107,10 @@ public final class BucketFetchIngest implements TransferListener {
         raw.flush();
       }
       storedBytes = moveToSections(raw, files, partial);
+    } catch (DamagedPageException e) {
+      // A crash can tear an encrypted page that also holds data from before the last checkpoint.
+      files.directory().delete(DOWNLOAD);
+      throw new IOException("the download starts over: " + e.getMessage(), e);
     }
     files.directory().delete(DOWNLOAD);
     files.directory().sync();

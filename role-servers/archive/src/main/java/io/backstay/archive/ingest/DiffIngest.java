@@ -71,6 +71,7 @@ public final class DiffIngest {
       throws BackstayException, IOException, InterruptedException {
     VolumeRecord theirs = context.recordVerifier().verify(open.record());
     authorise(channel.peer(), theirs);
+    context.requireRecoverableKey();
     String volume = theirs.volume();
     staleVolumes.quarantine(open.record(), theirs);
     Optional<SignedContent> newer = exchangeRecords(theirs, open.record());

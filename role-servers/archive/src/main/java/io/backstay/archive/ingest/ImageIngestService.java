@@ -64,6 +64,7 @@ public final class ImageIngestService {
   public void serve(Channel channel, Message.OpenImage open)
       throws BackstayException, IOException, InterruptedException {
     authorise(channel.peer(), open);
+    context.requireRecoverableKey();
     fence(open);
     active.begin(channel, open, () -> requireCurrent(open));
     Message end;
@@ -94,6 +95,7 @@ public final class ImageIngestService {
       BucketFetchIngest.FetchRequest fetchRequest,
       BucketFetchIngest.DownloadAction downloadAction)
       throws BackstayException, IOException, InterruptedException {
+    context.requireRecoverableKey();
     String volume = operation.volume();
     BucketFetchIngest ingest = new BucketFetchIngest(archive, operation, fetchRequest);
     active.beginFetch(volume, operation.operationId(), ingest::preempt);

@@ -257,6 +257,7 @@ public final class HistoryFixture {
         new ServerConfig.TransferLimits(16, MIB, 5, 2),
         Optional.empty(),
         Optional.empty(),
+        Optional.empty(),
         Optional.empty());
   }
 

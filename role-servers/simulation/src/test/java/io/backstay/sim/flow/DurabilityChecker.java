@@ -7,9 +7,9 @@ import io.backstay.archive.diffs.ChainReadCache;
 import io.backstay.chain.BundleName;
 import io.backstay.chain.Diff;
 import io.backstay.model.Cut;
+import io.backstay.platform.Directory;
 import io.backstay.sim.InvariantViolation;
 import io.backstay.sim.SimulatedGroup;
-import io.backstay.sim.SimulatedHost;
 import io.backstay.sim.SimulatedServer;
 import io.backstay.wdiff.DiffSidecar;
 import java.io.IOException;
@@ -227,13 +227,14 @@ final class DurabilityChecker {
   private void addMembers(
       FlowVolumeModel volume, SimulatedServer server, String bundle, Set<Long> gids)
       throws IOException {
-    String path = "%s/volumes/%s/diffs/%s".formatted(SimulatedHost.STATE, volume.name(), bundle);
+
     BundleTable table =
         server
             .host()
-            .inspect(mount -> {
+            .inspect(_ -> {
+              Directory stored = server.host().volumeDirectory(volume.name()).child("diffs");
               try (BundleReader reader =
-                  new BundleReader(mount.devices().openReadOnly(path), bundleMemory)) {
+                  new BundleReader(stored.openDevice(bundle), bundleMemory)) {
                 return reader.readTable();
               }
             });
@@ -257,9 +258,7 @@ final class DurabilityChecker {
     byte[] bytes =
         server
             .host()
-            .readAll(
-                "%s/volumes/%s/%s/%s"
-                    .formatted(SimulatedHost.STATE, volume.name(), folder, sidecar));
+            .inspect(_ -> server.host().volumeDirectory(volume.name()).child(folder).read(sidecar));
     recordCuts(volume, server, DiffSidecar.decodeFile(sidecar, bytes));
   }
 

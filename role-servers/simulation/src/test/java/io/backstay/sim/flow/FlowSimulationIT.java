@@ -3,7 +3,9 @@ package io.backstay.sim.flow;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.fake.CaseSampler;
+import io.backstay.sim.SimulatedGroup;
 import io.backstay.sim.SimulatedPool;
+import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -31,6 +33,15 @@ class FlowSimulationIT {
   @Test
   void everyMomentIsRestoredExactlyDespiteFaults() {
     CaseSampler.ofSeeds(FIRST, SAMPLE_SIZE, SEEDS).forEach(FlowSimulationIT::live);
+  }
+
+  /** Rule Z10. */
+  @Test
+  @Tag("campaign")
+  void soItIsWithEncryption() {
+    for (long first : List.of(0L, SimulatedPool.FIRST_SEED))
+      CaseSampler.ofSeeds(first + SimulatedGroup.FIRST_ENCRYPTED_SEED, 2, SEEDS / 10)
+          .forEach(FlowSimulationIT::live);
   }
 
   /** Rules Q13 to Q17. */

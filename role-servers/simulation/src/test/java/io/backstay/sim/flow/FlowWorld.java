@@ -115,7 +115,7 @@ public final class FlowWorld {
     this.group =
         new SimulatedGroup(
             scheduler, KEYS, replyChecker, faultScheduler::beforeDisk, groupTopology.seats());
-    group.addPools(seed);
+    group.configureArchives(seed);
     group.wire().beforeEachOperation(faultScheduler::beforeNetwork);
     group.onServerStart(this::begins);
     this.engine = new FakeWorkflowEngine(group);

@@ -1,0 +1,4 @@
+/**
+ * Encrypts an archive's files. Start with {@link io.backstay.archive.encryption.ArchiveEncryption}.
+ */
+package io.backstay.archive.encryption;
