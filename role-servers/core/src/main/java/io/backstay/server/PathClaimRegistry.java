@@ -207,7 +207,14 @@ public final class PathClaimRegistry {
       return Optional.of(
           "on an attached volume, where a restarting storage server would wait for itself");
     String identity = wanted.identity().isEmpty() ? identity(wanted.path()) : wanted.identity();
-    for (Owner owner : owners()) {
+    List<Owner> owners;
+    try {
+      owners = owners();
+    } catch (UnsupportedFormatException e) {
+      // Callers retry an IOException, but this lasts until that server is upgraded or deleted.
+      return Optional.of("possibly used by another server on this host: " + e.error().message());
+    }
+    for (Owner owner : owners) {
       boolean own = owner.marker().equals(self.marker());
       for (PathClaim claim : owner.uses()) {
         if (own && claim.hasSameKindAndVolume(wanted)) continue;

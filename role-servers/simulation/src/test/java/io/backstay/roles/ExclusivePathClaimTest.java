@@ -141,6 +141,7 @@ class ExclusivePathClaimTest {
     host.writeAtomically("old", entry.getBytes(StandardCharsets.UTF_8));
     disk.directory("/old").openForAppend("uses-paths").close();
     assertThatThrownBy(() -> PathClaimRegistry.requireUnused("/target", host, disk.devices()))
+        .isInstanceOf(BackstayException.class)
         .hasMessageContaining("another release");
 
     disk.directory("/old").delete("uses-paths");
