@@ -44,7 +44,12 @@ final class ScrubEnv extends ForwardingEnv {
 
   @Override
   public WakeSignal newSignal() {
-    return new AdjustedTimeoutSignal(
-        delegate.newSignal(), atMost -> isScrub() ? POLL_INTERVAL : atMost);
+    return new AdjustedTimeoutSignal(delegate.newSignal(), ScrubEnv::adjustTimeout);
+  }
+
+  /** The compactor stays idle, because it would rewrite the maps that a test has damaged. */
+  private static Duration adjustTimeout(Duration timeout) {
+    if (Thread.currentThread().getName().equals("compact images")) return Duration.ofDays(365);
+    return isScrub() ? POLL_INTERVAL : timeout;
   }
 }

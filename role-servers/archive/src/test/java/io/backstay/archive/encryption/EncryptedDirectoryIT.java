@@ -25,12 +25,12 @@ import org.junit.jupiter.api.Test;
 /** Rule Z10. */
 class EncryptedDirectoryIT extends DirectoryContract {
   private final MemoryDisk disk = new MemoryDisk();
-  private final Directory stored = disk.directory("/root/files");
+  private final Directory stored = disk.directory("/state/files");
   private final byte[] content = new byte[2 * PAGE_BYTES + 100];
 
   @Override
   protected Directory create() throws IOException {
-    return EncryptedFiles.wrap(disk.directory("/root")).child("files");
+    return EncryptedFiles.wrap(disk.directory("/state")).child("files");
   }
 
   @Override
@@ -60,7 +60,7 @@ class EncryptedDirectoryIT extends DirectoryContract {
     for (int page : List.of(0, 1))
       for (int at : List.of(0, 17, 19, 20, 32, SLOT_BYTES - 1)) {
         create().writeAtomically("file", content);
-        disk.flipBit("/root/files/file", (long) page * SLOT_BYTES + at, 7);
+        disk.flipBit("/state/files/file", (long) page * SLOT_BYTES + at, 7);
         assertThat(damagedPages("file")).containsExactly(page);
       }
   }
@@ -79,7 +79,7 @@ class EncryptedDirectoryIT extends DirectoryContract {
   @Test
   void damageInAScratchFileIsAnError() throws IOException {
     create().writeAtomically("download.raw", content);
-    disk.flipBit("/root/files/download.raw", 100, 0);
+    disk.flipBit("/state/files/download.raw", 100, 0);
     assertThatThrownBy(() -> create().read("download.raw"))
         .isInstanceOf(DamagedPageException.class);
   }
@@ -93,7 +93,7 @@ class EncryptedDirectoryIT extends DirectoryContract {
     }
     assertThat(Arrays.copyOfRange(stored.read("file"), 20, 32))
         .isNotEqualTo(Arrays.copyOfRange(before, 20, 32));
-    assertThat(disk.directory("/root/page-journal").list()).isEmpty();
+    assertThat(disk.directory("/state/page-journal").list()).isEmpty();
   }
 
   @Test
@@ -137,7 +137,7 @@ class EncryptedDirectoryIT extends DirectoryContract {
         .isEqualTo(EncryptionInfo.KitState.PENDING);
     assertThat(new KitMonitor(stored, "other", () -> true).state())
         .isEqualTo(EncryptionInfo.KitState.UNUSABLE);
-    disk.flipBit("/root/files/recovery.kit", 100, 0);
+    disk.flipBit("/state/files/recovery.kit", 100, 0);
     assertThat(new KitMonitor(stored, id, () -> true).state())
         .isEqualTo(EncryptionInfo.KitState.UNUSABLE);
   }
