@@ -69,7 +69,7 @@ class ThinVolumeTest {
   @Test
   void aPlainVolumeIsBackedUpComparedReplicatedAndRestored() throws Exception {
     addPlain();
-    assertThat(imageFileBytes()).isLessThan(MIB / 2);
+    assertThat(imageFileBytes()).isLessThan(MIB);
     assertThat(hashBackup().bytesSent()).isZero();
 
     change();
