@@ -32,14 +32,15 @@ fleet() {
 
 fleet_restic() { RESTIC_PASSWORD=b restic -q --no-cache -r "$work/restic" "$@"; }
 
-# back_up_guest VOLUME IMAGE DAY
+# back_up_guest VOLUME IMAGE DAY: only space is measured, so both programs run at once.
 back_up_guest() {
+  fleet_restic backup --force "$2" &
   if (($3 == 0)); then
     took "$launcher volume add $1 --kind plain --device $2 --dir $work/group; $launcher backup full $1 --dir $work/group"
   else
     took "$launcher backup hash $1 --dir $work/group"
   fi
-  fleet_restic backup --force "$2"
+  wait $!
 }
 
 # Returns once the archive's images have their final size. The archive refreshes its metrics every few seconds.

@@ -35,7 +35,7 @@ const KINDS = {
   'clock-skewed': ['The clock on the host of S is wrong'],
   'console-certificate-expiring': ['The certificate of the console on S needs renewal'],
   'encryption-kit-missing': ['S accepts no backups until a recovery kit has its key'],
-  'encryption-key-exposed': ['The encryption key of S is on one of its data disks'],
+  'encryption-key-exposed': ['The encryption key of S may be on one of its data disks'],
   'copies-not-spread': ['All copies of V are in one place', 'In one place'],
   'device-missing': ['The device of V is not attached or mounted', 'Not attached'],
   'device-stalled': ['The device of V does not complete requests', 'Device stalled'],

@@ -35,7 +35,7 @@ import io.backstay.wire.RangeHashes;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.wire.ScrubInfo;
-import io.backstay.wire.VolumeSpace;
+import io.backstay.wire.VolumeSpaceUsage;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -538,7 +538,7 @@ final class MemoryServer {
                         Optional.ofNullable(chains.get(volume.volume())),
                         Optional.ofNullable(storedBytes.get(volume.volume())),
                         Optional.ofNullable(storedBytes.get(volume.volume()))
-                            .map(bytes -> new VolumeSpace(bytes, bytes, 0)),
+                            .map(bytes -> new VolumeSpaceUsage(bytes, bytes, 0)),
                         Optional.empty(),
                         Optional.ofNullable(damages.get(volume.volume())),
                         deleted(volume.volume()),

@@ -162,6 +162,15 @@ class ConvertCommandIT extends OfflineCli {
   }
 
   @Test
+  void aTargetThatIsLinkedIntoTheArchiveIsRefused() throws Exception {
+    createArchive();
+    Files.createSymbolicLink(at("out"), Files.createDirectory(at("a0/inside")));
+
+    assertThat(execute(arguments("a0"))).isNotZero();
+    assertThat(err()).contains("is inside the archive");
+  }
+
+  @Test
   void aPoolIsConvertedUnlessTooManyDisksAreMissing() throws Exception {
     List<String> paths = new ArrayList<>();
     for (int i = 0; i < 3; i++)

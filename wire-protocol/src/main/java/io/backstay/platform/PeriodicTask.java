@@ -99,6 +99,11 @@ public final class PeriodicTask {
     return this;
   }
 
+  /** Tells hang detection that a long run is making progress. Call it from the task's body. */
+  public void heartbeat() {
+    if (running.isPresent()) running = Optional.of(now());
+  }
+
   /** Ends the current pause, or skips the next one if the task is running. */
   public void wake() {
     wakeUp.signal();

@@ -11,12 +11,14 @@ import java.util.Optional;
  * @param keyId identifies the key without revealing it
  * @param kit whether the data disks have a recovery kit with the key
  * @param diskWithKey a data directory that is on the same disk as the key file
+ * @param uncheckedDisk a data directory for which that could not be determined
  */
 public record EncryptionInfo(
     String keyId,
     String keyFile,
     KitState kit,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> diskWithKey) {
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> diskWithKey,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> uncheckedDisk) {
   /** An archive accepts backups only in the state {@code STORED}. */
   public enum KitState {
     /** The archive's kit has no passphrase, lacks the key or is damaged. */

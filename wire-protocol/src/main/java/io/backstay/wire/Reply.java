@@ -323,7 +323,7 @@ public sealed interface Reply {
       Optional<Point> newest,
       Optional<DiffChainInfo> chain,
       Optional<Long> storedBytes,
-      Optional<VolumeSpace> space,
+      Optional<VolumeSpaceUsage> space,
       Optional<Instant> proven,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> damage,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<DeletedItem> deleted,

@@ -27,7 +27,7 @@ import io.backstay.wire.Reply;
 import io.backstay.wire.Reply.DiffChainInfo;
 import io.backstay.wire.Reply.RetentionInfo;
 import io.backstay.wire.Reply.ShippingInfo;
-import io.backstay.wire.VolumeSpace;
+import io.backstay.wire.VolumeSpaceUsage;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -153,7 +153,7 @@ public final class RecordFixtures {
         newest,
         chain,
         storedBytes,
-        storedBytes.map(bytes -> new VolumeSpace(bytes, bytes, 0)),
+        storedBytes.map(bytes -> new VolumeSpaceUsage(bytes, bytes, 0)),
         proven,
         Optional.empty(),
         List.of(),

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
 
 class PeriodicTaskTest {
@@ -70,6 +71,25 @@ class PeriodicTaskTest {
     new PeriodicTask(time, "scrub", Duration.ZERO, slow).withoutHangDetection().runIfDue();
 
     assertThat(reported).containsExactly(1, 0);
+  }
+
+  @Test
+  void aHeartbeatRestartsHangDetection() throws Exception {
+    List<Integer> reported = new ArrayList<>();
+    AtomicReference<PeriodicTask> task = new AtomicReference<>();
+    PeriodicTask.Body slow =
+        () -> {
+          clock.advance(PeriodicTask.HUNG_AFTER);
+          task.get().heartbeat();
+          reported.add(time.failures().size());
+          clock.advance(PeriodicTask.HUNG_AFTER);
+          reported.add(time.failures().size());
+        };
+    task.set(new PeriodicTask(time, "compact", Duration.ZERO, slow));
+
+    task.get().runIfDue();
+
+    assertThat(reported).containsExactly(0, 1);
   }
 
   @Test

@@ -87,7 +87,7 @@ public final class ResultFormatter {
                   .formatted(r.volume(), r.storage(), r.device(), r.target());
           case DeleteVolumeWorkflow.Result r -> text(r, "");
           case DeletePointWorkflow.Result r when r.recoverableUntil() == null ->
-              "%s: point %d destroyed, %s freed"
+              "%s: point %d destroyed, up to %s freed"
                   .formatted(r.volume(), r.gid(), bytes(r.bytesFreed()));
           case DeletePointWorkflow.Result r ->
               "%s: point %d deleted, recoverable until %s; to recover it: backstay point undelete %1$s --gid %2$d"

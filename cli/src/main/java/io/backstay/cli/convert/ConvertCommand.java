@@ -82,7 +82,7 @@ public final class ConvertCommand extends CliCommand {
           .exception(server + " does not contain an archive's volumes")
           .next(
               "give the archive's directory, such as servers/a0, or for a pool its configuration file, such as configs/a0.json");
-    if (target.toAbsolutePath().normalize().startsWith(server.toAbsolutePath().normalize()))
+    if (nearestExisting(target.toAbsolutePath()).toRealPath().startsWith(server.toRealPath()))
       throw ErrorCode.WRONG_STATE
           .exception(target + " is inside the archive")
           .next("choose a directory outside " + server);
@@ -97,6 +97,10 @@ public final class ConvertCommand extends CliCommand {
         return convert(encryption.openForReading(pool.awaitRoot(), cliContext.env()));
       }
     }
+  }
+
+  private static Path nearestExisting(Path absolute) {
+    return Files.exists(absolute) ? absolute : nearestExisting(absolute.getParent());
   }
 
   /** Never creates the lock file, because the archive could not open another user's file. */

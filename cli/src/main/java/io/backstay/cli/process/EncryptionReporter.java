@@ -51,22 +51,25 @@ final class EncryptionReporter {
         config.pool().isEmpty()
             ? List.of(config.directory())
             : pool.map(PoolKitCopier::disksWithKit).orElse(List.of());
+    data.stream().filter(this::isUnchecked).forEach(this::check);
     return new EncryptionInfo(
         keyId,
         keyFile,
         kit.state(),
-        data.stream()
-            .filter(path -> sharesDiskWithKey.computeIfAbsent(path, this::isOnDiskOfKey))
-            .findFirst());
+        data.stream().filter(path -> sharesDiskWithKey.getOrDefault(path, false)).findFirst(),
+        data.stream().filter(this::isUnchecked).findFirst());
   }
 
-  private boolean isOnDiskOfKey(String path) {
+  private boolean isUnchecked(String path) {
+    return !sharesDiskWithKey.containsKey(path);
+  }
+
+  private void check(String path) {
     try {
-      return LinuxPoolMounts.areOnSameDisk(Path.of(keyFile), Path.of(path));
+      sharesDiskWithKey.put(path, LinuxPoolMounts.areOnSameDisk(Path.of(keyFile), Path.of(path)));
     } catch (IOException e) {
-      LOG.warn(
+      LOG.debug(
           "cannot tell whether {} and {} are on the same disk: {}", keyFile, path, e.toString());
-      return false;
     }
   }
 }

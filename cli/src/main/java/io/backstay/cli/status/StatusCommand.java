@@ -7,7 +7,7 @@ import io.backstay.cli.terminal.Output;
 import io.backstay.cli.terminal.Table;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.client.connection.CommandError;
-import io.backstay.client.status.ArchiveSpace;
+import io.backstay.client.status.ArchiveSpaceUsage;
 import io.backstay.client.status.BucketStatus;
 import io.backstay.client.status.HealthReport;
 import io.backstay.client.status.PipelineStatus;
@@ -195,7 +195,7 @@ public final class StatusCommand extends CliCommand {
     return text.toString();
   }
 
-  private static String describeSpace(String archive, ArchiveSpace space) {
+  private static String describeSpace(String archive, ArchiveSpaceUsage space) {
     return String.format(
         Locale.ROOT,
         "%s: %s protected, %s stored, ratio %.1f",

@@ -7,7 +7,7 @@ import io.backstay.cli.server.RestartServerCommand;
 import io.backstay.cli.terminal.UnitFormat;
 import io.backstay.cli.volume.VolumeCommands;
 import io.backstay.client.connection.RunWaitReason;
-import io.backstay.client.status.ArchiveSpace;
+import io.backstay.client.status.ArchiveSpaceUsage;
 import io.backstay.client.status.CurrentOperation;
 import io.backstay.client.status.PipelineStatus;
 import io.backstay.client.status.ServerDiskUsage;
@@ -274,7 +274,7 @@ class StatusOutputTest {
             Optional.of(
                 new ServerDiskUsage(
                     "a0", 15L << 30, 20L << 30, Optional.empty(), Optional.empty(), NO_TEXT)),
-            Optional.of(new ArchiveSpace(12L << 30, 5L << 30)),
+            Optional.of(new ArchiveSpaceUsage(12L << 30, 5L << 30)),
             Map.of(),
             Optional.empty(),
             List.of(),

@@ -5,7 +5,7 @@ import io.backstay.client.status.StatusReport.NewestPoint;
 import io.backstay.client.status.StatusReport.ProcessState;
 import io.backstay.diagnosis.CopyRetention;
 import io.backstay.wire.Reply;
-import io.backstay.wire.VolumeSpace;
+import io.backstay.wire.VolumeSpaceUsage;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -158,7 +158,7 @@ public record PipelineStatus(
       long behindBytes,
       Optional<DiffChainStatus> chain,
       Optional<Long> storedBytes,
-      Optional<VolumeSpace> space,
+      Optional<VolumeSpaceUsage> space,
       List<String> fedBy,
       @JsonIgnore Optional<String> schedule,
       Optional<CopyRetention> retention,

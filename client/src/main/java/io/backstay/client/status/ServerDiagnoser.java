@@ -716,6 +716,15 @@ final class ServerDiagnoser {
                     Subject.server(archive),
                     refusal.message() + ": " + refusal.found(),
                     Remedy.manual(refusal.next()))));
+    if (info.diskWithKey().isEmpty() && info.uncheckedDisk().isPresent())
+      problems.add(
+          new Problem(
+              Kind.ENCRYPTION_KEY_EXPOSED,
+              Subject.server(archive),
+              "it is unknown whether the key %s is on the same disk as %s"
+                  .formatted(info.keyFile(), info.uncheckedDisk().get()),
+              Remedy.manual(
+                  "check that both paths exist, and compare their disks with findmnt -T and lsblk")));
     info.diskWithKey()
         .ifPresent(data ->
             problems.add(

@@ -453,7 +453,7 @@ public final class StatusCollector {
         answer
             .flatMap(Reply.ServerInfo::disk)
             .map(disk -> ServerDiskUsage.of(server.name(), server.role(), disk)),
-        Optional.ofNullable(volumes.get(server.name())).flatMap(ArchiveSpace::of),
+        Optional.ofNullable(volumes.get(server.name())).flatMap(ArchiveSpaceUsage::of),
         known
             .flatMap(view -> view.findServer(server.name()))
             .map(ServerRecord::labels)

@@ -165,7 +165,7 @@ public record StatusReport(
       Optional<Long> certificateDaysLeft,
       Optional<String> error,
       Optional<ServerDiskUsage> disk,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ArchiveSpace> space,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ArchiveSpaceUsage> space,
       Map<String, String> labels,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<CatalogCopyStatus> otherCatalog,
       @JsonIgnore List<Reply.DuplicateServerInfo> copies,

@@ -82,7 +82,7 @@ final class ArchivePointProvider implements PointProvider {
 
     @Override
     public void read(long offset, ByteBuffer into) throws IOException {
-      image.readBlock(offset, into);
+      image.readBlocks(offset, into);
     }
 
     @Override

@@ -57,7 +57,7 @@ import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.wire.SampleLastArchivedWrites;
 import io.backstay.wire.VmRestoreReadCommand;
-import io.backstay.wire.VolumeSpace;
+import io.backstay.wire.VolumeSpaceUsage;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MultiGauge;
 import io.micrometer.core.instrument.Tags;
@@ -293,8 +293,8 @@ public final class ArchiveService implements RoleService {
           // Computed on each request, because ages keep growing between refreshes.
           ages.register(rows(record -> record.retired().isEmpty(), this::ageSeconds), true);
           stored.register(sizeRows(pointCommands::storedBytes), true);
-          protectedData.register(spaceRows(VolumeSpace::protectedBytes), true);
-          shared.register(spaceRows(VolumeSpace::sharedBytes), true);
+          protectedData.register(spaceRows(VolumeSpaceUsage::protectedBytes), true);
+          shared.register(spaceRows(VolumeSpaceUsage::sharedBytes), true);
           uncompacted.register(sizeRows(pointCommands::uncompactedBytes), true);
         });
   }
@@ -331,7 +331,7 @@ public final class ArchiveService implements RoleService {
     return rows;
   }
 
-  private List<MultiGauge.Row<?>> spaceRows(Function<VolumeSpace, Long> size) {
+  private List<MultiGauge.Row<?>> spaceRows(Function<VolumeSpaceUsage, Long> size) {
     return sizeRows(volume -> pointCommands.space(volume).map(size));
   }
 

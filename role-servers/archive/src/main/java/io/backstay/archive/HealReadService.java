@@ -78,7 +78,7 @@ final class HealReadService {
     if (there.isEmpty()) return none(wanted);
     try (PointImage image = points.open(wanted.volume(), there.getFirst().gid())) {
       return new BlocksForHeal(
-          blocks(wanted, image.sizeBytes(), image::readBlock), zeroesUpTo(wanted, image));
+          blocks(wanted, image.sizeBytes(), image::readBlocks), zeroesUpTo(wanted, image));
     }
   }
 

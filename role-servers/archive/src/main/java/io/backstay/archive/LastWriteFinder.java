@@ -75,7 +75,7 @@ final class LastWriteFinder {
     long from = offset / Payload.CHECKSUM_BLOCK * Payload.CHECKSUM_BLOCK;
     int length = (int) Math.min(Payload.CHECKSUM_BLOCK, image.sizeBytes() - from);
     ByteBuffer bytes = BufferPool.allocateAligned(Payload.CHECKSUM_BLOCK).limit(length);
-    image.readBlock(from, bytes);
+    image.readBlocks(from, bytes);
     return Payload.checksumsOf(bytes.clear().slice((int) (offset - from), BLOCK_BYTES))[0];
   }
 }

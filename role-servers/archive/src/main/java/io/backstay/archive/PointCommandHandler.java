@@ -25,7 +25,7 @@ import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.server.ServerContext;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
-import io.backstay.wire.VolumeSpace;
+import io.backstay.wire.VolumeSpaceUsage;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -213,11 +213,11 @@ final class PointCommandHandler {
     return totalBytes(volume, imageBytesWithout(volume, sharedSpace(volume).savedBytes()));
   }
 
-  Optional<VolumeSpace> space(ArchiveVolumeMetadata volume) {
+  Optional<VolumeSpaceUsage> space(ArchiveVolumeMetadata volume) {
     long shared = sharedSpace(volume).sharedBytes();
     return totalBytes(volume, 0)
         .map(rest ->
-            new VolumeSpace(
+            new VolumeSpaceUsage(
                 rest + imageUsage(volume).dataBytes(),
                 rest + imageBytesWithout(volume, shared),
                 shared));
@@ -266,7 +266,7 @@ final class PointCommandHandler {
               deletion.at(),
               deletion.until(),
               newest(volume).map(Point::time),
-              space(volume).map(VolumeSpace::exclusiveBytes)));
+              space(volume).map(VolumeSpaceUsage::exclusiveBytes)));
     }
     if (volume.deletedPoints().isEmpty()) return List.of();
     try {

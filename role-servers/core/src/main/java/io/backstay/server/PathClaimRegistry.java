@@ -212,7 +212,9 @@ public final class PathClaimRegistry {
       owners = owners();
     } catch (UnsupportedFormatException e) {
       // Callers retry an IOException, but this lasts until that server is upgraded or deleted.
-      return Optional.of("possibly used by another server on this host: " + e.error().message());
+      return Optional.of(
+          "possibly used by another server on this host, which must be upgraded or deleted first: "
+              + e.error().message());
     }
     for (Owner owner : owners) {
       boolean own = owner.marker().equals(self.marker());
@@ -319,8 +321,9 @@ public final class PathClaimRegistry {
       String text = new String(directory.read(name), StandardCharsets.UTF_8);
       JsonNode marker =
           Cbor.jsonMapper().readTree(text.substring(text.indexOf('\n') + 1)).path("marker");
-      if (marker.isTextual() && isGone(marker.textValue())) return Optional.empty();
-      throw e;
+      if (!marker.isTextual()) throw e;
+      if (isGone(marker.textValue())) return Optional.empty();
+      throw new UnsupportedFormatException(marker.textValue(), e.error().found());
     }
   }
 

@@ -62,6 +62,20 @@ public final class DiffChecksums {
     return known.get().checksums.getInt(Integer.BYTES * (block % CHECKSUMS_PER_BLOCK));
   }
 
+  /**
+   * Fills a buffer, whose position is 0, from the wdiff and verifies it. The buffer is flipped.
+   *
+   * @param offset a multiple of 64 KiB
+   * @throws CorruptDiffException if the data or the table is damaged
+   */
+  public void readVerified(BlockReader wdiff, long offset, ByteBuffer into) throws IOException {
+    wdiff.read(offset, into);
+    int block = (int) (offset / Payload.CHECKSUM_BLOCK);
+    for (int found : Payload.checksumsOf(into.flip()))
+      if (found != checksumOf(block++, wdiff))
+        throw new CorruptDiffException("the data does not match the checksum in its sidecar");
+  }
+
   private TableBlock read(int number, BlockReader wdiff) throws IOException {
     long offset = (long) (tabled + number) * Payload.CHECKSUM_BLOCK;
     int length = (int) Math.min(Payload.CHECKSUM_BLOCK, fileBytes - offset);

@@ -14,7 +14,7 @@ import io.backstay.wire.Command;
 import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
 import io.backstay.wire.Reply;
-import io.backstay.wire.VolumeSpace;
+import io.backstay.wire.VolumeSpaceUsage;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -196,7 +196,8 @@ final class CloneWorld {
     for (Reply.VolumeInfo volume : listVolumes()) {
       Reply.ArchiveVolumeInfo info = volume.archive().orElseThrow();
       saved +=
-          info.space().map(VolumeSpace::protectedBytes).orElse(0L) - info.storedBytes().orElse(0L);
+          info.space().map(VolumeSpaceUsage::protectedBytes).orElse(0L)
+              - info.storedBytes().orElse(0L);
     }
     long reportedSavings = saved;
     return archiveHost.inspect(

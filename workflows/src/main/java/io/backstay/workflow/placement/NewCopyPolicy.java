@@ -11,7 +11,7 @@ import io.backstay.wire.CatalogView;
 import io.backstay.wire.DiskSpaceInfo;
 import io.backstay.wire.ReplicaReplacementInfo.DelayReason;
 import io.backstay.wire.Reply;
-import io.backstay.wire.VolumeSpace;
+import io.backstay.wire.VolumeSpaceUsage;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -308,14 +308,14 @@ public final class NewCopyPolicy {
     long all =
         archiveInfo(record, from)
             .flatMap(Reply.ArchiveVolumeInfo::space)
-            .map(VolumeSpace::protectedBytes)
+            .map(VolumeSpaceUsage::protectedBytes)
             .orElse(record.sizeBytes());
     // Data on an archive that has left the volume may be outdated, so it does not count.
     long there =
         archiveInfo(record, to)
             .filter(_ -> record.allArchives().contains(to))
             .flatMap(Reply.ArchiveVolumeInfo::space)
-            .map(VolumeSpace::protectedBytes)
+            .map(VolumeSpaceUsage::protectedBytes)
             .orElse(0L);
     return Math.max(0, all - there);
   }

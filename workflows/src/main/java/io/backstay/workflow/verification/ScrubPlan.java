@@ -10,7 +10,7 @@ import io.backstay.policy.Plan;
 import io.backstay.policy.ServerResolver;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
-import io.backstay.wire.VolumeSpace;
+import io.backstay.wire.VolumeSpaceUsage;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -81,7 +81,7 @@ public record ScrubPlan(Head head, String volume, List<Copy> copies, Set<String>
               .flatMap(all -> all.find(copy.volume()))
               .flatMap(Reply.VolumeInfo::archive)
               .flatMap(Reply.ArchiveVolumeInfo::space)
-              .map(VolumeSpace::protectedBytes)
+              .map(VolumeSpaceUsage::protectedBytes)
               .orElse(0L);
       weighed.add(new Copy(copy.volume(), copy.archive(), copy.others(), bytes));
     }

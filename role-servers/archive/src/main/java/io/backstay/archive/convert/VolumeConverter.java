@@ -29,6 +29,7 @@ import io.backstay.platform.BlockDevice;
 import io.backstay.platform.BufferPool;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
+import io.backstay.transfer.BlockMasks;
 import io.backstay.wire.Message;
 import io.backstay.wire.Payload;
 import java.io.IOException;
@@ -62,6 +63,8 @@ public final class VolumeConverter {
   private final ByteBuffer buffer = BufferPool.allocateAligned(RANGE);
   private final List<Damage> damage = new ArrayList<>();
   private long dataBytes;
+  private long copiedDiffBytes;
+  private long totalDiffBytes;
 
   /**
    * @param archive the directory that contains {@code volumes}
@@ -199,43 +202,46 @@ public final class VolumeConverter {
 
   private void copyDiffs(DiffStore diffs, Directory target) throws IOException {
     if (diffs.all().isEmpty()) return;
+    totalDiffBytes = diffs.all().bytes();
 
-    long total = diffs.all().stream().mapToLong(StoredDiff::fileBytes).sum();
-    long done = 0;
-    for (StoredDiff stored : diffs.all()) {
-      String name = stored.diff().fileName();
-      DiffChecksums checksums = new DiffChecksums(diffs.readSidecar(stored));
-      try (DiffStore.Pin pin = diffs.pin(List.of(stored)).orElseThrow();
-          BlockDevice in = pin.openDiff(stored);
-          BlockDevice out = target.createDevice(name, stored.fileBytes())) {
-        for (long at = 0; at < stored.fileBytes(); at += RANGE) {
-          int length = (int) Math.min(RANGE, stored.fileBytes() - at);
-          copyRange(
-              pathOf(stored.diff()),
-              (offset, into) -> readVerified(in, checksums, offset, into),
-              out,
-              at,
-              length);
-          done += length;
-          progress.onProgress("copying the wdiffs", done, total);
-        }
-        out.flush();
+    for (StoredDiff stored : diffs.all())
+      try (DiffStore.Pin pin = diffs.pin(List.of(stored)).orElseThrow()) {
+        copyDiff(diffs, pin, stored, target);
       }
-    }
     target.sync();
+  }
+
+  private void copyDiff(DiffStore diffs, DiffStore.Pin pin, StoredDiff stored, Directory target)
+      throws IOException {
+    String path = pathOf(stored.diff());
+    DiffChecksums checksums;
+    BlockDevice in;
+    try {
+      checksums = new DiffChecksums(diffs.readSidecar(stored));
+      in = pin.openDiff(stored);
+    } catch (IOException e) {
+      report(path, 0, 0, e.getMessage());
+      return;
+    }
+    try (in;
+        BlockDevice out = target.createDevice(stored.diff().fileName(), stored.fileBytes())) {
+      for (long at = 0; at < stored.fileBytes(); at += RANGE) {
+        int length = (int) Math.min(RANGE, stored.fileBytes() - at);
+        copyRange(
+            path,
+            (offset, into) -> checksums.readVerified(in::read, offset, into),
+            out,
+            at,
+            length);
+        copiedDiffBytes += length;
+        progress.onProgress("copying the wdiffs", copiedDiffBytes, totalDiffBytes);
+      }
+      out.flush();
+    }
   }
 
   private static String pathOf(Diff diff) {
     return DiffStore.DIRECTORY + "/" + diff.fileName();
-  }
-
-  private static void readVerified(
-      BlockDevice wdiff, DiffChecksums checksums, long offset, ByteBuffer into) throws IOException {
-    wdiff.read(offset, into);
-    int block = (int) (offset / BLOCK);
-    for (int found : Payload.checksumsOf(into.flip()))
-      if (found != checksums.checksumOf(block++, wdiff::read))
-        throw new IOException("the data does not match the checksum in its sidecar");
   }
 
   /** Leaves holes for blocks that are zero or damaged. */
@@ -255,18 +261,14 @@ public final class VolumeConverter {
     int padded =
         (int) Math.min(Math.ceilDiv((long) length, BLOCK) * BLOCK, out.sizeBytes() - offset);
     buffer.put(length, ZEROES, 0, padded - length);
+    int dataBlocks = BlockMasks.nonZeroMask(buffer.slice(0, padded));
     for (int from = 0; from < padded; ) {
       int to = from;
-      while (to < padded && hasData(to, padded)) to = Math.min(to + BLOCK, padded);
+      while (to < padded && (dataBlocks >>> to / BLOCK & 1) != 0) to = Math.min(to + BLOCK, padded);
       if (to > from) out.write(offset + from, buffer.slice(from, to - from));
       dataBytes += to - from;
       from = to + BLOCK;
     }
-  }
-
-  private boolean hasData(int blockOffset, int end) {
-    int length = Math.min(BLOCK, end - blockOffset);
-    return !buffer.slice(blockOffset, length).equals(ZEROES.slice(0, length));
   }
 
   private void reportMissingDiffs(DiffStore diffs, List<ImageChain> chains) {

@@ -185,6 +185,22 @@ public final class DiffStore {
     return Math.max(0, looseBytes) + all.stream().mapToLong(Bundle::fileBytes).sum();
   }
 
+  /** The space that a chain takes. Its share of a bundle is estimated from the gids. */
+  public long estimateStoredBytes(DiffList chain) {
+    if (chain.isEmpty()) return 0;
+    long fromGid = chain.getFirst().fromGid();
+    long toGid = chain.getLast().toGid();
+    long saved = 0;
+    for (Bundle bundle : bundles.all()) {
+      BundleName name = bundle.name();
+      long overlap = Math.min(toGid, name.toGid()) - Math.max(fromGid, name.fromGid());
+      if (overlap > 0)
+        saved +=
+            (bundle.wdiffBytes() - bundle.fileBytes()) * overlap / (name.toGid() - name.fromGid());
+    }
+    return Math.max(0, chain.bytes() - saved);
+  }
+
   /** Increases whenever the set of diffs changes. */
   public long modificationCount() {
     return diffs.version();

@@ -26,7 +26,7 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
 final class EncryptedDevice implements BlockDevice {
   private final BlockDevice stored;
   private final PageCipher cipher;
-  private final PageReader reader;
+  private final DecryptingPageReader reader;
   private final PageJournal journal;
   private final SlotBuffers buffers;
 
@@ -48,7 +48,7 @@ final class EncryptedDevice implements BlockDevice {
     this.stored = stored;
     this.flushedBytes = flushedBytes;
     this.cipher = cipher;
-    this.reader = new PageReader(name, cipher, journal);
+    this.reader = new DecryptingPageReader(name, cipher, journal);
     this.journal = journal;
     this.buffers = buffers;
   }

@@ -15,8 +15,8 @@ import java.util.function.BooleanSupplier;
 /**
  * Encrypts the content of all files below a directory, in the format of {@link PageCipher}. Each
  * file stays one file with the same name, so renames and links work as before. As in a pool, a
- * process crash may lose what was not flushed or synced. See {@link PageReader} for how damage
- * appears.
+ * process crash may lose what was not flushed or synced. See {@link DecryptingPageReader} for how
+ * damage appears.
  */
 public final class EncryptedDirectory implements Directory {
   private record Shared(ArchiveKey key, Env env, PageJournal journal, SlotBuffers buffers) {}
@@ -60,7 +60,8 @@ public final class EncryptedDirectory implements Directory {
           "cannot read %s in %s into memory: its size is %d bytes and the limit is %d"
               .formatted(name, this, sizeBytes, READ_BYTES_MAX));
     if (sizeBytes / PageCipher.PAGE_BYTES > SlotBuffers.PAGES_MAX) return readInBatches(name);
-    return new PageReader(name, newCipher(), shared.journal()).readFile(stored.read(name));
+    return new DecryptingPageReader(name, newCipher(), shared.journal())
+        .readFile(stored.read(name));
   }
 
   /** Does not hold a large file in the heap twice. */

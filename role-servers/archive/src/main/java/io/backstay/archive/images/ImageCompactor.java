@@ -3,15 +3,18 @@ package io.backstay.archive.images;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
+import io.backstay.platform.NoSpaceException;
 import io.backstay.platform.PeriodicTask;
 import io.backstay.platform.WakeSignal;
 import io.backstay.pool.NoRedundancyException;
 import io.backstay.server.ServerContext;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.EnumSet;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -46,6 +49,9 @@ public final class ImageCompactor {
   /** Undoing sharing takes space. It leaves this much of the disk for backups. */
   private static final int FREE_PERCENT_MIN = 5;
 
+  /** After this many I/O errors in one image, the whole disk is probably failing. */
+  private static final int FAILURES_MAX = 16;
+
   private final ServerContext context;
   private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final ImageStore images;
@@ -57,7 +63,6 @@ public final class ImageCompactor {
   /** The backlog of each image when nothing more could be done. Only damage leaves work in it. */
   private final Map<Long, Backlog> settled = new HashMap<>();
 
-  private boolean isFirstRun = true;
   private volatile boolean isStopped;
 
   private record Backlog(long pendingBytes, Set<Long> forbiddenOwners, ImageUsage usage) {}
@@ -66,7 +71,9 @@ public final class ImageCompactor {
     DONE,
     /** The section is left for a heal. */
     DAMAGED,
-    NO_ROOM
+    NO_ROOM,
+    /** The image or its settings have changed, or the archive is stopping. */
+    POSTPONED
   }
 
   public ImageCompactor(
@@ -78,26 +85,20 @@ public final class ImageCompactor {
     this.meter = new SharedSpaceMeter(store, images);
     this.stopSignal = env.newSignal();
     this.task =
-        new PeriodicTask(env, "compact images", POLL_INTERVAL, this::poll)
-            .withRetryDelay(RETRY_DELAY)
-            .withoutHangDetection();
+        new PeriodicTask(env, "compact images", POLL_INTERVAL, this::compactAll)
+            .withRetryDelay(RETRY_DELAY);
   }
 
   public void start() {
-    task.startNow();
-  }
-
-  /** The first run only measures the shared space, so that it does not slow down the startup. */
-  private void poll() throws IOException, InterruptedException {
-    if (isFirstRun) meter.measureIfDue(() -> isStopped);
-    else compactAll();
-    isFirstRun = false;
+    meter.start();
+    task.start();
   }
 
   /** Waits for the section that is being written. */
   public void stop() throws InterruptedException {
     isStopped = true;
     stopSignal.signal();
+    meter.stop();
     task.stopAndWait();
   }
 
@@ -108,11 +109,11 @@ public final class ImageCompactor {
    */
   public void compactAll() throws IOException, InterruptedException {
     SharingPolicy policy = currentPolicy();
-    settled
-        .keySet()
-        .retainAll(policy.images().stream().map(VolumeImage::id).collect(Collectors.toSet()));
+    List<VolumeImage> all = policy.images();
+    settled.keySet().retainAll(all.stream().map(VolumeImage::id).collect(Collectors.toSet()));
     Optional<IOException> failure = Optional.empty();
-    for (VolumeImage image : policy.images()) {
+    for (VolumeImage image : all) {
+      task.heartbeat();
       if (backlogOf(image, policy).equals(settled.get(image.id())) || !isEditable(image)) continue;
       try {
         compact(image, policy);
@@ -124,7 +125,7 @@ public final class ImageCompactor {
           failure = Optional.of(new IOException(image.volumeName() + ": " + e.getMessage(), e));
       }
     }
-    meter.measureIfDue(() -> isStopped);
+
     if (failure.isPresent()) throw failure.get();
   }
 
@@ -160,35 +161,60 @@ public final class ImageCompactor {
             entry.needsCompaction()
                 || entry.isShareable() != image.volume().allowsSharing()
                 || backlog.forbiddenOwners.contains(entry.ownerId()));
-    BaseFinder finder = new BaseFinder(store, image, VolumeImage.listAll(store));
-    Set<Outcome> outcomes = EnumSet.noneOf(Outcome.class);
-    for (int section = pending.nextSetBit(0); section >= 0; ) {
-      long transferred = images.transferredRanges();
-      long began;
-      context.requireRedundancy();
-      try (ImageEditor editor = images.openEditor(image.volumeName(), files)) {
-        if (!isEditable(image)) return;
-        began = env.nanoTime();
-        SharingPolicy policy = currentPolicy();
-        do {
-          outcomes.add(compactSection(editor, section, image, policy, finder));
-          section = pending.nextSetBit(section + 1);
-        } while (section >= 0 && env.nanoTime() - began < BATCH_DURATION.toNanos());
-        editor.commit();
-      }
-      if (images.transferredRanges() != transferred)
-        stopSignal.await(Duration.ofNanos(PAUSE_FACTOR * (env.nanoTime() - began)));
-      if (section >= 0) meter.measureIfDue(() -> isStopped);
-    }
+    Set<Outcome> outcomes = pending.isEmpty() ? Set.of() : compactSections(image, files, pending);
     if (outcomes.contains(Outcome.NO_ROOM))
       throw new IOException(
           "it needs its own copy of shared data, but less than %d%% of the disk would remain free"
               .formatted(FREE_PERCENT_MIN));
-    if (!outcomes.contains(Outcome.DONE)) settled.put(image.id(), backlog);
+    if (Set.of(Outcome.DAMAGED).containsAll(outcomes)) settled.put(image.id(), backlog);
+  }
+
+  /**
+   * @throws IOException the last failure, after the other sections are done
+   */
+  private Set<Outcome> compactSections(VolumeImage image, ImageFiles files, BitSet pending)
+      throws IOException, InterruptedException {
+    BaseSectionFinder finder = new BaseSectionFinder(store, image, VolumeImage.listAll(store));
+    Set<Outcome> outcomes = EnumSet.noneOf(Outcome.class);
+    List<IOException> failures = new ArrayList<>();
+    while (!pending.isEmpty() && failures.size() < FAILURES_MAX) {
+      task.heartbeat();
+      context.requireRedundancy();
+      long transferred = images.transferredRanges();
+      long began;
+      int section = -1;
+      try (ImageEditor editor = images.openEditor(image.volumeName(), files)) {
+        if (!isEditable(image)) return Set.of(Outcome.POSTPONED);
+        began = env.nanoTime();
+        SharingPolicy policy = currentPolicy();
+        do {
+          section = pending.nextSetBit(section + 1);
+          outcomes.add(compactSection(editor, section, image, policy, finder));
+        } while (section + 1 < pending.length()
+            && env.nanoTime() - began < BATCH_DURATION.toNanos());
+        editor.commit();
+        pending.clear(0, section + 1);
+      } catch (CorruptImageException | NoRedundancyException | NoSpaceException e) {
+        throw e;
+      } catch (IOException e) {
+        // The batch was not committed, so it is repeated without the section that failed.
+        failures.add(e);
+        if (section >= 0) pending.clear(section);
+        continue;
+      }
+      if (images.transferredRanges() != transferred)
+        stopSignal.await(Duration.ofNanos(PAUSE_FACTOR * (env.nanoTime() - began)));
+    }
+    if (!failures.isEmpty()) throw failures.getLast();
+    return outcomes;
   }
 
   private Outcome compactSection(
-      ImageEditor editor, long number, VolumeImage image, SharingPolicy policy, BaseFinder finder)
+      ImageEditor editor,
+      long number,
+      VolumeImage image,
+      SharingPolicy policy,
+      BaseSectionFinder finder)
       throws IOException {
     SectionMap.Entry listed = editor.entryOf(number);
     if (listed.isHole()) return Outcome.DONE;
@@ -202,7 +228,7 @@ public final class ImageCompactor {
       boolean mustUnshare = !policy.mayKeepBase(image, entry.ownerId());
       boolean allowsSharing = image.volume().allowsSharing();
 
-      Optional<BaseFile> base =
+      Optional<BaseSection> base =
           allowsSharing && (mustUnshare || !editor.files.isShared(number, entry))
               ? finder.find(table, owner -> policy.mayLinkBase(image, owner), editor.scratch)
               : Optional.empty();

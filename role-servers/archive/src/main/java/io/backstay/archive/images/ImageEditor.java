@@ -64,7 +64,7 @@ public final class ImageEditor implements AutoCloseable {
   public SectionDraft draft(long number, Layout layout) throws IOException {
     begin();
     return SectionDraft.open(
-        this, number, old -> BaseFile.of(files, old).filter(_ -> layout == Layout.PATCH));
+        this, number, old -> BaseSection.of(files, old).filter(_ -> layout == Layout.PATCH));
   }
 
   /** Starts a full draft, even if the disk cannot read the section's tables. */
@@ -86,7 +86,7 @@ public final class ImageEditor implements AutoCloseable {
   }
 
   /** Like {@link #rewrite}, but as a patch, unless the base is gone or has too few equal pages. */
-  void rewriteAsPatch(long number, BaseFile base) throws IOException {
+  void rewriteAsPatch(long number, BaseSection base) throws IOException {
     begin();
     try (SectionDraft draft = SectionDraft.open(this, number, _ -> Optional.of(base))) {
       draft.installIfIntact();

@@ -30,13 +30,13 @@ public interface PointImage extends RangeSource, Closeable {
   long nextDataOffset(long offset, long end) throws IOException;
 
   /**
-   * Reads one block of 64 KiB, for random access.
+   * Reads consecutive blocks of 64 KiB within one range, for random access.
    *
    * @param offset a multiple of {@link Payload#CHECKSUM_BLOCK}
-   * @param into a direct, aligned buffer with exactly one block remaining; the image's last block
-   *     may be shorter
+   * @param into a direct, aligned buffer with whole blocks remaining; the image's last block may be
+   *     shorter
    */
-  void readBlock(long offset, ByteBuffer into) throws IOException;
+  void readBlocks(long offset, ByteBuffer into) throws IOException;
 
   /**
    * The stored hash and checksums of the range at this offset, if they exist and match this point.

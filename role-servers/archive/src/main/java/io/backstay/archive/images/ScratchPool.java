@@ -1,10 +1,13 @@
 package io.backstay.archive.images;
 
+import io.backstay.archive.diffs.SharedCache;
+import io.backstay.platform.BlockDevice;
 import io.backstay.platform.BufferPool;
 import io.backstay.wire.Message.ImageChunk;
 import java.nio.ByteBuffer;
 import java.util.Deque;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.Semaphore;
 
@@ -13,8 +16,15 @@ final class ScratchPool {
   /** Room to align both ends of a read, and for a frame that grows when it is compressed. */
   private static final int SLACK_BYTES = 2 * Pages.BYTES;
 
+  private static final int CACHED_FRAMES = 8;
+
+  private final SharedCache<FrameKey, Optional<ByteBuffer>> frames =
+      new SharedCache<>(CACHED_FRAMES, _ -> 1);
   private final Semaphore free;
   private final Deque<Scratch> idle = new ConcurrentLinkedDeque<>();
+
+  /** A file that is opened again has another device, and so is read from the disk again. */
+  record FrameKey(BlockDevice device, long position) {}
 
   ScratchPool(int size) {
     this.free = new Semaphore(size, true);
@@ -26,7 +36,7 @@ final class ScratchPool {
     return Objects.requireNonNullElseGet(idle.poll(), Scratch::new);
   }
 
-  /** Each method returns a new, aligned view of the same buffer, whose content is undefined. */
+  /** Each call returns a new, aligned view of a reused buffer, whose content is undefined. */
   final class Scratch implements AutoCloseable {
     private final ByteBuffer[] buffers = new ByteBuffer[4];
 
@@ -46,6 +56,11 @@ final class ScratchPool {
 
     ByteBuffer frame() {
       return buffer(3, Pages.FRAME_BYTES);
+    }
+
+    /** The pool's recently decompressed frames, on the heap. A damaged frame is empty. */
+    SharedCache<FrameKey, Optional<ByteBuffer>> frameCache() {
+      return frames;
     }
 
     private ByteBuffer buffer(int index, int bytes) {

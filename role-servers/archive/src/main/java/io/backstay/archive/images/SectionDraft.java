@@ -60,12 +60,12 @@ public final class SectionDraft implements Closeable {
    * @param baseSelector receives the old section; returns empty for a full draft
    */
   static SectionDraft open(
-      ImageEditor editor, long number, Function<Section, Optional<BaseFile>> baseSelector)
+      ImageEditor editor, long number, Function<Section, Optional<BaseSection>> baseSelector)
       throws IOException {
     SectionDraft draft = new SectionDraft(editor, number);
     try {
       draft.openOld();
-      Optional<BaseFile> base = draft.old.flatMap(baseSelector);
+      Optional<BaseSection> base = draft.old.flatMap(baseSelector);
       if (base.isPresent()) draft.linkBase(base.get());
       return draft;
     } catch (IOException | RuntimeException e) {
@@ -99,7 +99,7 @@ public final class SectionDraft implements Closeable {
   }
 
   /** The link either fails or protects the base, even if its owner is being deleted. */
-  private void linkBase(BaseFile source) throws IOException {
+  private void linkBase(BaseSection source) throws IOException {
     if (old.orElseThrow().table().baseId() != source.id()) {
       String name = ImageFiles.baseName(number, source.id());
       try {

@@ -124,6 +124,19 @@ record SectionFile(BlockDevice device, SectionTable table, long tableEnd) implem
       return 0;
     }
 
+    // Exports read one block at a time, which would decompress each frame four times.
+    if (first / Pages.PER_BLOCK == last / Pages.PER_BLOCK
+        && !range.isRawFrame(first / Pages.PER_FRAME)) {
+      Optional<ByteBuffer> frame =
+          scratch
+              .frameCache()
+              .get(
+                  new ScratchPool.FrameKey(device, startOf(range, first)),
+                  () -> loadFrame(range, first / Pages.PER_FRAME, scratch));
+      frame.ifPresent(packed -> unpack(range, pages, packed, 0, into));
+      return frame.isPresent() ? 0 : Pages.toBlocks(pages);
+    }
+
     ByteBuffer stored = scratch.io();
     device.read(from, stored.slice(0, length));
     int damaged = 0;
@@ -138,6 +151,19 @@ record SectionFile(BlockDevice device, SectionTable table, long tableEnd) implem
         damaged |= Pages.toBlocks(inFrame);
     }
     return damaged;
+  }
+
+  /** Decompresses a frame onto the heap; empty if it is damaged. */
+  private Optional<ByteBuffer> loadFrame(RangeEntry range, int frame, Scratch scratch)
+      throws IOException {
+    int skipped = (int) (range.framePosition(frame) % Pages.BYTES);
+    int length = range.frameBytes()[frame];
+    ByteBuffer stored = scratch.io().limit((int) Pages.roundUp((long) skipped + length));
+    device.read(range.framePosition(frame) - skipped, stored);
+    ByteBuffer packed = scratch.frame().limit(Pages.bytesInFrame(range.pages(), frame));
+    return FrameCodec.decompress(stored.slice(skipped, length), packed)
+        ? Optional.of(ByteBuffer.allocate(packed.limit()).put(packed))
+        : Optional.empty();
   }
 
   /** The position of the first byte that is needed to read a page. */

@@ -138,8 +138,8 @@ public final class StoredImageReader implements PointImage {
   }
 
   @Override
-  public void readBlock(long offset, ByteBuffer into) throws IOException {
-    readInto(offset, into, 1);
+  public void readBlocks(long offset, ByteBuffer into) throws IOException {
+    readInto(offset, into, Pages.ALL_BLOCKS);
     into.position(into.limit());
   }
 

@@ -113,11 +113,12 @@ final class HashBackupSink implements RangeSink {
   }
 
   private void compare(ImageChunk chunk, ByteBuffer data) throws IOException {
+    boolean isIntact = read(chunk.offset(), old.slice(0, chunk.lengthBytes()));
     for (int block = 0; block < Payload.blockCount(chunk.lengthBytes()); block++) {
       int at = block * Payload.CHECKSUM_BLOCK;
       int bytes = Math.min(Payload.CHECKSUM_BLOCK, chunk.lengthBytes() - at);
       ByteBuffer before = old.slice(at, bytes);
-      boolean exists = read(chunk.offset() + at, before);
+      boolean exists = isIntact || read(chunk.offset() + at, before);
       if ((chunk.sameBlocks() >>> block & 1) == 1) continue;
       if ((chunk.dataBlocks() >>> block & 1) == 0) {
         if (exists && isZero(before)) continue;
@@ -127,7 +128,7 @@ final class HashBackupSink implements RangeSink {
       }
       ByteBuffer now = data.slice(data.position(), bytes);
       if (exists) writeDifferences(chunk.offset() + at, before, now);
-      else keepUnchanged(chunk.offset() + at, now.slice());
+      else addData(chunk.offset() + at, now.slice());
       before.put(0, now, 0, bytes);
       data.position(data.position() + bytes);
     }
@@ -156,7 +157,7 @@ final class HashBackupSink implements RangeSink {
     int there = Math.clamp(point.sizeBytes() - offset, 0, into.capacity());
     for (int i = there; i < into.capacity(); i++) into.put(i, (byte) 0);
     try {
-      if (there > 0) point.readBlock(offset, into.slice(0, there));
+      if (there > 0) point.readBlocks(offset, into.slice(0, there));
       return true;
     } catch (CorruptImageException e) {
       return false;
@@ -171,14 +172,14 @@ final class HashBackupSink implements RangeSink {
       boolean same = before.slice(at, length).equals(now.slice(at, length));
       if (!same && from < 0) from = at;
       if (same && from >= 0) {
-        keepUnchanged(offset + from, now.slice(from, at - from));
+        addData(offset + from, now.slice(from, at - from));
         from = -1;
       }
     }
-    if (from >= 0) keepUnchanged(offset + from, now.slice(from, bytes - from));
+    if (from >= 0) addData(offset + from, now.slice(from, bytes - from));
   }
 
-  private void keepUnchanged(long offset, ByteBuffer bytes) throws IOException {
+  private void addData(long offset, ByteBuffer bytes) throws IOException {
     diff.writer()
         .add(
             offset / LogLayout.SECTOR_BYTES,

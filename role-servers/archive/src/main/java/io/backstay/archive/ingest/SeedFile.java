@@ -73,7 +73,7 @@ final class SeedFile implements PointImage {
   }
 
   @Override
-  public void readBlock(long offset, ByteBuffer into) throws IOException {
+  public void readBlocks(long offset, ByteBuffer into) throws IOException {
     device.read(offset, into);
   }
 

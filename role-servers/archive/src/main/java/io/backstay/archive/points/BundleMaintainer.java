@@ -31,8 +31,7 @@ public final class BundleMaintainer {
     this.diffStores = diffStores;
     this.task =
         new PeriodicTask(context.env(), "bundle small diffs", POLL_INTERVAL, this::run)
-            .withRetryDelay(RETRY_DELAY)
-            .withoutHangDetection();
+            .withRetryDelay(RETRY_DELAY);
   }
 
   public void start() {
@@ -51,6 +50,7 @@ public final class BundleMaintainer {
     Deque<Map.Entry<String, DiffStore>> queue =
         new ArrayDeque<>(diffStores.openedStores().entrySet());
     while (!queue.isEmpty() && !isStopped) {
+      task.heartbeat();
       Map.Entry<String, DiffStore> volume = queue.poll();
       DiffStore diffs = volume.getValue();
       try {

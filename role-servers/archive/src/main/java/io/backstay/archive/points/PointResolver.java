@@ -286,8 +286,8 @@ public final class PointResolver {
     }
 
     @Override
-    public void readBlock(long offset, ByteBuffer into) throws IOException {
-      image.readBlock(offset, into);
+    public void readBlocks(long offset, ByteBuffer into) throws IOException {
+      image.readBlocks(offset, into);
     }
 
     @Override

@@ -175,9 +175,9 @@ public record RansomwareAlert(Instant since, Instant until, long bytes) {
     for (long at = 0; at < end; at += step) {
       long offset = old.nextDataOffset(at, Math.min(end, at + step));
       if (offset >= Math.min(end, at + step)) continue;
-      old.readBlock(offset, was.clear());
+      old.readBlocks(offset, was.clear());
       if (was.clear().equals(nothing)) continue;
-      now.readBlock(offset, is.clear());
+      now.readBlocks(offset, is.clear());
       used++;
       if (!was.clear().equals(is.clear()) && !isCompressible(is)) replaced++;
     }

@@ -111,7 +111,7 @@ final class VirtualImage implements PointImage {
   }
 
   @Override
-  public void readBlock(long offset, ByteBuffer into) throws IOException {
+  public void readBlocks(long offset, ByteBuffer into) throws IOException {
     try {
       DiffLayer.Overlay overlay = diffs.overlayForRange(offset, into.remaining());
       readStored(offset, into, overlay);

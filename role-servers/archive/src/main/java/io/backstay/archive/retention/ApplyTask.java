@@ -163,9 +163,9 @@ public final class ApplyTask implements OperationTask<ArchiveVolumeMetadata, Wor
     if (begun.isEmpty()) return nothingToApply(operation, apply);
     ImageRecord image = begun.get();
     ApplyProgress applying = image.applying().get();
-    DiffList chain =
-        BranchResolver.pendingApplyDiffs(now, image, archive.diffStores().diffStore(volume));
-    long chainBytes = chain.bytes();
+    DiffStore diffs = archive.diffStores().diffStore(volume);
+    DiffList chain = BranchResolver.pendingApplyDiffs(now, image, diffs);
+    long chainBytes = diffs.estimateStoredBytes(chain);
     Instant lastBackup =
         chain
             .hashBackupDiffs()

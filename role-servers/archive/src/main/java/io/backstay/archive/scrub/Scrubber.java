@@ -100,11 +100,10 @@ public final class Scrubber implements OperationTask<ArchiveVolumeMetadata, Scru
     SharedSectionChecker checker = new SharedSectionChecker(archive, findings);
     this.suspectTask =
         new PeriodicTask(
-                env,
-                "check shared sections",
-                SUSPECT_RETRY_INTERVAL,
-                () -> checker.checkSuspects(_ -> throwIfStopped()))
-            .withoutHangDetection();
+            env,
+            "check shared sections",
+            SUSPECT_RETRY_INTERVAL,
+            () -> checker.checkSuspects(_ -> onSuspectProgress()));
     archive.images().onSuspectSection(suspectTask::wake);
   }
 
@@ -127,7 +126,8 @@ public final class Scrubber implements OperationTask<ArchiveVolumeMetadata, Scru
     state.save();
   }
 
-  private void throwIfStopped() throws InterruptedException {
+  private void onSuspectProgress() throws InterruptedException {
+    suspectTask.heartbeat();
     if (stopped) throw new InterruptedException("the archive is stopping");
   }
 

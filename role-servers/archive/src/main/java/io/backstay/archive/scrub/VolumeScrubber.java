@@ -18,6 +18,7 @@ import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.scrub.DamageLocation.Kind;
 import io.backstay.archive.scrub.ScrubPosition.Stage;
 import io.backstay.archive.scrub.ScrubStateStore.Counts;
+import io.backstay.diff.CorruptDiffException;
 import io.backstay.diff.DiffChecksums;
 import io.backstay.model.BackstayException;
 import io.backstay.model.OperationKind;
@@ -340,11 +341,10 @@ final class VolumeScrubber {
       BlockDevice device, DiffChecksums checksums, long offset, ByteBuffer buffer) {
     try {
       if (offset + buffer.remaining() > device.sizeBytes()) return false;
-      device.read(offset, buffer);
-      int block = (int) (offset / BLOCK);
-      for (int found : Payload.checksumsOf(buffer.flip()))
-        if (found != checksums.checksumOf(block++, device::read)) return false;
+      checksums.readVerified(device::read, offset, buffer);
       return true;
+    } catch (CorruptDiffException e) {
+      return false; // The caller records the damage.
     } catch (IOException e) {
       LOG.warn("{} at byte {}: {}", device, offset, e.toString());
       return false;

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.archive.images.ImageEditor.Layout;
 import io.backstay.wire.Payload;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
@@ -122,6 +123,23 @@ class ImageEditorTest {
   }
 
   @Test
+  void theBlocksOfACompressedFrameAreReadFromTheDiskOnce() throws Exception {
+    image.rewrite(0);
+    try (StoredImageReader reader = image.store.openReader(image.files())) {
+      ByteBuffer block = ByteBuffer.allocate(Payload.CHECKSUM_BLOCK);
+      reader.readBlocks(MIB, block);
+      image.disk.failReads(PATH + "/000000", 0, Long.MAX_VALUE);
+
+      reader.readBlocks(MIB + block.limit(), block.clear());
+
+      assertThat(block.flip())
+          .isEqualTo(ByteBuffer.wrap(text(MIB, 2), block.limit(), block.limit()));
+      assertThatThrownBy(() -> reader.readBlocks(MIB + Pages.FRAME_BYTES, block.clear()))
+          .isInstanceOf(IOException.class);
+    }
+  }
+
+  @Test
   void randomChangesMatchTheModelWhenReadByRangeAndByBlock() throws Exception {
     SplittableRandom random = new SplittableRandom(1);
     for (int round = 0; round < 30; round++) {
@@ -136,7 +154,7 @@ class ImageEditorTest {
         for (var range : image.expected.entrySet()) {
           int from = random.nextInt(Pages.BLOCKS) * Payload.CHECKSUM_BLOCK;
           ByteBuffer block = ByteBuffer.allocate(Payload.CHECKSUM_BLOCK);
-          reader.readBlock(range.getKey() + from, block);
+          reader.readBlocks(range.getKey() + from, block);
           assertThat(block.flip())
               .isEqualTo(ByteBuffer.wrap(range.getValue().toArray(), from, block.limit()));
         }

@@ -13,6 +13,7 @@ import io.backstay.archive.images.ImageRef;
 import io.backstay.archive.images.ImageStore;
 import io.backstay.archive.images.ImageUsage;
 import io.backstay.archive.images.PointImage;
+import io.backstay.archive.images.SharedSpaceMeter;
 import io.backstay.device.FileDirectory;
 import io.backstay.model.Cut;
 import io.backstay.model.Point;
@@ -94,6 +95,7 @@ class HugeImageIT {
             .ensureVolumeDirectory("a")
             .child(ImageFiles.directoryName(0))
             .sizeBytes(ImageFiles.sectionName(0));
+    new SharedSpaceMeter(fixture.store, images).measure();
     assertThat(images.sharedSpace(huge).sharedBytes())
         .isEqualTo(REAL_SECTIONS.length * sectionBytes);
 
@@ -101,7 +103,7 @@ class HugeImageIT {
     for (String volume : List.of("a", "b"))
       try (PointImage point = fixture.points.open(volume, 0)) {
         for (long section : REAL_SECTIONS) {
-          point.readBlock(section * ImageRef.SECTION_BYTES, block.clear());
+          point.readBlocks(section * ImageRef.SECTION_BYTES, block.clear());
           assertThat(block.clear()).isEqualTo(ByteBuffer.wrap(DATA));
         }
       }

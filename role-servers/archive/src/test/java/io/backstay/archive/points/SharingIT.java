@@ -13,9 +13,11 @@ import io.backstay.archive.images.ImageEditor;
 import io.backstay.archive.images.ImageFiles;
 import io.backstay.archive.images.ImageFixture;
 import io.backstay.archive.images.ImageInspector;
+import io.backstay.archive.images.ImageRef;
 import io.backstay.archive.images.ImageStore;
 import io.backstay.archive.images.PointImage;
 import io.backstay.archive.images.SectionDraft;
+import io.backstay.archive.images.SharedSpaceMeter;
 import io.backstay.fake.ProcessDiedError;
 import io.backstay.model.VolumeRecord;
 import io.backstay.platform.Directory;
@@ -292,6 +294,24 @@ class SharingIT {
   }
 
   @Test
+  void anUnreadableSectionDoesNotStopTheCompactionOfLaterOnes() throws Exception {
+    long size = ImageRef.SECTION_BYTES + (1 << 20);
+    HistoryFixture.add(fixture.store, "a", size);
+    TestImages.add(
+        fixture.store,
+        "a",
+        new ImageCutInterval(history.session(), history.cut(0), history.cut(0)),
+        size,
+        at -> at % ImageRef.SECTION_BYTES == 0 ? ImageFixture.text(1 << 20, 1) : new byte[1 << 20]);
+    long uncompressed = directory("a", 0).sizeBytes("000001");
+    fixture.disk.failReads("/state/volumes/a/image-000000/000000", 0, Long.MAX_VALUE);
+
+    assertThatThrownBy(this::compact).isInstanceOf(IOException.class).hasMessageStartingWith("a: ");
+
+    assertThat(directory("a", 0).sizeBytes("000001")).isLessThan(uncompressed);
+  }
+
+  @Test
   void aNewBackupDoesNotInheritDamage() throws Exception {
     addClones("a");
     ImageInspector.flipBit(fixture.disk, "/state/volumes/a/image-000000", 300_000, 1);
@@ -483,6 +503,7 @@ class SharingIT {
 
   private void compact() throws Exception {
     new ImageCompactor(fixture.context, fixture.store, images()).compactAll();
+    new SharedSpaceMeter(fixture.store, images()).measure();
   }
 
   private Directory directory(String volume, long serial) {

@@ -26,8 +26,8 @@ import org.slf4j.LoggerFactory;
  * <p>The work for a section does not grow with the archive. The images that matched last are tried
  * first. The others take turns, starting with those of the same size. Not thread-safe.
  */
-final class BaseFinder {
-  private static final Logger LOG = LoggerFactory.getLogger(BaseFinder.class);
+final class BaseSectionFinder {
+  private static final Logger LOG = LoggerFactory.getLogger(BaseSectionFinder.class);
 
   private static final int COMPARISONS_MAX = 16;
   private static final int MAP_LOOKUPS_MAX = 64;
@@ -41,14 +41,14 @@ final class BaseFinder {
   private final Map<Long, ImageFiles> opened = new HashMap<>();
   private final SectionMapCache maps = new SectionMapCache();
 
-  private record Match(VolumeImage image, BaseFile base, int equalBlocks) {
+  private record Match(VolumeImage image, BaseSection base, int equalBlocks) {
     boolean covers(SectionTable section, long percent) {
       return equalBlocks > 0
           && 100L * equalBlocks * Payload.CHECKSUM_BLOCK >= percent * section.dataBytes();
     }
   }
 
-  BaseFinder(
+  BaseSectionFinder(
       VolumeMetadataStore<ArchiveVolumeMetadata> store,
       VolumeImage image,
       Collection<VolumeImage> all) {
@@ -62,7 +62,7 @@ final class BaseFinder {
   }
 
   /** The most similar base, if it seems to contain at least a quarter of the section's data. */
-  Optional<BaseFile> find(SectionTable section, LongPredicate isOwnerAllowed, Scratch scratch) {
+  Optional<BaseSection> find(SectionTable section, LongPredicate isOwnerAllowed, Scratch scratch) {
     List<Match> matches = new ArrayList<>();
     // Clones have the same base, so one comparison for each file is enough.
     Set<Long> comparedFiles = new HashSet<>();
@@ -116,7 +116,7 @@ final class BaseFinder {
                 full -> full.table().imageId() == entry.ownerId() && full.hasBothTables(scratch))
             .map(full -> section.countEqualChecksums(full.table()))
             .flatMap(
-                blocks -> BaseFile.of(files, other).map(base -> new Match(image, base, blocks)));
+                blocks -> BaseSection.of(files, other).map(base -> new Match(image, base, blocks)));
       }
     } catch (IOException e) {
       LOG.debug(

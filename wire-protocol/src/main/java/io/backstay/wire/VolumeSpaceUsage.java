@@ -9,4 +9,4 @@ package io.backstay.wire;
  * @param sharedBytes the size of the files that its images share with other images, counted once
  *     for each of its images
  */
-public record VolumeSpace(long protectedBytes, long exclusiveBytes, long sharedBytes) {}
+public record VolumeSpaceUsage(long protectedBytes, long exclusiveBytes, long sharedBytes) {}

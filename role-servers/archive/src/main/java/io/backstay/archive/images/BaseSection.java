@@ -10,16 +10,16 @@ import java.util.Optional;
  *     link
  * @param id see {@link SectionTable#fileId}
  */
-record BaseFile(Directory directory, String name, long id) {
+record BaseSection(Directory directory, String name, long id) {
 
   /** The section's full file, unless that is unusable or has data after its table. */
-  static Optional<BaseFile> of(ImageFiles image, Section section) {
+  static Optional<BaseSection> of(ImageFiles image, Section section) {
     // A base's table must be at its end: the map does not know of the base until the commit.
     return section
         .fullFile()
         .filter(full -> full.tableEnd() == full.device().sizeBytes())
         .map(full ->
-            new BaseFile(
+            new BaseSection(
                 image.directory(),
                 ImageFiles.fullFileName(section.table().number(), section.table().baseId()),
                 full.table().fileId()));

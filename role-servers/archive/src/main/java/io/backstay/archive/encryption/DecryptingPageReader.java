@@ -15,7 +15,7 @@ import java.util.Optional;
  * then locate the damage, and it is reported and healed as without encryption; an exception would
  * be taken for a passing disk error. Scratch files have no checksums, so reading them does fail.
  */
-final class PageReader {
+final class DecryptingPageReader {
   /** Not zero, because zeroes are valid in many formats. */
   private static final byte FILLER = (byte) 0xa5;
 
@@ -25,7 +25,7 @@ final class PageReader {
   private final PageCipher cipher;
   private final PageJournal journal;
 
-  PageReader(String name, PageCipher cipher, PageJournal journal) {
+  DecryptingPageReader(String name, PageCipher cipher, PageJournal journal) {
     this.name = name;
     this.cipher = cipher;
     this.journal = journal;
