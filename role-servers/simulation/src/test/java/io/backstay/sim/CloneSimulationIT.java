@@ -44,6 +44,16 @@ class CloneSimulationIT {
     assertThat(counts).containsKey("losses of disks");
   }
 
+  /** Rule Z10: a base is read through every link, although each link has another name. */
+  @Test
+  void encryptedClonesKeepEveryPointAndLeakNoSpace() {
+    long first = SimulatedGroup.FIRST_ENCRYPTED_SEED;
+    simulate(
+        LongStream.concat(
+            CaseSampler.ofSeeds(first, 2, 200),
+            CaseSampler.ofSeeds(first + SimulatedPool.FIRST_SEED, 1, 50)));
+  }
+
   private void simulate(LongStream seeds) {
     seeds.forEach(seed -> CloneWorld.run(seed, 1, this::simulate));
     System.out.println(counts);

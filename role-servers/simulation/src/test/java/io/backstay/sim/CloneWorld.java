@@ -200,15 +200,15 @@ final class CloneWorld {
               - info.storedBytes().orElse(0L);
     }
     long reportedSavings = saved;
-    return archiveHost.inspect(
-        mount -> checkImages(mount.directory(SimulatedHost.STATE + "/volumes"), reportedSavings));
+    List<String> names = archiveHost.list("volumes");
+    return archiveHost.inspect(_ -> checkImages(names, reportedSavings));
   }
 
-  private int checkImages(Directory volumes, long reportedSavings) throws IOException {
+  private int checkImages(List<String> names, long reportedSavings) throws IOException {
     Map<String, ArchiveVolumeMetadata> all = new TreeMap<>();
     Set<Long> sharing = new HashSet<>();
-    for (String name : volumes.list())
-      new MetadataFile<>(volumes.child(name), "metadata", ArchiveVolumeMetadata.class)
+    for (String name : names)
+      new MetadataFile<>(archiveHost.volumeDirectory(name), "metadata", ArchiveVolumeMetadata.class)
           .load()
           .ifPresent(volume -> all.put(name, volume));
     for (ArchiveVolumeMetadata volume : all.values())
@@ -218,9 +218,10 @@ final class CloneWorld {
     Map<Long, Long> fileSizes = new HashMap<>();
     for (var volume : all.entrySet()) {
       boolean canHeal = archiveHost.pool().isPresent() || volume.getValue().hasOtherCopies();
+      Directory directory = archiveHost.volumeDirectory(volume.getKey());
       Set<Long> files = new HashSet<>();
       for (ImageRecord image : volume.getValue().images())
-        for (var section : inspector.listSections(volumes.child(volume.getKey()), image.ref())) {
+        for (var section : inspector.listSections(directory, image.ref())) {
           if (!canHeal)
             assertThat(files)
                 .as("files of %s", volume.getKey())

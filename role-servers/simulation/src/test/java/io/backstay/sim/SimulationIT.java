@@ -30,7 +30,7 @@ class SimulationIT {
   /** Rule Z10. */
   @Test
   @Tag("campaign")
-  void soItIsWithEncryption() {
+  void everyByteIsRestoredFromAnEncryptedArchive() {
     for (long first : List.of(0L, SimulatedPool.FIRST_SEED))
       CaseSampler.ofSeeds(first + SimulatedGroup.FIRST_ENCRYPTED_SEED, 2, SEEDS / 10)
           .forEach(SimulationIT::live);
@@ -39,7 +39,7 @@ class SimulationIT {
   /** Rules Q13 to Q17. */
   @Test
   @Tag("campaign")
-  void soItIsWithAnArchiveOnAPoolWhoseDisksFail() {
+  void everyByteIsRestoredFromAPoolWhoseDisksFail() {
     CaseSampler.ofSeeds(SimulatedPool.FIRST_SEED, 4, SEEDS / 5).forEach(SimulationIT::live);
   }
 

@@ -38,7 +38,7 @@ class FlowSimulationIT {
   /** Rule Z10. */
   @Test
   @Tag("campaign")
-  void soItIsWithEncryption() {
+  void everyMomentIsRestoredFromEncryptedArchives() {
     for (long first : List.of(0L, SimulatedPool.FIRST_SEED))
       CaseSampler.ofSeeds(first + SimulatedGroup.FIRST_ENCRYPTED_SEED, 2, SEEDS / 10)
           .forEach(FlowSimulationIT::live);
@@ -47,7 +47,7 @@ class FlowSimulationIT {
   /** Rules Q13 to Q17. */
   @Test
   @Tag("campaign")
-  void soItIsWithArchivesOnPoolsWhoseDisksFail() {
+  void everyMomentIsRestoredFromPoolsWhoseDisksFail() {
     CaseSampler.ofSeeds(SimulatedPool.FIRST_SEED, 2, SEEDS / 5).forEach(FlowSimulationIT::live);
   }
 
