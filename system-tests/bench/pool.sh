@@ -44,7 +44,7 @@ pool_apply() {
 
 # replace_disk ARCHIVE
 replace_disk() {
-  bs disk fail "$1" "$(pool_disk 0)" --yes >/dev/null
+  bs disk fail "$1" "$(pool_disk 0)" --healthy --yes >/dev/null
   rm -rf "$(pool_disk 0)"
   mkdir "$(pool_disk 0)"
   bs disk init "$1" "$(pool_disk 0)" >/dev/null
