@@ -11,7 +11,7 @@ import java.util.Optional;
  * @param keyId identifies the key without revealing it
  * @param kit whether the data disks have a recovery kit with the key
  * @param diskWithKey a data directory that is on the same disk as the key file
- * @param uncheckedDisk a data directory for which that could not be determined
+ * @param uncheckedDisk a data directory whose disk could not be compared with the key file's
  */
 public record EncryptionInfo(
     String keyId,

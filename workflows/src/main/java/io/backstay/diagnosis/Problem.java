@@ -177,6 +177,8 @@ public record Problem(
     ENCRYPTION_KIT_MISSING(true),
     /** Whoever gets the disk of an encrypted archive also gets its key. */
     ENCRYPTION_KEY_EXPOSED(false),
+    /** It is unknown whether an archive's key is on one of its data disks. */
+    ENCRYPTION_KEY_UNCHECKED(false),
     /** A host's invitation was used with a different key. */
     INVITATION_MISUSED(true),
     SIMULATED_FAILURE(false);

@@ -719,7 +719,7 @@ final class ServerDiagnoser {
     if (info.diskWithKey().isEmpty() && info.uncheckedDisk().isPresent())
       problems.add(
           new Problem(
-              Kind.ENCRYPTION_KEY_EXPOSED,
+              Kind.ENCRYPTION_KEY_UNCHECKED,
               Subject.server(archive),
               "it is unknown whether the key %s is on the same disk as %s"
                   .formatted(info.keyFile(), info.uncheckedDisk().get()),

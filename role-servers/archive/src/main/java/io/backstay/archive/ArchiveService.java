@@ -8,6 +8,7 @@ import io.backstay.archive.export.VmRestoreReadService;
 import io.backstay.archive.files.FileDownloadService;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageCompactor;
+import io.backstay.archive.images.SharedSpaceMeter;
 import io.backstay.archive.ingest.DiffIngest;
 import io.backstay.archive.ingest.ImageIngestService;
 import io.backstay.archive.ingest.SessionNegotiator;
@@ -86,6 +87,7 @@ public final class ArchiveService implements RoleService {
   private final TrashPurger trashPurger;
   private final Scrubber scrubber;
   private final ImageCompactor compactor;
+  private final SharedSpaceMeter sharedSpaceMeter;
   private final BucketRegistry buckets;
   private final DiffIngest diffs;
   private final BundleMaintainer bundler;
@@ -156,6 +158,7 @@ public final class ArchiveService implements RoleService {
     VolumeTrash deleted = new VolumeTrash(context, store, diffStores, points);
     this.scrubber = new Scrubber(new ArchiveContext(context, store, diffStores, points));
     this.compactor = new ImageCompactor(context, store, diffStores.imageStore());
+    this.sharedSpaceMeter = new SharedSpaceMeter(store, diffStores.imageStore());
     this.buckets = new BucketRegistry(new ArchiveContext(context, store, diffStores, points));
     this.role =
         new ArchiveOperations(
@@ -229,6 +232,7 @@ public final class ArchiveService implements RoleService {
     if (files.isPresent()) files.get().start();
     remoteReads.releaseHoldsAtStartup();
     scrubber.start(pool);
+    sharedSpaceMeter.start();
     compactor.start();
     buckets.start();
     operations.resume();
@@ -360,6 +364,7 @@ public final class ArchiveService implements RoleService {
     if (exports.isPresent()) exports.get().stop();
     operations.suspendAllOperations();
     scrubber.stop();
+    sharedSpaceMeter.stop();
     compactor.stop();
     buckets.stop();
     for (ArchiveVolumeMetadata volume : store.all())

@@ -110,7 +110,7 @@ public final class PathClaimRegistry {
   public static void requireUnused(String path, Directory hostDirectory, DeviceProvider devices)
       throws BackstayException, IOException {
     PathClaim wanted = new PathClaim(PathClaim.PathUsage.TARGET, "none", path);
-    Optional<String> user = new PathClaimRegistry(hostDirectory, devices).findConflict(wanted);
+    Optional<String> user = new PathClaimRegistry(hostDirectory, devices).findKnownUser(wanted);
     if (user.isPresent())
       throw ErrorCode.IN_USE
           .exception("%s is %s".formatted(path, user.get()))
@@ -139,10 +139,12 @@ public final class PathClaimRegistry {
       uses.removeIf(claim::isSameAs);
       uses.add(claim);
       publish(before.withClaims(uses));
-      Optional<String> other = findConflict(claim);
-      if (other.isEmpty()) return;
-      publish(before);
-      throw inUseError(claim, other.get());
+      try {
+        requireClaimable(claim);
+      } catch (BackstayException e) {
+        publish(before);
+        throw e;
+      }
     }
   }
 
@@ -152,8 +154,22 @@ public final class PathClaimRegistry {
    * @throws BackstayException {@code in-use}
    */
   public void requireClaimable(PathClaim wanted) throws BackstayException, IOException {
-    Optional<String> other = findConflict(wanted);
+    Optional<String> other = findKnownUser(wanted);
     if (other.isPresent()) throw inUseError(wanted, other.get());
+  }
+
+  /**
+   * @throws BackstayException {@code in-use} if another server's claims are unreadable, in which
+   *     case choosing another path cannot help
+   */
+  private Optional<String> findKnownUser(PathClaim wanted) throws BackstayException, IOException {
+    try {
+      return findUser(wanted);
+    } catch (UnsupportedFormatException e) {
+      throw ErrorCode.IN_USE
+          .exception("%s is %s".formatted(wanted.path(), describeUnknownUser(e)))
+          .next("upgrade the other server to this release, or delete its group");
+    }
   }
 
   boolean isClaimed(PathClaim claim) {
@@ -199,6 +215,23 @@ public final class PathClaimRegistry {
 
   /** Describes any conflicting user of the data at the wanted path. */
   public Optional<String> findConflict(PathClaim wanted) throws IOException {
+    try {
+      return findUser(wanted);
+    } catch (UnsupportedFormatException e) {
+      // Callers retry an IOException, but this lasts until that server is upgraded or deleted.
+      return Optional.of(describeUnknownUser(e));
+    }
+  }
+
+  private static String describeUnknownUser(UnsupportedFormatException e) {
+    return "possibly used by another server on this host, which must be upgraded or deleted first: "
+        + e.error().message();
+  }
+
+  /**
+   * @throws UnsupportedFormatException if a server of another release has claims on this host
+   */
+  private Optional<String> findUser(PathClaim wanted) throws IOException {
     DeviceStack stack = devices.deviceStack(wanted.path());
     if (stack.containers().contains(DeviceStack.POOL))
       return Optional.of("in the directory of a pool, on one of its disks");
@@ -207,16 +240,7 @@ public final class PathClaimRegistry {
       return Optional.of(
           "on an attached volume, where a restarting storage server would wait for itself");
     String identity = wanted.identity().isEmpty() ? identity(wanted.path()) : wanted.identity();
-    List<Owner> owners;
-    try {
-      owners = owners();
-    } catch (UnsupportedFormatException e) {
-      // Callers retry an IOException, but this lasts until that server is upgraded or deleted.
-      return Optional.of(
-          "possibly used by another server on this host, which must be upgraded or deleted first: "
-              + e.error().message());
-    }
-    for (Owner owner : owners) {
+    for (Owner owner : owners()) {
       boolean own = owner.marker().equals(self.marker());
       for (PathClaim claim : owner.uses()) {
         if (own && claim.hasSameKindAndVolume(wanted)) continue;

@@ -141,8 +141,9 @@ class ExclusivePathClaimTest {
     host.writeAtomically("old", entry.getBytes(StandardCharsets.UTF_8));
     disk.directory("/old").openForAppend("uses-paths").close();
     assertThatThrownBy(() -> PathClaimRegistry.requireUnused("/target", host, disk.devices()))
-        .isInstanceOf(BackstayException.class)
-        .hasMessageContaining("another release");
+        .hasMessageContaining("another release")
+        .isInstanceOfSatisfying(
+            BackstayException.class, e -> assertThat(e.error().next()).contains("upgrade"));
 
     disk.directory("/old").delete("uses-paths");
     PathClaimRegistry.requireUnused("/target", host, disk.devices());

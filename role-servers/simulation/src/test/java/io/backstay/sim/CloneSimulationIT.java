@@ -44,7 +44,7 @@ class CloneSimulationIT {
     assertThat(counts).containsKey("losses of disks");
   }
 
-  /** Rule Z10: a base is read through every link, although each link has another name. */
+  /** Rule Z10: a shared base must decrypt under each of its names. */
   @Test
   void encryptedClonesKeepEveryPointAndLeakNoSpace() {
     long first = SimulatedGroup.FIRST_ENCRYPTED_SEED;

@@ -39,6 +39,7 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.LongConsumer;
 
 /**
  * Writes a volume's images as sparse raw files, and copies its wdiffs. Every block is verified.
@@ -63,8 +64,6 @@ public final class VolumeConverter {
   private final ByteBuffer buffer = BufferPool.allocateAligned(RANGE);
   private final List<Damage> damage = new ArrayList<>();
   private long dataBytes;
-  private long copiedDiffBytes;
-  private long totalDiffBytes;
 
   /**
    * @param archive the directory that contains {@code volumes}
@@ -202,16 +201,26 @@ public final class VolumeConverter {
 
   private void copyDiffs(DiffStore diffs, Directory target) throws IOException {
     if (diffs.all().isEmpty()) return;
-    totalDiffBytes = diffs.all().bytes();
-
-    for (StoredDiff stored : diffs.all())
+    long total = diffs.all().bytes();
+    long done = 0;
+    for (StoredDiff stored : diffs.all()) {
+      long before = done;
+      LongConsumer onCopied =
+          bytes -> progress.onProgress("copying the wdiffs", before + bytes, total);
       try (DiffStore.Pin pin = diffs.pin(List.of(stored)).orElseThrow()) {
-        copyDiff(diffs, pin, stored, target);
+        copyDiff(diffs, pin, stored, target, onCopied);
       }
+      done += stored.fileBytes();
+    }
     target.sync();
   }
 
-  private void copyDiff(DiffStore diffs, DiffStore.Pin pin, StoredDiff stored, Directory target)
+  private void copyDiff(
+      DiffStore diffs,
+      DiffStore.Pin pin,
+      StoredDiff stored,
+      Directory target,
+      LongConsumer onCopied)
       throws IOException {
     String path = pathOf(stored.diff());
     DiffChecksums checksums;
@@ -221,6 +230,7 @@ public final class VolumeConverter {
       in = pin.openDiff(stored);
     } catch (IOException e) {
       report(path, 0, 0, e.getMessage());
+      onCopied.accept(stored.fileBytes());
       return;
     }
     try (in;
@@ -233,8 +243,7 @@ public final class VolumeConverter {
             out,
             at,
             length);
-        copiedDiffBytes += length;
-        progress.onProgress("copying the wdiffs", copiedDiffBytes, totalDiffBytes);
+        onCopied.accept(at + length);
       }
       out.flush();
     }

@@ -56,7 +56,6 @@ public final class ImageCompactor {
   private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final ImageStore images;
   private final Env env;
-  private final SharedSpaceMeter meter;
   private final PeriodicTask task;
   private final WakeSignal stopSignal;
 
@@ -82,7 +81,6 @@ public final class ImageCompactor {
     this.store = store;
     this.images = images;
     this.env = context.env();
-    this.meter = new SharedSpaceMeter(store, images);
     this.stopSignal = env.newSignal();
     this.task =
         new PeriodicTask(env, "compact images", POLL_INTERVAL, this::compactAll)
@@ -90,7 +88,6 @@ public final class ImageCompactor {
   }
 
   public void start() {
-    meter.start();
     task.start();
   }
 
@@ -98,7 +95,6 @@ public final class ImageCompactor {
   public void stop() throws InterruptedException {
     isStopped = true;
     stopSignal.signal();
-    meter.stop();
     task.stopAndWait();
   }
 

@@ -23,7 +23,7 @@ final class ScratchPool {
   private final Semaphore free;
   private final Deque<Scratch> idle = new ConcurrentLinkedDeque<>();
 
-  /** A file that is opened again has another device, and so is read from the disk again. */
+  /** The key includes the open device, so reopening a file bypasses the cache. */
   record FrameKey(BlockDevice device, long position) {}
 
   ScratchPool(int size) {
@@ -58,7 +58,9 @@ final class ScratchPool {
       return buffer(3, Pages.FRAME_BYTES);
     }
 
-    /** The pool's recently decompressed frames, on the heap. A damaged frame is empty. */
+    /**
+     * Recently decompressed frames, on the heap. A damaged frame is cached as an empty Optional.
+     */
     SharedCache<FrameKey, Optional<ByteBuffer>> frameCache() {
       return frames;
     }

@@ -43,11 +43,11 @@ public final class SharedSpaceMeter {
             this::measure);
   }
 
-  void start() {
+  public void start() {
     task.startNow();
   }
 
-  void stop() throws InterruptedException {
+  public void stop() throws InterruptedException {
     isStopped = true;
     task.stopAndWait();
   }

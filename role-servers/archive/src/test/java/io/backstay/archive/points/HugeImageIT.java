@@ -81,8 +81,6 @@ class HugeImageIT {
 
     ImageStore images = fixture.histories.imageStore();
     new ImageCompactor(fixture.context, fixture.store, images).compactAll();
-    // A new compactor measures the shared space without a pause.
-    new ImageCompactor(fixture.context, fixture.store, images).compactAll();
 
     ArchiveVolumeMetadata huge = fixture.store.get("a");
     ImageUsage usage = images.usage(fixture.store, huge);
