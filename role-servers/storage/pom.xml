@@ -23,6 +23,10 @@
     </dependency>
     <dependency>
       <groupId>io.backstay</groupId>
+      <artifactId>backstay-diff</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.backstay</groupId>
       <artifactId>backstay-server-core</artifactId>
     </dependency>
     <dependency>

@@ -103,6 +103,8 @@ const KINDS = {
   'temporal-unreachable': ['Temporal does not answer, so no runs start'],
   'vm-drill-failed': ['The restore drill of VM V has failed or is overdue', 'Drill failed'],
   'vm-incomplete': ['The backup of VM V is incomplete', 'Incomplete'],
+  'vm-continuous-late': ['The continuous backup of VM V is late', 'Late'],
+  'vm-standby-not-ready': ['The standby of VM V is not ready', 'Standby not ready'],
   'vm-scratch-full': ['The backups of VM V run out of scratch space', 'Out of space'],
   'vm-unprotected': ['Some VMs on the host of S are not backed up'],
   'volume-rewritten': ['Most of V was rewritten', 'Rewritten'],

@@ -83,6 +83,7 @@ function storageState(volume) {
       finding.volume === volume.name && finding.server === volume.storage && stateLabel(finding),
   );
   if (found) return state(TONES[found.level], stateLabel(found.finding));
+  if (volume.capture?.status?.state === 'CAPTURING') return state('ok', 'Changes are captured');
   if (volume.kind === 'plain') return state('ok', 'Read at each backup');
   if (!volume.nbdUri) return state('warn', 'Not served');
   if (volume.hops.storage?.failingSince) return state('warn', 'Cannot send its log');

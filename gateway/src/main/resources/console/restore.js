@@ -14,6 +14,7 @@ import { link } from './route.js';
 const PROOFS = {
   consistent: 'file systems frozen',
   'crash-consistent': 'crash-consistent',
+  continuous: 'crash-consistent',
   unproven: 'the source may have changed meanwhile',
 };
 
@@ -95,8 +96,11 @@ function restoreOptions(row, volume, { point, archive, found }, actions) {
   const gid = point.gid;
   const which = ['--gid', gid, archive && ['--archive', archive]].flat();
   const isVm = row.kind === 'VM';
-  // 'vm restore' takes the last backup before a time.
-  const at = ['--at', new Date(millis(point.time) + SECOND).toISOString().replace(/\.\d+/, '')];
+  // 'vm restore' takes the last point up to a time. Continuous points may share a second.
+  const time = volume.capture
+    ? point.time
+    : new Date(millis(point.time) + SECOND).toISOString().replace(/\.\d+/, '');
+  const at = ['--at', time];
   return [
     {
       id: 'files',

@@ -76,7 +76,7 @@ export function Timeline({ volume, chosen }) {
 }
 
 function usualSpan(volume, whole) {
-  if (volume.kind === 'logged' || !(whole?.points > 1)) return covering(2 * MINUTE);
+  if (volume.kind === 'logged' || volume.capture || !(whole?.points > 1)) return covering(2 * MINUTE);
   const interval = (millis(whole.newest) - millis(whole.oldest)) / (whole.points - 1);
   return covering(clamp(POINTS_IN_VIEW * interval, 2 * MINUTE, 24 * 60 * MINUTE));
 }

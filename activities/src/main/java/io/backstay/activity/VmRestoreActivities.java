@@ -26,4 +26,7 @@ public interface VmRestoreActivities {
 
   @ActivityMethod(name = "AbortVmRestore")
   Reply.Done abandonVm(String run, String storage);
+
+  @ActivityMethod(name = "CheckVmStandby")
+  VmRestorePreview checkStandby(String storage, String volume, SignedContent access);
 }

@@ -34,4 +34,11 @@ public final class VmRestoreActivitiesImpl implements VmRestoreActivities {
   public Reply.Done abandonVm(String run, String storage) {
     return calls.call(storage, new VmCommand.AbortVmRestore(run), Reply.Done.class);
   }
+
+  @Override
+  public VmRestorePreview checkStandby(String storage, String volume, SignedContent access) {
+    return calls
+        .call(storage, new VmCommand.CheckStandby(volume, access), Reply.VmRestorePlanned.class)
+        .preview();
+  }
 }

@@ -40,7 +40,7 @@ class ModuleTableIT {
               "native core",
               "software.amazon.awssdk com.google.crypto.tink com.github.luben.zstd javax.crypto javax.net.ssl"),
           row("catalog", "native core", "io.micrometer org.apache.ratis"),
-          row("storage", "native dqlite core nbd", "io.micrometer"),
+          row("storage", "native dqlite core diff nbd", "io.micrometer"),
           row("proxy", "core diff", "io.micrometer"),
           row(
               "archive",

@@ -192,6 +192,22 @@ public final class PathHandle implements Closeable {
     }
   }
 
+  /**
+   * Creates a zero-filled file whose space is allocated, and gives it to the owner of this
+   * directory. Fails if the name exists, even as a link.
+   *
+   * @return the file, open for reading and writing
+   */
+  public FileChannel createAllocatedFileForOwner(String name, long sizeBytes) throws IOException {
+    int flags = Syscalls.O_RDWR | Syscalls.O_CREAT | Syscalls.O_EXCL;
+    try (LinuxFile file = LinuxFile.open(resolve(name).toString(), flags, describe(name))) {
+      file.allocate(sizeBytes);
+      Path created = Path.of(file.pathOfDescriptor());
+      Files.setAttribute(created, "unix:uid", Files.getAttribute(descriptorPath(), "unix:uid"));
+      return FileChannel.open(created, StandardOpenOption.READ, StandardOpenOption.WRITE);
+    }
+  }
+
   /** Reads a regular file. Fails if it is larger than the limit. */
   public byte[] readSmallFile(String name, int bytesMax) throws IOException {
     try (InputStream in = Channels.newInputStream(openChildFile(name))) {

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -77,6 +78,16 @@ public final class ProgramRunner {
         .directory(WORKING_DIRECTORY)
         .redirectError(ProcessBuilder.Redirect.DISCARD)
         .start();
+  }
+
+  /**
+   * Like {@link #start}, with more environment variables. The caller must read the error output.
+   */
+  public Process startWithEnvironment(Map<String, String> variables, String name)
+      throws IOException {
+    ProcessBuilder builder = new ProcessBuilder(commandLine(name)).directory(WORKING_DIRECTORY);
+    builder.environment().putAll(variables);
+    return builder.start();
   }
 
   /** Runs a program to completion, and returns whether its exit code was 0. */

@@ -402,6 +402,20 @@ final class TestVm implements AutoCloseable {
     return errors;
   }
 
+  /** Whether QEMU has any node of a capture cycle. */
+  boolean hasCycleNodes() {
+    try {
+      return virsh("qemu-monitor-command", "web", "{\"execute\": \"query-named-block-nodes\"}")
+          .contains("\"node-name\":\"bs");
+    } catch (IOException | InterruptedException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  long libvirtPid() {
+    return daemon.pid();
+  }
+
   /** Waits until the guest has written this many more blocks; both disks then have new ones. */
   void awaitWrites(int more) throws IOException, InterruptedException {
     int before = Math.max(written(), starts.getLast().before());

@@ -10,6 +10,7 @@ import io.backstay.host.group.ProcessLauncher;
 import io.backstay.nbd.NbdBlockDevice;
 import io.backstay.nbd.NbdClient;
 import io.backstay.nbd.NbdConnector;
+import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -20,6 +21,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.function.Executable;
 
 /** A group of real processes beside a {@link TestVm}. */
@@ -34,10 +36,11 @@ final class VmGroup implements AutoCloseable {
     this.group = new LiveGroup(directory.resolve("group"));
   }
 
-  static VmGroup up(Path directory, TestVm vm) throws Exception {
+  static VmGroup up(Path directory, TestVm vm, String... options) throws Exception {
     VmGroup group = new VmGroup(directory, vm);
-    group.runForked(
-        "up", "--gateways", "0", "--while", Long.toString(ProcessHandle.current().pid()));
+    List<String> up =
+        List.of("up", "--gateways", "0", "--while", Long.toString(ProcessHandle.current().pid()));
+    group.runForked(Stream.concat(up.stream(), Stream.of(options)).toArray(String[]::new));
     return group;
   }
 
@@ -110,6 +113,53 @@ final class VmGroup implements AutoCloseable {
     for (JsonNode point : backstay("point", "list", volume).successJson("point-list"))
       points.put(Instant.parse(point.path("time").asText()), point.path("gid").asLong());
     return points;
+  }
+
+  /**
+   * The newest point of a volume at an archive; missing if there is none, or the archive is down.
+   */
+  JsonNode newestPoint(String volume, String archive) {
+    JsonNode points = backstay("point", "list", volume, "--archive", archive).json();
+    return points.path(points.size() - 1);
+  }
+
+  /** Waits until the archive has a continuous point from after now, for all volumes of "web". */
+  Instant awaitContinuousPoint(String archive) {
+    Instant now = Env.system().now();
+    try {
+      for (String volume : List.of("web-vda", "web-vdb", "web-definition"))
+        Await.until(
+            "a continuous point of %s at %s".formatted(volume, archive),
+            () -> {
+              JsonNode newest = newestPoint(volume, archive);
+              return newest.path("proof").asText().equals("continuous")
+                  && Instant.parse(newest.path("time").asText()).isAfter(now);
+            });
+    } catch (AssertionError e) {
+      throw new AssertionError(backstay("vm", "list").out() + group.logs(), e);
+    }
+    return Env.system().now();
+  }
+
+  /**
+   * Checks that each moment of "web" after this time has exactly the writes 1 to N. Returns N by
+   * time.
+   */
+  NavigableMap<Instant, Long> verifyMoments(Instant after) throws IOException {
+    NavigableMap<Instant, Long> first = points("web-vda");
+    NavigableMap<Instant, Long> second = points("web-vdb");
+    NavigableMap<Instant, Long> writes = new TreeMap<>();
+    for (Instant time : first.tailMap(after, false).keySet())
+      if (second.containsKey(time))
+        writes.put(
+            time,
+            vm.lastConsistentWrite(
+                read("web-vda", first.get(time)), read("web-vdb", second.get(time))));
+    return writes;
+  }
+
+  LiveGroup processes() {
+    return group;
   }
 
   byte[] read(String volume, long gid) throws IOException {

@@ -91,7 +91,9 @@ public record Point(
     /** Read from a frozen copy, taken while the guest's file systems were frozen. */
     CONSISTENT,
     /** Frozen while the VM was running: its file systems look as they would after a power loss. */
-    CRASH_CONSISTENT;
+    CRASH_CONSISTENT,
+    /** Crash-consistent, and captured by the continuous backup of a VM. */
+    CONTINUOUS;
 
     @JsonValue
     public String externalName() {

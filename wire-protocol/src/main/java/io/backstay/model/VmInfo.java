@@ -71,6 +71,11 @@ public record VmInfo(
     }
   }
 
+  /**
+   * @param problem why the host could not take over the VM, for people; empty if it could
+   */
+  public record StandbyCheck(Instant time, Optional<String> problem) {}
+
   /** The disks that backups should include. */
   public List<VmDisk> includedDisks() {
     return disks.stream()

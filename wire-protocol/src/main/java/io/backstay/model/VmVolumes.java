@@ -65,6 +65,11 @@ public record VmVolumes(VolumeRecord definition, Map<String, VolumeRecord> disks
     return prefixOf(definition.volume());
   }
 
+  /** The disks' volumes, followed by the definition's. */
+  public List<VolumeRecord> all() {
+    return Stream.concat(disks.values().stream(), Stream.of(definition)).toList();
+  }
+
   public String vmUuid() {
     return VmDisk.parsePseudoPath(definition.device()).orElseThrow().uuid();
   }

@@ -3,6 +3,7 @@ package io.backstay.model;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.platform.SourceIdentity;
 import io.soabase.recordbuilder.core.RecordBuilder;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
@@ -38,6 +39,8 @@ import java.util.stream.Stream;
  * @param preferredPrimary the archive that was the primary until it went down, and becomes the
  *     primary again once it has caught up
  * @param share whether archives may store its images together with similar ones; empty for yes
+ * @param captureSeconds for the definition of a VM, the time between the VM's continuous points. 0
+ *     if continuous backup was switched off, and empty if it was never on
  */
 @RecordBuilder
 public record VolumeRecord(
@@ -59,7 +62,8 @@ public record VolumeRecord(
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> substitutes,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> retired,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> preferredPrimary,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Boolean> share) {
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Boolean> share,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Integer> captureSeconds) {
   public VolumeRecord {
     source = Objects.requireNonNullElse(source, SourceIdentity.UNKNOWN);
     if (log.isPresent() && shipping.isEmpty()) shipping = Optional.of(ShippingSettings.NONE);
@@ -145,6 +149,18 @@ public record VolumeRecord(
   /** The next version of this record, with a different source. */
   public VolumeRecord withSource(String device, SourceIdentity source) {
     return nextVersionBuilder().device(device).source(source).build();
+  }
+
+  /** Present for the definition of a VM that is backed up continuously. */
+  public Optional<Duration> captureInterval() {
+    return captureSeconds
+        .filter(seconds -> seconds > 0 && retired.isEmpty())
+        .map(Duration::ofSeconds);
+  }
+
+  /** The next version of this record, with another {@link #captureSeconds}. */
+  public VolumeRecord withCaptureSeconds(int seconds) {
+    return nextVersionBuilder().captureSeconds(Optional.of(seconds)).build();
   }
 
   public boolean allowsSharing() {
@@ -376,6 +392,7 @@ public record VolumeRecord(
             .retired(later.retired)
             .preferredPrimary(later.preferredPrimary)
             .share(later.share)
+            .captureSeconds(later.captureSeconds)
             .build());
   }
 

@@ -11,8 +11,10 @@ public sealed interface ImageSource {
    *
    * @param moment when the source was frozen; used as the point's time. If absent, the time of the
    *     first read is used
+   * @param reservesGids whether continuous points may follow; see {@link
+   *     PlainVolumeCutFactory#GIDS_PER_BACKUP}
    */
-  record Plain(Optional<Instant> moment) implements ImageSource {}
+  record Plain(Optional<Instant> moment, boolean reservesGids) implements ImageSource {}
 
   /** A logged volume, read by its storage server while clients are writing. */
   record Logged(Message.ImageLogStart origin) implements ImageSource {}

@@ -125,6 +125,11 @@ public sealed interface Message {
       return source instanceof ImageSource.Plain plain ? plain.moment() : Optional.empty();
     }
 
+    /** See {@link ImageSource.Plain#reservesGids}; false for other sources. */
+    public boolean reservesGids() {
+      return source instanceof ImageSource.Plain plain && plain.reservesGids();
+    }
+
     @JsonValue
     OpenImageWireFormat fields() {
       return OpenImageWireFormat.of(this);

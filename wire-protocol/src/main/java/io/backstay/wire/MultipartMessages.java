@@ -25,6 +25,7 @@ public final class MultipartMessages {
           Command.ReadCatalogCopy _,
           Command.ListTokens _,
           VmCommand.ListVms _,
+          VmCommand.ListCaptures _,
           Command.ListOpenRuns _,
           Command.OutlinePointCoverage _,
           Command.ForConsole _,

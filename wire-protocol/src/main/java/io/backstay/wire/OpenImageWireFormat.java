@@ -17,7 +17,8 @@ record OpenImageWireFormat(
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<HashBackupLogStatus> comparison,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Point> point,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<String> seed,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> moment) {
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> moment,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Boolean> reservesGids) {
 
   static OpenImageWireFormat of(Message.OpenImage open) {
     Optional<ImageSource.Replica> replica =
@@ -32,7 +33,8 @@ record OpenImageWireFormat(
         open.comparison(),
         replica.map(ImageSource.Replica::point),
         replica.flatMap(ImageSource.Replica::seed),
-        open.frozenAt());
+        open.frozenAt(),
+        Optional.of(true).filter(_ -> open.reservesGids()));
   }
 
   Message.OpenImage toMessage() {
@@ -43,6 +45,6 @@ record OpenImageWireFormat(
     if (point.isPresent()) return new ImageSource.Replica(origin.orElseThrow(), point.get(), seed);
     return origin.isPresent()
         ? new ImageSource.Logged(origin.get())
-        : new ImageSource.Plain(moment);
+        : new ImageSource.Plain(moment, reservesGids.orElse(false));
   }
 }

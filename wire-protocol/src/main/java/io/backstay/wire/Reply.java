@@ -5,6 +5,7 @@ import io.backstay.model.AccessToken;
 import io.backstay.model.ActiveTemporalHost;
 import io.backstay.model.AuditEntry;
 import io.backstay.model.Bytes;
+import io.backstay.model.CaptureStatus;
 import io.backstay.model.CatalogNodeList;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.Cut;
@@ -52,6 +53,7 @@ public sealed interface Reply {
    * @param hasLibvirt whether libvirt's client is installed
    * @param rehearsals the last restore drill on this host of each VM, wherever that VM runs, by the
    *     prefix of its volumes
+   * @param standbyChecks the last check of this host as the standby of each VM, by the same prefix
    */
   record Vms(
       List<VmInfo> vms,
@@ -59,7 +61,8 @@ public sealed interface Reply {
       Optional<String> error,
       boolean hasLibvirt,
       List<LaunchedVmRestore> launched,
-      Map<String, VmInfo.BootRehearsalResult> rehearsals)
+      Map<String, VmInfo.BootRehearsalResult> rehearsals,
+      Map<String, VmInfo.StandbyCheck> standbyChecks)
       implements Reply {
 
     /**
@@ -79,7 +82,8 @@ public sealed interface Reply {
     /** For a host whose VMs are unknown. */
     public static Vms unavailable(
         String error, boolean hasLibvirt, List<LaunchedVmRestore> launched) {
-      return new Vms(List.of(), List.of(), Optional.of(error), hasLibvirt, launched, Map.of());
+      return new Vms(
+          List.of(), List.of(), Optional.of(error), hasLibvirt, launched, Map.of(), Map.of());
     }
 
     public Optional<VmInfo> find(String uuid) {
@@ -91,6 +95,11 @@ public sealed interface Reply {
    * @param warnings backup behaviour that the operator may not expect, for people
    */
   record VmIncluded(List<String> warnings) implements Reply {}
+
+  /**
+   * @param vms the server's continuous VMs, by the prefix of their volumes
+   */
+  record Captures(Map<String, CaptureStatus> vms) implements Reply {}
 
   /**
    * @param started whether the VM has been started

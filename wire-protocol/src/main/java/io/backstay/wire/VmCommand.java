@@ -2,6 +2,7 @@ package io.backstay.wire;
 
 import io.backstay.model.SignedContent;
 import io.backstay.model.VmRestoreRequest;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
@@ -41,6 +42,32 @@ public sealed interface VmCommand extends Command.ForVms {
    * @param uuid empty to stop adding new VMs
    */
   record ExcludeVm(Optional<String> uuid, String name) implements VmCommand {}
+
+  /** Answered by {@link Reply.Captures}, without calling libvirt. */
+  record ListCaptures() implements VmCommand {}
+
+  /**
+   * Check that a VM can be backed up continuously. Answered by {@link Reply.VmIncluded}.
+   *
+   * @param targets the disks that would be backed up
+   */
+  record CheckCapture(String uuid, List<String> targets) implements VmCommand {}
+
+  /**
+   * Suspend all backups of a VM. Answered by {@link Reply.Done} once no job of ours is left in
+   * QEMU.
+   *
+   * @param duration zero to resume the backups
+   */
+  record PauseBackups(String uuid, Duration duration) implements VmCommand {}
+
+  /**
+   * Check that this host could take over a VM, and record the outcome for {@code doctor}. Answered
+   * by {@link Reply.VmRestorePlanned}.
+   *
+   * @param volume the volume of the VM's definition
+   */
+  record CheckStandby(String volume, SignedContent access) implements VmCommand {}
 
   /**
    * Check an order without changing anything. Answered by {@link Reply.VmRestorePlanned}.

@@ -121,6 +121,10 @@ public record Problem(
     VM_SCRATCH_FULL(true),
     /** The last rehearsal did not boot a VM, or a scheduled one is overdue. */
     VM_DRILL_FAILED(false),
+    /** A continuous VM has changes older than a minute that an archive lacks. */
+    VM_CONTINUOUS_LATE(false),
+    /** A VM's standby host could not take it over, or has not been checked. */
+    VM_STANDBY_NOT_READY(false),
     /** Most of the volume was rewritten, as ransomware would do. */
     VOLUME_REWRITTEN(true),
     SCHEDULE_LATE(false),

@@ -6,6 +6,7 @@ import io.backstay.activity.ActivityRpcClient;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
+import io.backstay.model.VmVolumes;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.platform.DeviceInfo;
@@ -96,6 +97,12 @@ public final class VolumePlanActivitiesImpl implements VolumePlanActivities {
     String storage = record.storage();
     Optional<Reply.VolumeInfo> source =
         Optional.ofNullable(queries.volumeInfo(record.volume(), List.of(storage)).get(storage));
+    if (VmVolumes.isDefinitionVolume(record)
+        && input.cutInterval() != null
+        && input.equals(SetVolumeWorkflow.Input.ofCutInterval(input.volume(), input.cutInterval())))
+      return planOrFail(() ->
+          SetVolumePlan.forCapture(
+              context.head(), record, input.toUpdate().cutSeconds().orElseThrow(), source));
     return planOrFail(() ->
         SetVolumePlan.choose(
             context.head(), calls.fetchCatalog(), record, input.toUpdate(), source));

@@ -82,6 +82,7 @@ public final class BackstayWorker implements AutoCloseable {
   private final ScheduleReconciler schedules;
   private final LateVolumeGauge late;
   private final GapBackupScheduler gaps;
+  private final VmGapScheduler vmGaps;
   private final SourceVerifyScheduler sources;
   private final DamageRepairScheduler repairs;
   private final NewCopyScheduler copies;
@@ -120,7 +121,10 @@ public final class BackstayWorker implements AutoCloseable {
     this.late = new LateVolumeGauge(servers, registry, env);
     this.sources =
         new SourceVerifyScheduler(servers, TemporalRunClient.forNamespace(namespace, env)::start);
-    this.gaps = new GapBackupScheduler(servers, TemporalRunClient.forNamespace(namespace, env));
+    TemporalRunClient runs = TemporalRunClient.forNamespace(namespace, env);
+    this.gaps = new GapBackupScheduler(servers, runs);
+    this.vmGaps =
+        new VmGapScheduler(servers, runs::start, id -> runs.findOpen(id).isPresent(), env);
     this.repairs =
         new DamageRepairScheduler(servers, TemporalRunClient.forNamespace(namespace, env), env);
     this.copies =
@@ -205,6 +209,8 @@ public final class BackstayWorker implements AutoCloseable {
         () -> stuckRuns = new RunLister(temporal, settings.namespace(), env).listStuck());
     inOwnNamespace("find late backups", late::update);
     inOwnNamespace("close gaps in the backups", gaps::startDue);
+    schedulePeriodic(
+        VmGapScheduler.POLL_INTERVAL, "close gaps in the continuous backup of VMs", vmGaps::poll);
     inOwnNamespace("verify converted disks", sources::startDue);
     inOwnNamespace("repair damaged points", repairs::startDue);
     if (closed) tasks.forEach(PeriodicTask::stop);

@@ -28,7 +28,7 @@ class VmVolumeReconcilerTest {
   private static final String UUID = "be1293b6-bb1d-4feb-912d-2115ec49db1e";
   private static final String OTHER = "00000000-bb1d-4feb-912d-2115ec49db1e";
   private static final Reply.Vms EMPTY =
-      new Reply.Vms(List.of(), List.of(), Optional.empty(), true, List.of(), Map.of());
+      new Reply.Vms(List.of(), List.of(), Optional.empty(), true, List.of(), Map.of(), Map.of());
 
   private final Map<String, VolumeRecord> volumes =
       new TreeMap<>(Map.of("web-definition", record("definition"), "web-vda", record("vda")));
@@ -90,7 +90,8 @@ class VmVolumeReconcilerTest {
             List.of(),
             Optional.empty(),
             Optional.empty());
-    return new Reply.Vms(List.of(vm), List.of(), Optional.empty(), true, List.of(), Map.of());
+    return new Reply.Vms(
+        List.of(vm), List.of(), Optional.empty(), true, List.of(), Map.of(), Map.of());
   }
 
   private List<String> changes(Map<String, Reply.Vms> replies) {

@@ -176,6 +176,8 @@ public final class ResultFormatter {
                       bytes(r.bytesCompared()),
                       DurationFormatter.format((long) r.ageSeconds()));
           case RestoreVmWorkflow.Result r -> text(r);
+          case VmDrillWorkflow.Result r when r.seconds() == 0 ->
+              "%s has what it needs to take over %s".formatted(r.host(), r.vm());
           case VmDrillWorkflow.Result r ->
               "%s%s as of %s booted on %s: its guest agent answered after %s. The copy was removed."
                   .formatted(

@@ -88,7 +88,7 @@ public final class PointCommands {
               + " request, and merges keep it. The PROOF column appears if a point is unproven,"
               + " meaning that the volume may have changed while it was being read. For a virtual"
               + " machine's disk, PROOF shows whether the files are consistent, or only"
-              + " crash-consistent (as after a power failure).",
+              + " crash-consistent (as after a power failure). The continuous points of a VM are crash-consistent too.",
       footer = {
         "  backstay point list vol0 --last 20",
         "  backstay point list vol0 --snapshots -o json"

@@ -1,5 +1,6 @@
 package io.backstay.cli.vm;
 
+import io.backstay.cli.command.Answer;
 import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.RetentionPrinter;
 import io.backstay.cli.command.RunPrinter;
@@ -9,10 +10,14 @@ import io.backstay.client.schedule.RetentionShorthand;
 import io.backstay.client.vm.AddVmRequest;
 import io.backstay.model.Names;
 import io.backstay.model.RetentionPolicy;
+import io.backstay.model.WriteLogConfig;
 import io.backstay.workflow.core.DurationParser;
+import io.backstay.workflow.volume.SetVolumeWorkflow;
 import java.nio.file.Path;
 import java.time.ZoneId;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
@@ -24,9 +29,10 @@ import picocli.CommandLine.Option;
     name = "add",
     description = {
       "Back up a virtual machine on any host. Each disk becomes a volume named after the VM: web-vda, web-vdb. The volume web-definition holds its definition, UEFI variables, TPM state and small CD images. Disks that are attached later are added by the next backup.",
-      "No data is read unless you specify --schedule. Repeat the command to change a setting."
+      "No data is read unless you specify --schedule, --continuous or --standby. Repeat the command to change a setting."
     },
     footer = {
+      "  backstay vm add web --continuous --standby h2",
       "  backstay vm add web --schedule 1h --keep 14d,12m --copy a1",
       "  backstay vm add --all --schedule 1d --keep 30d",
       "  backstay vm add db --exclude vdc --scratch /srv/scratch --scratch-limit 50G"
@@ -73,6 +79,28 @@ final class AddVmCommand extends CliCommand {
           "The most scratch space for one backup. Default: what the file system can spare.")
   private Long scratchBytesMax;
 
+  @Option(
+      names = "--continuous",
+      arity = "0..1",
+      fallbackValue = "yes",
+      paramLabel = "yes|no",
+      description =
+          "Make a crash-consistent restore point every few seconds. Unless you specify otherwise, a new VM also gets an hourly backup, and keeps all points for a day, hourly points for 48 hours and daily points for 14 days.")
+  private Answer continuous;
+
+  @Option(
+      names = "--cut-interval",
+      paramLabel = "TIME",
+      description = "With --continuous: the time between restore points, at least 2s. Default: 5s.")
+  private String cutInterval;
+
+  @Option(
+      names = "--standby",
+      paramLabel = "HOST",
+      description =
+          "Prepare this host to take over the VM: keep a copy in its archive, check the host daily, and boot the VM there in a weekly drill. 'none' ends the checks and drills.")
+  private String standby;
+
   @ArgGroup(exclusive = false)
   private PolicyOptions policy;
 
@@ -80,10 +108,9 @@ final class AddVmCommand extends CliCommand {
   static final class PolicyOptions {
     @Option(
         names = "--schedule",
-        required = true,
         paramLabel = "TIME",
         description =
-            "Back up now, and again at this interval: 1h, 1d. Adds a policy named after the VM, or 'vms' with --all.")
+            "Back up now, and again at this interval: 1h, 1d. Adds a policy named after the VM, or 'vms' with --all. Default with --continuous: 1h.")
     private String interval;
 
     @Option(
@@ -107,7 +134,9 @@ final class AddVmCommand extends CliCommand {
       return new BackupPolicySpec(
           name,
           volumes,
-          DurationParser.parse(interval),
+          interval == null
+              ? AddVmRequest.CONTINUOUS_BACKUP_INTERVAL
+              : DurationParser.parse(interval),
           kept,
           copies,
           Optional.empty(),
@@ -117,6 +146,16 @@ final class AddVmCommand extends CliCommand {
 
   @Override
   public Integer call() throws Exception {
+    if (cutInterval != null && continuous != Answer.YES)
+      throw new IllegalArgumentException("--cut-interval needs --continuous");
+    if (policy != null && policy.interval == null && continuous != Answer.YES)
+      throw new IllegalArgumentException("--keep and --copy need --schedule or --continuous");
+    Optional<String> interval =
+        Optional.ofNullable(continuous)
+            .map(answer ->
+                answer == Answer.NO
+                    ? SetVolumeWorkflow.Input.NONE
+                    : Objects.requireNonNullElse(cutInterval, WriteLogConfig.CUT_SECONDS + "s"));
     var addition =
         new AddVmRequest(
             selection.vm(),
@@ -126,7 +165,9 @@ final class AddVmCommand extends CliCommand {
             archives,
             Optional.ofNullable(scratch).map(path -> path.toAbsolutePath().normalize().toString()),
             Optional.ofNullable(scratchBytesMax),
-            Optional.ofNullable(policy).map(given -> given::toPolicy));
+            Optional.ofNullable(policy).map(given -> given::toPolicy),
+            interval,
+            Optional.ofNullable(standby));
     AddVmRequest.Result result =
         cliContext
             .client()
@@ -139,10 +180,7 @@ final class AddVmCommand extends CliCommand {
         result.stateFiles().isEmpty()
             ? ""
             : " (with %s)".formatted(String.join(", ", result.stateFiles()));
-    String next =
-        policy == null
-            ? "to back up now: backstay backup hash '%s'".formatted(result.selection())
-            : "backed up every " + policy.interval;
+    String next = describeSettings(interval, result.selection());
     print(
         result,
         _ ->
@@ -156,5 +194,19 @@ final class AddVmCommand extends CliCommand {
                         next));
     if (policy == null || policy.keep == null) RetentionPrinter.print(cliContext, result.volumes());
     return 0;
+  }
+
+  private String describeSettings(Optional<String> interval, String volumes) {
+    List<String> parts = new ArrayList<>();
+    interval.ifPresent(time ->
+        parts.add(
+            time.equals(SetVolumeWorkflow.Input.NONE)
+                ? "continuous backup is off"
+                : "a restore point every " + time));
+    if (policy != null && policy.interval != null) parts.add("backed up every " + policy.interval);
+    if (standby != null) parts.add("standby: " + standby);
+    return parts.isEmpty()
+        ? "to back up now: backstay backup hash '%s'".formatted(volumes)
+        : String.join("; ", parts);
   }
 }

@@ -4,8 +4,13 @@ import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.CliContext;
 import io.backstay.cli.terminal.Table;
 import io.backstay.cli.terminal.UnitFormat;
+import io.backstay.client.status.VmCapture;
 import io.backstay.client.vm.VmClient;
+import io.backstay.model.CaptureStatus;
 import io.backstay.model.VmInfo;
+import io.backstay.policy.Plan;
+import io.backstay.workflow.core.DurationParser;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -16,13 +21,13 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code vm list | add | remove | restore}. */
+/** {@code vm list | add | remove | pause | resume | restore}. */
 @Command(
     name = "vm",
     description = "Back up and restore virtual machines (QEMU with libvirt) on any host.",
     footer = {
       "  backstay vm list",
-      "  backstay vm add web --schedule 1h",
+      "  backstay vm add web --continuous",
       "  backstay vm restore web --as web-test"
     })
 public final class VmCommands {
@@ -34,6 +39,8 @@ public final class VmCommands {
         .addSubcommand(new ListVms().bindContext(cliContext))
         .addSubcommand(new AddVmCommand().bindContext(cliContext))
         .addSubcommand(new ExcludeFromBackup().bindContext(cliContext))
+        .addSubcommand(new PauseBackups().bindContext(cliContext))
+        .addSubcommand(new ResumeBackups().bindContext(cliContext))
         .addSubcommand(new RestoreVmCommand().bindContext(cliContext));
   }
 
@@ -108,6 +115,7 @@ public final class VmCommands {
           notes.add(
               "! %s of %s: %s"
                   .formatted(omittedDevice.part(), vm.name(), omittedDevice.description()));
+        vm.continuous().ifPresent(capture -> notes.add(text(vm, capture)));
         vm.drill()
             .ifPresent(drill ->
                 notes.add(
@@ -116,6 +124,31 @@ public final class VmCommands {
       }
       notes.addFirst(table.toString());
       return String.join("\n", notes);
+    }
+
+    private static String text(VmClient.VmSummary vm, VmCapture capture) {
+      String state =
+          capture
+              .status()
+              .map(status ->
+                  status
+                      .reason()
+                      .map(reason ->
+                          (status.state() == CaptureStatus.State.INACTIVE
+                                  ? "inactive: "
+                                  : "waiting: ")
+                              + reason)
+                      .orElse("every %d s".formatted(capture.intervalSeconds())))
+              .orElse("unknown");
+      return "continuous backup of %s: %s; %s"
+          .formatted(
+              vm.name(),
+              state,
+              vm.ageSeconds()
+                  .map(age ->
+                      "restorable up to %s ago"
+                          .formatted(Plan.formatDuration(Duration.ofSeconds(age))))
+                  .orElse("its age is unknown"));
     }
 
     private static String text(VmInfo.BootRehearsalResult drill) {
@@ -150,6 +183,58 @@ public final class VmCommands {
                   .orElse("new virtual machines on %s are no longer added automatically")
                   .replace("%s", String.join(", ", done.hosts())));
       return 0;
+    }
+  }
+
+  /** What {@code vm pause} and {@code vm resume} share. */
+  abstract static class PauseCommand extends CliCommand {
+    @Parameters(paramLabel = "VM", description = "Name or UUID of the virtual machine.")
+    private String name;
+
+    @Option(
+        names = "--host",
+        paramLabel = "HOST",
+        description = "The VM's host, if several hosts have a VM with this name.")
+    private String host;
+
+    Integer pauseFor(Duration duration) throws Exception {
+      print(
+          cliContext.client().vms().pauseBackups(name, Optional.ofNullable(host), duration),
+          done ->
+              done.vm()
+                  + done.until()
+                      .map(until -> ": backups are paused until " + UnitFormat.time(until))
+                      .orElse(": backups are no longer paused"));
+      return 0;
+    }
+  }
+
+  @Command(
+      name = "pause",
+      description =
+          "Pause the backups of a virtual machine, so that they cannot collide with a migration, snapshot or resize. The guest keeps running. A backup in progress is aborted, and starts over after the pause.",
+      footer = "  backstay vm pause web --for 10m")
+  static final class PauseBackups extends PauseCommand {
+    @Option(
+        names = "--for",
+        paramLabel = "TIME",
+        description = "When the backups resume automatically. Default: 10m.")
+    private String duration = "10m";
+
+    @Override
+    public Integer call() throws Exception {
+      return pauseFor(DurationParser.parse(duration));
+    }
+  }
+
+  @Command(
+      name = "resume",
+      description = "Resume the backups of a virtual machine before its pause ends.",
+      footer = "  backstay vm resume web")
+  static final class ResumeBackups extends PauseCommand {
+    @Override
+    public Integer call() throws Exception {
+      return pauseFor(Duration.ZERO);
     }
   }
 }

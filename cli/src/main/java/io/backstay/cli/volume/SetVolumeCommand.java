@@ -1,5 +1,6 @@
 package io.backstay.cli.volume;
 
+import io.backstay.cli.command.Answer;
 import io.backstay.cli.command.ServerPathConverter;
 import io.backstay.cli.command.SingleVolumeCommand;
 import io.backstay.model.Compression;
@@ -109,11 +110,6 @@ public final class SetVolumeCommand extends SingleVolumeCommand {
   private HookOptions hooks;
 
   @Spec private CommandSpec spec;
-
-  private enum Answer {
-    YES,
-    NO
-  }
 
   @Override
   public Integer call() throws Exception {

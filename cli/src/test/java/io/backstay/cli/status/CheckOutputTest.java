@@ -85,6 +85,7 @@ class CheckOutputTest {
         usual.proxies(),
         usual.standbys(),
         usual.hops(),
+        usual.capture(),
         List.of());
   }
 

@@ -133,6 +133,7 @@ class StatusOutputTest {
         List.of("p0", "p1"),
         List.of(),
         hops(archive),
+        Optional.empty(),
         List.of(problems));
   }
 

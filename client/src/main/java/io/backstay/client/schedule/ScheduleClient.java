@@ -110,12 +110,15 @@ public final class ScheduleClient {
     return publish(record.name(), "added");
   }
 
-  /** A rehearsal reads a VM's points on its own host, which an operator must permit. */
+  /** A rehearsal reads a VM's points, which an operator must permit. */
   private Map<String, Object> fields(ScheduleSpec schedule) throws IOException {
     if (schedule.kind() != ScheduledRunKind.DRILL_VM) return schedule.with();
     Map<String, Object> fields = new TreeMap<>(schedule.with());
     var access =
-        new VmBackupReadPermission(connection.groupId(), schedule.volumes(), Optional.empty());
+        new VmBackupReadPermission(
+            connection.groupId(),
+            schedule.volumes(),
+            Optional.ofNullable((String) fields.get("storage")));
     fields.put("grant", GrantCodec.encode(connection.signer().sign(access)));
     return fields;
   }
@@ -146,6 +149,12 @@ public final class ScheduleClient {
       throws BackstayException, IOException, InterruptedException {
     store.remove(store.get(name).name());
     return publish(name, "removed");
+  }
+
+  /** Like {@link #remove}, but does nothing if there is no such schedule. */
+  public void removeIfExists(String name)
+      throws BackstayException, IOException, InterruptedException {
+    if (store.all().stream().anyMatch(schedule -> schedule.name().equals(name))) remove(name);
   }
 
   /** Runs a schedule now. Volumes whose last run is still in progress are skipped. */

@@ -156,7 +156,7 @@ record OverviewBuilder(StatusReport report, CatalogView catalog, List<HostReport
 
   private static String backup(Volume volume) {
     if (volume.state().equals(StatusReport.RETIRED)) return "retired";
-    return volume.kind() == VolumeKind.LOGGED
+    return volume.kind() == VolumeKind.LOGGED || volume.capture().isPresent()
         ? "continuous"
         : volume.hops().archiveStage(volume.primary()).schedule().orElse("manual");
   }

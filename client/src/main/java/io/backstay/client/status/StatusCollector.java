@@ -36,6 +36,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -64,6 +65,7 @@ public final class StatusCollector {
   private final Map<String, Reply.Volumes> volumes = new ConcurrentHashMap<>();
   private final SortedMap<String, Reply.WorkerInfo> workers = new ConcurrentSkipListMap<>();
   private final Map<String, Reply.Vms> vms = new ConcurrentHashMap<>();
+  private final Map<String, Reply.Captures> captures = new ConcurrentHashMap<>();
   private final Map<String, CatalogNodeInfo> nodes = new ConcurrentHashMap<>();
   private final Map<String, String> errors = new ConcurrentHashMap<>();
 
@@ -123,7 +125,7 @@ public final class StatusCollector {
         queryAll(
             remoteServers.stream().<Runnable>map(server -> () -> queryServer(server)).toList());
     WakeSignal proven = queryAll(verificationQueries());
-    WakeSignal listed = queryAll(vmQueries());
+    WakeSignal listed = queryAll(Stream.concat(vmQueries().stream(), captureQueries()).toList());
     long until = env.nanoTime() + REPLY_TIMEOUT.toNanos();
     for (WakeSignal signal : List.of(answered, others, proven, described, listed))
       signal.await(Duration.ofNanos(Math.max(1, until - env.nanoTime())));
@@ -158,6 +160,7 @@ public final class StatusCollector {
         new ArrayList<>(known.map(MovedSourceDiagnoser::diagnose).orElse(List.of()));
     known.ifPresent(
         view -> ofSources.addAll(new VmDiagnoser(view, vms, schedules, now).diagnose()));
+    Map<String, VmCapture> vmCaptures = diagnoseCaptures(replies, ofSources);
     for (Problem problem :
         BucketDiagnoser.diagnose(volumes, known.map(CatalogView::volumes).orElse(Map.of()), now))
       ofSources.add(
@@ -181,7 +184,10 @@ public final class StatusCollector {
             problems.replaceAll(
                 problem -> RunDiagnoser.explainPendingMove(problem, view.reservations())));
       List<Problem> explained = pools.refine(record, blocked.refine(record.volume(), problems));
-      reports.add(new VolumeStatusBuilder(record, replies, explained).build());
+      reports.add(
+          new VolumeStatusBuilder(
+                  record, replies, Optional.ofNullable(vmCaptures.get(record.volume())), explained)
+              .build());
     }
     List<Problem> ofServers =
         pools.refine(blocked.refine(crashes.refine(diagnosis.serverProblems())), records());
@@ -328,6 +334,32 @@ public final class StatusCollector {
                     .ifPresent(operations ->
                         recordReply(() -> verifications.addAll(operations.reports()))))
         .toList();
+  }
+
+  private Stream<Runnable> captureQueries() {
+    return known.stream()
+        .flatMap(view -> view.volumes().values().stream())
+        .filter(record -> record.captureInterval().isPresent())
+        .map(VolumeRecord::storage)
+        .distinct()
+        .map(storage ->
+            () ->
+                query(storage, new VmCommand.ListCaptures(), Reply.Captures.class)
+                    .ifPresent(listed -> recordReply(() -> captures.put(storage, listed))));
+  }
+
+  /** Adds the findings about continuous VMs, and returns their captures by volume. */
+  private Map<String, VmCapture> diagnoseCaptures(
+      VolumeInfoByServer replies, List<Problem> problems) {
+    Map<String, VmCapture> byVolume = new HashMap<>();
+    for (VmVolumes vm :
+        VmVolumes.groupByPrefix(known.map(CatalogView::volumes).orElse(Map.of()).values()).values())
+      VmCapture.of(vm, captures)
+          .ifPresent(capture -> {
+            vm.all().forEach(record -> byVolume.put(record.volume(), capture));
+            new VmCaptureDiagnoser(vm, capture, replies).diagnose().ifPresent(problems::add);
+          });
+    return byVolume;
   }
 
   private List<Runnable> vmQueries() {

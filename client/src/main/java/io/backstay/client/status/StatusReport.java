@@ -241,6 +241,7 @@ public record StatusReport(
    *     source
    * @param proxies the proxies for its log, in order of preference
    * @param standbys other servers that receive the same client writes
+   * @param capture present for a volume of a VM that is backed up continuously
    * @param problems the volume's problems, including its unreachable servers
    */
   public record Volume(
@@ -264,6 +265,7 @@ public record StatusReport(
       List<String> proxies,
       List<StandbyServerStatus> standbys,
       PipelineStatus hops,
+      @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<VmCapture> capture,
       @JsonIgnore List<Problem> problems) {
     /** One line for each problem. */
     @JsonProperty
@@ -283,6 +285,8 @@ public record StatusReport(
       if (archive.state() != ProcessState.UP) return ProtectionLevel.UNKNOWN;
       if (newestRestorable.isEmpty()) return ProtectionLevel.NONE;
       if (state.equals(RETIRED)) return ProtectionLevel.RETIRED;
+      if (capture.isPresent() && !state.equals(DETACHED))
+        return capture.get().protection(ageSeconds.orElse(Long.MAX_VALUE));
       if (kind == VolumeKind.PLAIN) return ProtectionLevel.FULL_BACKUPS;
       if (state.equals(ProcessState.UNKNOWN.name())) return ProtectionLevel.UNKNOWN;
       boolean followed =

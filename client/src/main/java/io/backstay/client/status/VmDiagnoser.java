@@ -100,7 +100,8 @@ record VmDiagnoser(
             vm.scratch()
                 .filter(shortage -> shortage.failures() >= SHORTAGES_REPORTED)
                 .map(shortage -> shortageProblem(subject, vm, shortage)),
-            checkDrill(subject, vm))
+            checkDrill(subject, vm),
+            checkStandby(subject, vm, storage))
         .flatMap(Optional::stream)
         .toList();
   }
@@ -193,9 +194,8 @@ record VmDiagnoser(
 
   /** A drill that is refused before the VM starts leaves no outcome. */
   private Optional<String> overdue(String volume, VmInfo vm) {
-    return schedules.stream()
-        .filter(schedule -> !schedule.paused() && schedule.run().equals(VmDrillWorkflow.TYPE))
-        .filter(schedule -> Names.selectorPattern(schedule.volumes()).matcher(volume).matches())
+    return drillSchedules(volume)
+        .filter(schedule -> !isStandbyCheck(schedule))
         .filter(schedule -> {
           Instant last =
               lastDrill(vm)
@@ -208,5 +208,50 @@ record VmDiagnoser(
             "schedule %s has not rehearsed VM %s in time; see 'backstay schedule list'"
                 .formatted(schedule.name(), vm.name()))
         .findFirst();
+  }
+
+  private Stream<ScheduleRecord> drillSchedules(String volume) {
+    return schedules.stream()
+        .filter(schedule -> !schedule.paused() && schedule.run().equals(VmDrillWorkflow.TYPE))
+        .filter(schedule -> Names.selectorPattern(schedule.volumes()).matcher(volume).matches());
+  }
+
+  private static boolean isStandbyCheck(ScheduleRecord schedule) {
+    return schedule.with().containsKey(VmDrillWorkflow.CHECK_ONLY_FIELD);
+  }
+
+  private Optional<Problem> checkStandby(Problem.Subject subject, VmInfo vm, String storage) {
+    return drillSchedules(subject.volume().orElseThrow())
+        .filter(VmDiagnoser::isStandbyCheck)
+        .flatMap(schedule -> standbyProblem(schedule, vm, storage).stream())
+        .findFirst()
+        .map(found ->
+            new Problem(
+                Problem.Kind.VM_STANDBY_NOT_READY,
+                subject,
+                "VM %s may not be able to fail over: %s".formatted(vm.name(), found),
+                Remedy.manual(
+                    "fix the cause or choose another host, then run: backstay vm add %s --standby HOST"
+                        .formatted(vm.name()))));
+  }
+
+  private Optional<String> standbyProblem(ScheduleRecord schedule, VmInfo vm, String storage) {
+    String standby = String.valueOf(schedule.with().get("storage"));
+    String host = view.hostOfServer(standby);
+    if (host.equals(view.hostOfServer(storage)))
+      return Optional.of("it now runs on its standby " + host);
+    Reply.Vms reply = replies.get(standby);
+    if (reply == null || reply.error().isPresent())
+      return Optional.of("libvirt on its standby %s is unreachable".formatted(host));
+    Optional<VmInfo.StandbyCheck> last =
+        Optional.ofNullable(reply.standbyChecks().get(vm.prefix()));
+    Instant since =
+        last.map(VmInfo.StandbyCheck::time)
+            .filter(schedule.since()::isBefore)
+            .orElse(schedule.since());
+    if (OverdueChecker.deadline(schedule.when(), since).isBefore(now))
+      return Optional.of("schedule %s has not checked %s in time".formatted(schedule.name(), host));
+    return last.flatMap(VmInfo.StandbyCheck::problem)
+        .map(problem -> "on %s, %s".formatted(host, problem));
   }
 }

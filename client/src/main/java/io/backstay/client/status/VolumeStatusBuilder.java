@@ -24,7 +24,10 @@ import java.util.stream.Stream;
  * restorable and their age; a successful run or proxy transfer is not proof.
  */
 record VolumeStatusBuilder(
-    VolumeRecord record, VolumeInfoByServer replies, List<Problem> problems) {
+    VolumeRecord record,
+    VolumeInfoByServer replies,
+    Optional<VmCapture> capture,
+    List<Problem> problems) {
 
   StatusReport.Volume build() {
     Optional<Reply.VolumeInfo> source = info(record.storage());
@@ -55,6 +58,7 @@ record VolumeStatusBuilder(
         proxies(),
         record.standbys().stream().map(this::standby).toList(),
         pipelineStatus,
+        capture,
         problems);
   }
 
@@ -160,6 +164,7 @@ record VolumeStatusBuilder(
     List<String> feeding = new ArrayList<>();
     boolean isReplica = record.replicas().contains(server);
     if (!isReplica && record.shipping().isPresent()) feeding.add("the log");
+    if (capture.isPresent()) feeding.add("continuous backup");
     if (isReplica && record.kind() == VolumeKind.PLAIN) feeding.add("each backup");
     for (ScheduleRecord schedule : replies.overdueChecker().schedulesAddingPoints(record, server))
       feeding.add(

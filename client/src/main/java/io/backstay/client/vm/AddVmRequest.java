@@ -23,6 +23,7 @@ import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import io.backstay.workflow.replication.ReplicateWorkflow;
 import io.backstay.workflow.vm.VmVolumeChangeRuns;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -39,6 +40,9 @@ import java.util.function.Predicate;
  * @param host a host or a storage server; empty to look on all hosts
  * @param policy creates the policy from its name and its volumes; empty to add no policy and read
  *     no data
+ * @param cutInterval the time between continuous points, such as "5s"; "none" to switch continuous
+ *     backup off; empty for no change
+ * @param standby the host that can take over the VM; "none" to stop testing it; empty for no change
  * @see VmCommand.IncludeVm the other fields
  */
 public record AddVmRequest(
@@ -49,15 +53,21 @@ public record AddVmRequest(
     List<String> archives,
     Optional<String> scratch,
     Optional<Long> scratchBytesMax,
-    Optional<BiFunction<String, String, BackupPolicySpec>> policy) {
+    Optional<BiFunction<String, String, BackupPolicySpec>> policy,
+    Optional<String> cutInterval,
+    Optional<String> standby) {
+  /** The default time between the application-consistent backups of a continuous VM. */
+  public static final Duration CONTINUOUS_BACKUP_INTERVAL = Duration.ofHours(1);
+
   private static final String POLICY_OF_ALL = "vms";
 
   /** The definitions come first, then the disks. */
   private static final int ROUNDS = 2;
 
   public AddVmRequest {
-    if (vm.isEmpty() && !(only.isEmpty() && excluded.isEmpty()))
-      throw new IllegalArgumentException("--disk and --exclude apply to one VM, not to --all");
+    if (vm.isEmpty() && !(only.isEmpty() && excluded.isEmpty() && standby.isEmpty()))
+      throw new IllegalArgumentException(
+          "--disk, --exclude and --standby apply to one VM, not to --all");
   }
 
   /**
@@ -92,7 +102,18 @@ public record AddVmRequest(
     Optional<BackupPolicySpec> wanted = policy.map(create -> create.apply(name, selection));
     if (wanted.isPresent()) requireCopies(connection.serverRpc(), view, wanted.get().copies());
 
+    Optional<VmStandby> standbyHost =
+        standby.isEmpty() || standby.get().equals(VmStandby.NONE)
+            ? Optional.empty()
+            : Optional.of(VmStandby.choose(view, selected.orElseThrow(), standby.get()));
+    Optional<ContinuousVmSetup> setup =
+        cutInterval.map(interval -> new ContinuousVmSetup(connection, runAwaiter, interval));
+    Optional<ContinuousVmSetup> continuous = setup.filter(ContinuousVmSetup::isOn);
     List<String> warnings = new ArrayList<>();
+    if (continuous.isPresent())
+      warnings.addAll(
+          checkContinuous(continuous.get(), selected.map(List::of).orElseGet(vmInventory::all)));
+
     var include =
         new VmCommand.IncludeVm(
             selected.map(hostedVm -> hostedVm.vm().uuid()),
@@ -107,24 +128,65 @@ public record AddVmRequest(
     GroupVmInventory after = addVolumes(connection, runAwaiter, selection, storages);
     Result result = buildResult(after, storages, selection, warnings);
     result.warnings().forEach(warn);
-    if (wanted.isPresent()) {
-      new ScheduleClient(connection).ensurePolicy(wanted.get());
-      if (!result.volumes().isEmpty()) backUp(new RunClient(connection), runAwaiter, wanted.get());
-    }
-    return result;
-  }
+    if (wanted.isEmpty() && continuous.isPresent())
+      wanted = continuous.get().defaultPolicy(name, selection, result.volumes());
+    if (wanted.isPresent()) new ScheduleClient(connection).ensurePolicy(wanted.get());
+    if (result.volumes().isEmpty()) return result;
 
-  /** Also makes the copies now, because their schedules may not be due for a day. */
-  private static void backUp(RunClient runs, RunAwaiter runAwaiter, BackupPolicySpec policy)
-      throws BackstayException, IOException, InterruptedException {
-    runAwaiter.follow(
-        runs.start(
-            new ForEachVolumeWorkflow.Input(policy.volumes(), HashBackupWorkflow.TYPE, Map.of())));
-    for (String archive : policy.copies())
+    RunClient runs = new RunClient(connection);
+    List<GroupVmInventory.HostedVm> added = addedVms(after, result);
+    if (setup.isPresent())
+      for (GroupVmInventory.HostedVm hostedVm : added) setup.get().apply(hostedVm);
+    if (continuous.isEmpty() && (wanted.isPresent() || standbyHost.isPresent()))
+      backUp(runs, runAwaiter, selection);
+    // Make the copies now, because their schedules may not be due for a day.
+    for (String archive : wanted.map(BackupPolicySpec::copies).orElse(List.of()))
       runAwaiter.follow(
           runs.start(
               new ForEachVolumeWorkflow.Input(
-                  policy.volumes(), ReplicateWorkflow.TYPE, Map.of("to", archive))));
+                  selection, ReplicateWorkflow.TYPE, Map.of("to", archive))));
+    if (standbyHost.isPresent()) standbyHost.get().setUp(connection, runAwaiter, name, warn);
+    else if (standby.isPresent()) VmStandby.removeSchedules(connection, name);
+    if (continuous.isPresent())
+      for (GroupVmInventory.HostedVm hostedVm : added) continuous.get().awaitFirstPoint(hostedVm);
+    return result;
+  }
+
+  private List<String> checkContinuous(ContinuousVmSetup setup, List<GroupVmInventory.HostedVm> vms)
+      throws BackstayException, IOException, InterruptedException {
+    List<String> warnings = new ArrayList<>();
+    for (GroupVmInventory.HostedVm hostedVm : vms) {
+      if (vm.isEmpty() && hostedVm.vm().coverage() == VmInfo.BackupInclusion.EXCLUDED) continue;
+      List<String> targets =
+          hostedVm.vm().disks().stream()
+              .filter(disk -> only.isEmpty() ? !disk.excluded() : only.contains(disk.target()))
+              .map(VmInfo.Disk::target)
+              .filter(target -> !excluded.contains(target))
+              .toList();
+      warnings.addAll(setup.check(hostedVm, targets));
+    }
+    if (vm.isEmpty())
+      warnings.add(
+          "VMs that are defined later get only scheduled backups until you repeat this command");
+    return warnings;
+  }
+
+  private static List<GroupVmInventory.HostedVm> addedVms(
+      GroupVmInventory inventory, Result result) {
+    Map<String, VmVolumes> known = inventory.volumes();
+    return inventory.all().stream()
+        .filter(hostedVm ->
+            GroupVmInventory.isBackedUp(hostedVm, known)
+                && result
+                    .volumes()
+                    .contains(known.get(hostedVm.vm().prefix()).definition().volume()))
+        .toList();
+  }
+
+  static void backUp(RunClient runs, RunAwaiter runAwaiter, String selection)
+      throws BackstayException, IOException, InterruptedException {
+    runAwaiter.follow(
+        runs.start(new ForEachVolumeWorkflow.Input(selection, HashBackupWorkflow.TYPE, Map.of())));
   }
 
   private static void requireCopies(ServerRpc servers, CatalogView view, List<String> copies)

@@ -6,6 +6,7 @@ import io.backstay.client.connection.PartialResult;
 import io.backstay.client.run.RunAwaiter;
 import io.backstay.client.status.StatusClient;
 import io.backstay.client.status.StatusReport;
+import io.backstay.client.status.VmCapture;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
@@ -19,6 +20,8 @@ import io.backstay.wire.VmCommand;
 import io.backstay.workflow.core.GrantCodec;
 import io.backstay.workflow.vm.VmDrillWorkflow;
 import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -75,6 +78,7 @@ public final class VmClient {
    * @param name for a VM that no host reports, the prefix of its volumes
    * @param omissions other parts that are not backed up
    * @param drill the last rehearsal on the VM's host
+   * @param ageSeconds of the newest state of all disks that the primary archive can restore
    */
   @JsonInclude(JsonInclude.Include.NON_ABSENT)
   public record VmSummary(
@@ -84,7 +88,9 @@ public final class VmClient {
       VmState state,
       List<DiskSummary> disks,
       List<VmInfo.OmittedDevice> omissions,
-      Optional<VmInfo.BootRehearsalResult> drill) {}
+      Optional<VmInfo.BootRehearsalResult> drill,
+      Optional<VmCapture> continuous,
+      Optional<Long> ageSeconds) {}
 
   /** The VMs of all hosts, and those that exist only as backups. */
   public PartialResult<List<VmSummary>> list(Optional<String> on)
@@ -92,7 +98,8 @@ public final class VmClient {
     CatalogView view = connection.serverRpc().fetchCatalog();
     List<ServerRecord> storages = GroupVmInventory.storages(view, on);
     GroupVmInventory vmInventory = GroupVmInventory.query(connection, view, storages);
-    Map<String, StatusReport.NewestPoint> newest = newest();
+    Map<String, StatusReport.Volume> reports = new HashMap<>();
+    status.report().volumes().forEach(volume -> reports.put(volume.name(), volume));
     Map<String, VmVolumes> unseen = vmInventory.volumes();
     Map<String, VmVolumes> known = vmInventory.volumes();
     List<VmSummary> listed = new ArrayList<>();
@@ -102,30 +109,44 @@ public final class VmClient {
           summarize(
               hostedVm,
               Optional.ofNullable(isBackedUp ? unseen.remove(hostedVm.vm().prefix()) : null),
-              newest));
+              reports));
     }
     for (VmVolumes volumes : unseen.values())
       if (on.isEmpty()
           || storages.stream().anyMatch(server -> server.name().equals(volumes.storageServer())))
-        listed.add(summarizeUnreported(vmInventory, volumes, newest));
+        listed.add(summarizeUnreported(vmInventory, volumes, reports));
     listed.sort(Comparator.comparing(VmSummary::name).thenComparing(VmSummary::host));
     return new PartialResult<>(listed, vmInventory.errors());
   }
 
-  private Map<String, StatusReport.NewestPoint> newest() throws IOException, InterruptedException {
-    Map<String, StatusReport.NewestPoint> newest = new HashMap<>();
-    for (StatusReport.Volume volume : status.report().volumes())
-      Stream.concat(volume.hops().archives().stream(), volume.hops().replicas().stream())
-          .flatMap(copy -> copy.newestRestorable().stream())
-          .max(Comparator.comparing(StatusReport.NewestPoint::time))
-          .ifPresent(point -> newest.put(volume.name(), point));
-    return newest;
+  private static Optional<StatusReport.NewestPoint> newest(StatusReport.Volume volume) {
+    return Stream.concat(volume.hops().archives().stream(), volume.hops().replicas().stream())
+        .flatMap(copy -> copy.newestRestorable().stream())
+        .max(Comparator.comparing(StatusReport.NewestPoint::time));
+  }
+
+  private static Optional<VmCapture> capture(
+      VmVolumes vm, Map<String, StatusReport.Volume> reports) {
+    return Optional.ofNullable(reports.get(vm.definition().volume()))
+        .flatMap(StatusReport.Volume::capture);
+  }
+
+  private static Optional<Long> ageSeconds(VmVolumes vm, Map<String, StatusReport.Volume> reports) {
+    List<Optional<Long>> ages =
+        vm.all().stream()
+            .flatMap(record -> Stream.ofNullable(reports.get(record.volume())))
+            .filter(volume -> !volume.state().equals(StatusReport.DETACHED))
+            .map(StatusReport.Volume::ageSeconds)
+            .toList();
+    return ages.contains(Optional.empty())
+        ? Optional.empty()
+        : ages.stream().flatMap(Optional::stream).max(Comparator.naturalOrder());
   }
 
   private static VmSummary summarize(
       GroupVmInventory.HostedVm hostedVm,
       Optional<VmVolumes> volumes,
-      Map<String, StatusReport.NewestPoint> newest) {
+      Map<String, StatusReport.Volume> reports) {
     VmInfo vm = hostedVm.vm();
     List<DiskSummary> disks = new ArrayList<>();
     for (VmInfo.Disk disk : vm.disks()) {
@@ -138,7 +159,7 @@ public final class VmClient {
               disk.source(),
               disk.excluded() || vm.coverage() == VmInfo.BackupInclusion.EXCLUDED,
               volume,
-              volume.map(newest::get),
+              volume.map(reports::get).flatMap(VmClient::newest),
               disk.problem()));
     }
     return new VmSummary(
@@ -148,13 +169,13 @@ public final class VmClient {
         vm.running() ? VmState.RUNNING : VmState.OFF,
         disks,
         volumes.map(_ -> vm.omissions()).orElse(List.of()),
-        volumes.flatMap(_ -> vm.rehearsal()));
+        volumes.flatMap(_ -> vm.rehearsal()),
+        volumes.flatMap(own -> capture(own, reports)),
+        volumes.flatMap(own -> ageSeconds(own, reports)));
   }
 
   private static VmSummary summarizeUnreported(
-      GroupVmInventory vmInventory,
-      VmVolumes volumes,
-      Map<String, StatusReport.NewestPoint> newest) {
+      GroupVmInventory vmInventory, VmVolumes volumes, Map<String, StatusReport.Volume> reports) {
     List<DiskSummary> disks = new ArrayList<>();
     volumes
         .disks()
@@ -166,7 +187,7 @@ public final class VmClient {
                     Optional.empty(),
                     false,
                     Optional.of(record.volume()),
-                    Optional.ofNullable(newest.get(record.volume())),
+                    Optional.ofNullable(reports.get(record.volume())).flatMap(VmClient::newest),
                     Optional.empty())));
     boolean isKnown =
         Optional.ofNullable(vmInventory.replies().get(volumes.storageServer()))
@@ -179,7 +200,9 @@ public final class VmClient {
         isKnown ? VmState.GONE : VmState.UNKNOWN,
         disks,
         List.of(),
-        Optional.empty());
+        Optional.empty(),
+        capture(volumes, reports),
+        ageSeconds(volumes, reports));
   }
 
   /**
@@ -257,14 +280,49 @@ public final class VmClient {
         on.isPresent()
             ? GroupVmInventory.storages(view, on).getFirst().name()
             : volumes.storageServer();
-    var access =
-        new VmBackupReadPermission(
-            connection.groupId(), Names.VM + volumes.prefix(), Optional.of(storage));
     return new VmDrillWorkflow.Input(
         volumes.definition().volume(),
         storage,
         directory,
         timeout,
-        GrantCodec.encode(connection.signer().sign(access)));
+        signReadPermission(connection, volumes.prefix(), storage),
+        null);
+  }
+
+  static String signReadPermission(ClientConnection connection, String prefix, String storage)
+      throws IOException {
+    return GrantCodec.encode(
+        connection
+            .signer()
+            .sign(
+                new VmBackupReadPermission(
+                    connection.groupId(), Names.VM + prefix, Optional.of(storage))));
+  }
+
+  /**
+   * @param until when the backups resume; empty if they are not paused
+   */
+  public record PauseResult(
+      String vm, @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<Instant> until) {}
+
+  /**
+   * Suspends a VM's continuous and scheduled backups. Returns once none of their jobs is left in
+   * QEMU.
+   *
+   * @param duration zero to resume the backups
+   */
+  public PauseResult pauseBackups(String vm, Optional<String> on, Duration duration)
+      throws BackstayException, IOException, InterruptedException {
+    CatalogView view = connection.serverRpc().fetchCatalog();
+    GroupVmInventory.HostedVm found =
+        AddVmRequest.requireVm(
+            GroupVmInventory.query(connection, view, GroupVmInventory.storages(view, on)), vm);
+    Instant until = connection.env().now().plus(duration);
+    connection
+        .serverRpc()
+        .callExpectingSuccess(
+            found.storage().name(), new VmCommand.PauseBackups(found.vm().uuid(), duration));
+    return new PauseResult(
+        found.vm().name(), Optional.of(until).filter(_ -> duration.isPositive()));
   }
 }

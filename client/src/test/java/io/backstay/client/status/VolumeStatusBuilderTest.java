@@ -169,6 +169,7 @@ class VolumeStatusBuilderTest {
     return new VolumeStatusBuilder(
             record,
             new VolumeInfoByServer(replies, last, NOW, OverdueChecker.NONE, PlacementPolicy.NONE),
+            Optional.empty(),
             problems)
         .build();
   }

@@ -152,7 +152,7 @@ public final class ArchiveService implements RoleService {
             targets::deleteExpiredConsoleFiles);
     this.points = new PointResolver(store, diffStores);
     this.staleVolumes = new StaleVolumeDetector(context, store, diffStores, points);
-    this.diffs = new DiffIngest(context, store, diffStores, staleVolumes);
+    this.diffs = new DiffIngest(context, store, diffStores, points, staleVolumes);
     this.ingestService = new ImageIngestService(context, store, diffStores, points);
     this.pointCommands = new PointCommandHandler(context, store, diffStores, points);
     VolumeTrash deleted = new VolumeTrash(context, store, diffStores, points);

@@ -364,17 +364,10 @@ final class ReplicationAttempt {
   private void begin(Channel channel) throws BackstayException, IOException, InterruptedException {
     SignedContent signed =
         owner.store().get(volume).signed().orElseThrow(() -> new IOException("it was deleted"));
-    channel.send(Frame.of(new Message.OpenWdiffs(signed)));
-    switch (channel.receive().message()) {
-      case Message.WdiffsReady(Optional<SignedContent> newer) -> {
-        if (newer.isEmpty()) return;
-        VolumeRecord record = owner.context().recordVerifier().verify(newer.get());
-        owner.store().update(volume, before -> before.withNewerRecord(newer.get(), record));
-      }
-      case Message.Response(Reply.Refused refused) -> throw new BackstayException(refused.error());
-      case Message other ->
-          throw new IOException("unexpected reply to an offer of diffs: " + other.description());
-    }
+    Optional<SignedContent> newer = WdiffStreamSender.open(channel, signed);
+    if (newer.isEmpty()) return;
+    VolumeRecord record = owner.context().recordVerifier().verify(newer.get());
+    owner.store().update(volume, before -> before.withNewerRecord(newer.get(), record));
   }
 
   // ---- images

@@ -161,7 +161,13 @@ public final class CommandAuthoriser {
 
       // virtual machines; the receiver also checks the operator's signatures
       case VmCommand.ListVms list -> list.fresh() ? MEMBERS : VIEWERS;
-      case VmCommand.IncludeVm _, VmCommand.ExcludeVm _, VmCommand.PreviewVmRestore _ -> OPERATOR;
+      case VmCommand.ListCaptures _ -> VIEWERS;
+      case VmCommand.IncludeVm _,
+          VmCommand.CheckCapture _,
+          VmCommand.PauseBackups _,
+          VmCommand.ExcludeVm _,
+          VmCommand.PreviewVmRestore _ ->
+          OPERATOR;
       case Command.ForVms _ -> RUNS;
       case Command.ForVmRestoreRead _ -> EnumSet.of(Role.STORAGE);
       // Commands on a joined host use a server's certificate. This only applies local settings.

@@ -110,12 +110,12 @@ public final class PathClaimRegistry {
   public static void requireUnused(String path, Directory hostDirectory, DeviceProvider devices)
       throws BackstayException, IOException {
     PathClaim wanted = new PathClaim(PathClaim.PathUsage.TARGET, "none", path);
-    Optional<String> user = new PathClaimRegistry(hostDirectory, devices).findKnownUser(wanted);
-    if (user.isPresent())
-      throw ErrorCode.IN_USE
-          .exception("%s is %s".formatted(path, user.get()))
-          .found("it is " + user.get())
-          .next("write to another file, such as one that 'backstay restore' created");
+    Optional<Conflict> conflict =
+        new PathClaimRegistry(hostDirectory, devices).findConflict(wanted);
+    if (conflict.isPresent())
+      throw conflict
+          .get()
+          .toError(path, "write to another file, such as one that 'backstay restore' created");
   }
 
   /** At startup, replaces the server's previous uses with those in its durable records. */
@@ -154,22 +154,8 @@ public final class PathClaimRegistry {
    * @throws BackstayException {@code in-use}
    */
   public void requireClaimable(PathClaim wanted) throws BackstayException, IOException {
-    Optional<String> other = findKnownUser(wanted);
+    Optional<Conflict> other = findConflict(wanted);
     if (other.isPresent()) throw inUseError(wanted, other.get());
-  }
-
-  /**
-   * @throws BackstayException {@code in-use} if another server's claims are unreadable, in which
-   *     case choosing another path cannot help
-   */
-  private Optional<String> findKnownUser(PathClaim wanted) throws BackstayException, IOException {
-    try {
-      return findUser(wanted);
-    } catch (UnsupportedFormatException e) {
-      throw ErrorCode.IN_USE
-          .exception("%s is %s".formatted(wanted.path(), describeUnknownUser(e)))
-          .next("upgrade the other server to this release, or delete its group");
-    }
   }
 
   boolean isClaimed(PathClaim claim) {
@@ -201,25 +187,40 @@ public final class PathClaimRegistry {
     self = next;
   }
 
-  private static BackstayException inUseError(PathClaim wanted, String other) {
-    return ErrorCode.IN_USE
-        .exception("%s is %s".formatted(wanted.path(), other))
-        .attempted("use %s as %s".formatted(wanted.path(), wanted.description()))
-        .found("it is " + other)
-        .next(
+  /**
+   * @param user completes the sentence "the path is ..."
+   * @param advice present if choosing another path cannot help
+   */
+  public record Conflict(String user, Optional<String> advice) {
+    private BackstayException toError(String path, String usualAdvice) {
+      return ErrorCode.IN_USE
+          .exception("%s is %s".formatted(path, user))
+          .found("it is " + user)
+          .next(advice.orElse(usualAdvice));
+    }
+  }
+
+  private static BackstayException inUseError(PathClaim wanted, Conflict other) {
+    return other
+        .toError(
+            wanted.path(),
             wanted.kind() == PathClaim.PathUsage.TARGET
                 ? "restore to another path, or use 'backstay export open %s' to access a point without copying it"
                     .formatted(wanted.volume())
-                : "specify another file or device. To convert a volume to the other kind, first release its source with 'backstay volume retire'");
+                : "specify another file or device. To convert a volume to the other kind, first release its source with 'backstay volume retire'")
+        .attempted("use %s as %s".formatted(wanted.path(), wanted.description()));
   }
 
-  /** Describes any conflicting user of the data at the wanted path. */
-  public Optional<String> findConflict(PathClaim wanted) throws IOException {
+  /** Finds any other user of the data at the wanted path. */
+  public Optional<Conflict> findConflict(PathClaim wanted) throws IOException {
     try {
-      return findUser(wanted);
+      return findUser(wanted).map(user -> new Conflict(user, Optional.empty()));
     } catch (UnsupportedFormatException e) {
-      // Callers retry an IOException, but this lasts until that server is upgraded or deleted.
-      return Optional.of(describeUnknownUser(e));
+      // Return a conflict, because callers would retry an IOException, and a retry cannot help.
+      return Optional.of(
+          new Conflict(
+              describeUnknownUser(e),
+              Optional.of("upgrade the other server to this release, or delete its group")));
     }
   }
 

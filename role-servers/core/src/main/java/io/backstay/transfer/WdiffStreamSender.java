@@ -2,6 +2,7 @@ package io.backstay.transfer;
 
 import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
+import io.backstay.model.SignedContent;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.BufferPool;
 import io.backstay.wdiff.DiffSidecar;
@@ -14,6 +15,7 @@ import io.backstay.wire.Payload;
 import io.backstay.wire.Reply;
 import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntFunction;
 
@@ -35,6 +37,20 @@ public final class WdiffStreamSender {
     this.pool = pool;
     this.rateLimiter = rateLimiter;
     this.stopped = stopped;
+  }
+
+  /**
+   * Opens the conversation. Returns the archive's record of the volume if it is newer than ours.
+   */
+  public static Optional<SignedContent> open(Channel channel, SignedContent record)
+      throws BackstayException, IOException, InterruptedException {
+    channel.send(Frame.of(new Message.OpenWdiffs(record)));
+    return switch (channel.receive().message()) {
+      case Message.WdiffsReady(Optional<SignedContent> newer) -> newer;
+      case Message.Response(Reply.Refused refused) -> throw new BackstayException(refused.error());
+      case Message other ->
+          throw new IOException("unexpected reply to an offer of diffs: " + other.description());
+    };
   }
 
   /** Opens the data of a wdiff on demand. */
@@ -101,8 +117,9 @@ public final class WdiffStreamSender {
         Payload payload;
         try {
           int length = (int) Math.min(pool.bufferBytes(), fileBytes - at);
-          file.read(at, lease.buffer().clear().limit(length));
-          payload = Payload.of(lease.buffer().flip(), lease::close);
+          // The file may continue after the wdiff, and direct IO cannot stop in the middle of a block.
+int readBytes = Math.clamp(file.sizeBytes() - at, length, pool.bufferBytes());
+file.read(at, lease.buffer().clear().limit(readBytes)); payload = Payload.of(lease.buffer().flip().limit(length), lease::close);
         } catch (IOException | RuntimeException e) {
           lease.close();
           throw e;

@@ -63,7 +63,7 @@ class ConnectionAcceptorTest {
           1,
           4096,
           ChangeStamp.UNKNOWN,
-          new ImageSource.Plain(Optional.empty()),
+          new ImageSource.Plain(Optional.empty(), false),
           Optional.empty());
 
   private final Env env = Env.system();
@@ -234,7 +234,7 @@ class ConnectionAcceptorTest {
                     1,
                     4096,
                     ChangeStamp.UNKNOWN,
-                    new ImageSource.Plain(Optional.empty()),
+                    new ImageSource.Plain(Optional.empty(), false),
                     Optional.empty())));
         assertThat(sender.receive().message()).isInstanceOf(Message.ImageResume.class);
         for (int i = 0; i < 500; i++) sender.send(Frame.of(new Message.ImageDurable(i)));

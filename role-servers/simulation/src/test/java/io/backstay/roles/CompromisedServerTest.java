@@ -215,7 +215,7 @@ class CompromisedServerTest {
             Long.MAX_VALUE,
             BYTES,
             ChangeStamp.UNKNOWN,
-            new ImageSource.Plain(Optional.empty()),
+            new ImageSource.Plain(Optional.empty(), false),
             Optional.empty());
     try (Channel channel = connect(group.storage, image)) {
       assertRefused(channel.receive().message(), ErrorCode.FENCED);

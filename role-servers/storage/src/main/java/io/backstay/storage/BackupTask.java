@@ -12,6 +12,7 @@ import io.backstay.operation.OperationTask;
 import io.backstay.operation.RunningOperation;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.server.ServerContext;
+import io.backstay.storage.continuous.ContinuousBackupService;
 import io.backstay.storage.log.LoggedVolume;
 import io.backstay.wire.Command;
 import io.backstay.wire.HashBackupLogStatus;
@@ -23,14 +24,17 @@ final class BackupTask<W extends Work.Backup> implements OperationTask<StorageVo
   private final ServerContext context;
   private final VolumeMetadataStore<StorageVolumeMetadata> store;
   private final LoggedVolumeService logged;
+  private final ContinuousBackupService continuous;
 
   BackupTask(
       ServerContext context,
       VolumeMetadataStore<StorageVolumeMetadata> store,
-      LoggedVolumeService logged) {
+      LoggedVolumeService logged,
+      ContinuousBackupService continuous) {
     this.context = context;
     this.store = store;
     this.logged = logged;
+    this.continuous = continuous;
   }
 
   /** Refused on a standby: the image needs the log, which a standby does not send. */
@@ -66,14 +70,17 @@ final class BackupTask<W extends Work.Backup> implements OperationTask<StorageVo
     StorageVolumeMetadata volume = store.get(operation.volume());
     VolumeRecord record = volume.record().orElseThrow();
     if (record.kind() == VolumeKind.PLAIN) {
+      ContinuousBackupService.Handover handover = continuous.suspendForBackup(record, operation);
+      Optional<StorageVolumeMetadata.LastBackup> newest =
+          handover
+              .newest()
+              .map(point ->
+                  new StorageVolumeMetadata.LastBackup(
+                      point.gid(), point.stamp(), Optional.of(point.time())))
+              .or(volume::backup);
       PlainBackupSender sender =
           new PlainBackupSender(
-              context,
-              logged.paths(),
-              record,
-              backup,
-              backup instanceof Work.HashBackup,
-              volume.backup());
+              context, logged.paths(), record, backup, handover.reservesGids(), newest);
       WorkResult.BackedUp done = sender.send(operation);
       return new Completion<>(
           done, before -> before.withBackup(done.gid(), sender.sentStamp(), done.time()));

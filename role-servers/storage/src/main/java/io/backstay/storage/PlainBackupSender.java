@@ -45,7 +45,7 @@ final class PlainBackupSender {
   private final VolumePathRegistry paths;
   private final VolumeRecord record;
   private final Work.Backup work;
-  private final boolean compares;
+  private final boolean reservesGids;
   private final Optional<StorageVolumeMetadata.LastBackup> last;
   private ChangeStamp sentStamp = ChangeStamp.UNKNOWN;
 
@@ -54,9 +54,9 @@ final class PlainBackupSender {
       VolumePathRegistry paths,
       VolumeRecord record,
       Work.Backup work,
-      boolean compares,
+      boolean reservesGids,
       Optional<StorageVolumeMetadata.LastBackup> last) {
-    this.compares = compares;
+    this.reservesGids = reservesGids;
     this.last = last;
     this.context = context;
     this.paths = paths;
@@ -116,8 +116,8 @@ final class PlainBackupSender {
                 operation.ledgerEntry().epoch(),
                 record.sizeBytes(),
                 source.stamp(),
-                new ImageSource.Plain(source.time()),
-                compares
+                new ImageSource.Plain(source.time(), reservesGids),
+                work instanceof Work.HashBackup
                     ? Optional.of(new HashBackupLogStatus(Optional.empty()))
                     : Optional.empty())));
     Message.ImageResume resume = receiveResume(channel);

@@ -13,6 +13,7 @@ import io.backstay.operation.OperationHandler;
 import io.backstay.operation.OperationTask.BoundTask;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.server.ServerContext;
+import io.backstay.storage.continuous.ContinuousBackupService;
 import io.backstay.wire.Command;
 import java.io.IOException;
 import java.util.Collection;
@@ -31,7 +32,8 @@ final class StorageOperationHandler implements OperationHandler<StorageVolumeMet
   StorageOperationHandler(
       ServerContext context,
       VolumeMetadataStore<StorageVolumeMetadata> store,
-      LoggedVolumeService logged) {
+      LoggedVolumeService logged,
+      ContinuousBackupService continuous) {
     this.context = context;
     this.addTask = new AddVolumeTask(context, store, logged);
     this.resizeTask =
@@ -41,8 +43,8 @@ final class StorageOperationHandler implements OperationHandler<StorageVolumeMet
         new UpdateVolumeTask<>(
             context, store, logged, record -> new WorkResult.VolumeSet(record.version()));
     this.deleteTask = new DeleteVolumeTask(context, store, logged);
-    this.fullBackupTask = new BackupTask<>(context, store, logged);
-    this.hashBackupTask = new BackupTask<>(context, store, logged);
+    this.fullBackupTask = new BackupTask<>(context, store, logged, continuous);
+    this.hashBackupTask = new BackupTask<>(context, store, logged, continuous);
     this.snapshotTask = new SnapshotTask(context, store, logged);
     this.restoreTask = new InPlaceRestoreTask(context, store, logged);
   }

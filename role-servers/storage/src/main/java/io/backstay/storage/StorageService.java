@@ -20,11 +20,14 @@ import io.backstay.server.CommandAuthoriser;
 import io.backstay.server.DestroyAuthoriser;
 import io.backstay.server.PathAuthoriser;
 import io.backstay.server.PathClaim;
+import io.backstay.server.PathClaimRegistry;
 import io.backstay.server.PathErrors;
 import io.backstay.server.PeerRoleAuthoriser;
 import io.backstay.server.RoleService;
 import io.backstay.server.SavedHoldClock;
 import io.backstay.server.ServerContext;
+import io.backstay.storage.continuous.CapturedVolume;
+import io.backstay.storage.continuous.ContinuousBackupService;
 import io.backstay.storage.log.LogSettings;
 import io.backstay.target.RestoreDiskFullErrors;
 import io.backstay.target.RestoreTargetRequest;
@@ -66,6 +69,7 @@ public final class StorageService implements RoleService {
   private final OperationExecutor<StorageVolumeMetadata> operations;
   private final RestoreTargetService targets;
   private final VmHost vms;
+  private final ContinuousBackupService continuous;
   private final LoggedVolumeService logged;
   private final VolumePathRegistry paths;
   private final CommandAuthoriser authoriser;
@@ -123,10 +127,15 @@ public final class StorageService implements RoleService {
     this.logged =
         new LoggedVolumeService(context, memories, endpoint, attachments, store, defaults);
     this.paths = logged.paths();
+    this.continuous =
+        new ContinuousBackupService(context, this::records, this::capturedVolume, vms::newCapture);
     DestroyAuthoriser destroyAuthoriser = new DestroyAuthoriser(context.servers());
     this.operations =
         new OperationExecutor<>(
-            context, store, new StorageOperationHandler(context, store, logged), destroyAuthoriser);
+            context,
+            store,
+            new StorageOperationHandler(context, store, logged, continuous),
+            destroyAuthoriser);
     this.loggedCommands =
         new LoggedVolumeCommandHandler(store, operations, logged, destroyAuthoriser);
     this.multiVolumeSnapshots = new MultiVolumeSnapshotService(context, store, logged);
@@ -159,6 +168,25 @@ public final class StorageService implements RoleService {
     targets.pruneOldRecords();
     vms.recoverAtStartup(this::records);
     operations.resume();
+    if (vms != VmHost.NONE) continuous.start();
+  }
+
+  private Optional<CapturedVolume> capturedVolume(String name) {
+    StorageVolumeMetadata volume = store.get(name);
+    boolean isBackupRunning =
+        volume.ledger().runningKinds().stream()
+            .anyMatch(
+                kind -> kind == OperationKind.FULL_BACKUP || kind == OperationKind.HASH_BACKUP);
+    Optional<CapturedVolume.StampedPoint> backup =
+        volume
+            .backup()
+            .flatMap(last ->
+                last.time()
+                    .map(time -> new CapturedVolume.StampedPoint(last.gid(), time, last.stamp())));
+    return volume
+        .record()
+        .map(record ->
+            new CapturedVolume(record, volume.signed().orElseThrow(), backup, isBackupRunning));
   }
 
   private List<VolumeRecord> records() {
@@ -175,12 +203,14 @@ public final class StorageService implements RoleService {
   public void registerMetrics(MeterRegistry registry) {
     LogMetrics logs = new LogMetrics(registry, context.env());
     Runnable ofVms = vms.registerMetrics(registry);
+    Runnable ofCaptures = continuous.registerMetrics(registry);
     Runnable ofDevices = logged.attachments().registerMetrics(registry);
     operations.registerMetrics(
         registry,
         () -> {
           logged.sampleGrowth();
           ofVms.run();
+          ofCaptures.run();
           ofDevices.run();
           logs.update(logged.allLogInfo());
         });
@@ -198,6 +228,7 @@ public final class StorageService implements RoleService {
     logged.attachments().stop();
     logged.stop();
     vms.stop();
+    continuous.stop();
   }
 
   @Override
@@ -207,6 +238,7 @@ public final class StorageService implements RoleService {
     return switch (command) {
       case Command.ForVolumeServers operation -> operations.handle(operation);
       case Command.ListVolumes list -> volumes(list);
+      case VmCommand.ListCaptures _ -> continuous.status();
       case VmCommand vm -> vms.handle(vm);
       case Command.ExamineDevice examine -> examineDevice(examine);
       case Command.ExamineRestoreTarget target -> targets.examineTarget(target);
@@ -309,6 +341,7 @@ public final class StorageService implements RoleService {
                   .pathClaims()
                   .findConflict(
                       new PathClaim(PathClaim.PathUsage.SOURCE, wanted.volume().get(), path))
+                  .map(PathClaimRegistry.Conflict::user)
               : Optional.empty();
       return new Reply.DeviceFound(info, identity(path), user);
     } catch (IOException e) {

@@ -3,6 +3,7 @@ package io.backstay.storage;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.VolumeRecord;
+import io.backstay.storage.continuous.ChangeCapture;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.wire.VmCommand;
@@ -32,6 +33,11 @@ public interface VmHost {
     if (command instanceof VmCommand.ListVms)
       return Reply.Vms.unavailable("this server does not manage VMs", false, List.of());
     throw ErrorCode.UNSUPPORTED.exception("this server does not manage VMs");
+  }
+
+  /** Creates the capture for a VM that is backed up continuously. The VM need not exist. */
+  default ChangeCapture newCapture(String uuid) {
+    throw new UnsupportedOperationException("this server does not manage VMs");
   }
 
   /** Registers the metrics, and returns the task that refreshes them. */

@@ -13,6 +13,7 @@ import io.backstay.platform.DeviceInfo;
 import io.backstay.platform.SourceIdentity;
 import io.backstay.server.PathAuthoriser;
 import io.backstay.server.PathClaim;
+import io.backstay.server.PathClaimRegistry;
 import io.backstay.server.ServerContext;
 import io.backstay.storage.log.LogDecommissioner;
 import io.backstay.wire.ReportedProblem;
@@ -246,7 +247,8 @@ final class VolumePathRegistry {
    */
   void requireServable(VolumeRecord record) throws IOException {
     for (PathClaim claim : claims(record)) {
-      Optional<String> other = context.pathClaims().findConflict(claim);
+      Optional<String> other =
+          context.pathClaims().findConflict(claim).map(PathClaimRegistry.Conflict::user);
       if (other.isPresent()) throw new IOException("%s is %s".formatted(claim.path(), other.get()));
     }
     Optional<ErrorInfo> wrong = findSourceMismatch(record);

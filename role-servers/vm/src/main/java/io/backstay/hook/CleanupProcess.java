@@ -34,7 +34,14 @@ public final class CleanupProcess {
    */
   public static CleanupProcess start(
       ProgramRunner programRunner, String script, List<String> arguments) throws IOException {
-    List<String> line = new ArrayList<>(List.of("sh", "-c", script, NAME));
+    return start(programRunner, "sh", script, arguments);
+  }
+
+  /** For a script that needs a particular shell. */
+  public static CleanupProcess start(
+      ProgramRunner programRunner, String shell, String script, List<String> arguments)
+      throws IOException {
+    List<String> line = new ArrayList<>(List.of(shell, "-c", script, NAME));
     line.addAll(arguments);
     Process process = programRunner.start("setsid", line.toArray(String[]::new));
     String reply = process.inputReader().readLine();
@@ -54,14 +61,26 @@ public final class CleanupProcess {
     return output.ready() ? Optional.ofNullable(output.readLine()) : Optional.empty();
   }
 
-  /** Returns once the cleanup is complete. */
-  public void triggerCleanupAndWait() {
+  /** Ends the guard without any cleanup. */
+  public void kill() {
+    process.destroyForcibly();
+  }
+
+  /** Starts the cleanup. Does not wait. */
+  public void triggerCleanup() {
     try {
       process.getOutputStream().close();
-      int code = process.waitFor();
-      if (code != 0) LOG.warn("{} exited with code {}", NAME, code);
     } catch (IOException e) {
       LOG.warn("{} has ended already: {}", NAME, e.toString());
+    }
+  }
+
+  /** Returns once the cleanup is complete. */
+  public void triggerCleanupAndWait() {
+    triggerCleanup();
+    try {
+      int code = process.waitFor();
+      if (code != 0) LOG.warn("{} exited with code {}", NAME, code);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt(); // the guard finishes on its own
     }

@@ -6,10 +6,8 @@ import io.backstay.nbd.NbdConnector;
 import io.backstay.platform.FrozenDisk;
 import io.backstay.vm.Libvirt.DescriptionAndQmpReplies;
 import io.backstay.vm.Libvirt.QemuCommand;
-import io.backstay.vm.VirtualMachine.Disk;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -40,15 +38,9 @@ final class DirtyBitmapTracker {
   private static final int BLOCK_BYTES = 1 << 16;
 
   /** This limit is exceeded only if failed backups could not remove their bitmaps. */
-  private static final int RETAINED_MAX = 4;
+  private static final int RETAINED_MAX = 8;
 
   private static final String SEAL = "backstay-seal";
-
-  private static final QemuCommand NODES =
-      new QemuCommand("query-named-block-nodes", Map.of("flat", true));
-
-  /** A disk in QEMU, as it was before the backup moment. */
-  private record BlockNode(String name, long sizeBytes, List<String> bitmaps) {}
 
   private final Libvirt libvirt;
   private final VirtualMachine vm;
@@ -63,7 +55,12 @@ final class DirtyBitmapTracker {
   DirtyBitmapTracker(Libvirt libvirt, VirtualMachine vm, String owner) {
     this.libvirt = libvirt;
     this.vm = vm;
-    this.prefix = "backstay-%s-".formatted(owner);
+    this.prefix = prefix(owner);
+  }
+
+  /** The beginning of the names of this server's bitmaps. */
+  static String prefix(String owner) {
+    return "backstay-%s-".formatted(owner);
   }
 
   private List<JsonNode> qemu(QemuCommand... commands) throws IOException {
@@ -77,9 +74,9 @@ final class DirtyBitmapTracker {
       List<QemuCommand> commands = new ArrayList<>();
       for (BlockNode node : nodes.values()) {
         if (node.bitmaps().size() > RETAINED_MAX)
-          node.bitmaps().forEach(name -> commands.add(remove(node.name(), name)));
+          node.bitmaps().keySet().forEach(name -> commands.add(remove(node.name(), name)));
         commands.add(add(node.name(), prefix + id, true));
-        commands.addAll(seal(node, prefix + id));
+        commands.addAll(seal(node, prefix + id, SEAL));
       }
       qemu(commands.toArray(QemuCommand[]::new));
     } catch (IOException e) {
@@ -88,30 +85,11 @@ final class DirtyBitmapTracker {
   }
 
   private void find(List<String> targets) throws IOException {
-    for (JsonNode device : qemu(new QemuCommand("query-block", Map.of())).getFirst()) {
-      List<String> path = Arrays.asList(device.path("qdev").asText().split("/"));
-      JsonNode inserted = device.path("inserted");
-      for (Disk disk : vm.disks()) {
-        boolean isIt = disk.alias().filter(path::contains).isPresent();
-        if (isIt && targets.contains(disk.target()) && inserted.has("node-name"))
-          nodes.put(
-              disk.target(),
-              new BlockNode(
-                  inserted.path("node-name").asText(),
-                  inserted.at("/image/virtual-size").asLong(),
-                  ownedBitmaps(inserted)));
-      }
-    }
+    nodes.putAll(BlockNode.ofDisks(vm, qemu(QemuCommand.DEVICES).getFirst(), prefix));
+    nodes.keySet().retainAll(targets);
   }
 
-  private List<String> ownedBitmaps(JsonNode node) {
-    List<String> names = new ArrayList<>();
-    for (JsonNode bitmap : node.path("dirty-bitmaps"))
-      if (bitmap.path("name").asText().startsWith(prefix)) names.add(bitmap.path("name").asText());
-    return names;
-  }
-
-  private static QemuCommand add(String node, String name, boolean records) {
+  static QemuCommand add(String node, String name, boolean records) {
     return new QemuCommand(
         "block-dirty-bitmap-add",
         Map.of(
@@ -127,13 +105,13 @@ final class DirtyBitmapTracker {
             !records));
   }
 
-  private static QemuCommand merge(String node, String target, Object source) {
+  static QemuCommand merge(String node, String target, Object source) {
     return new QemuCommand(
         "block-dirty-bitmap-merge",
         Map.of("node", node, "target", target, "bitmaps", List.of(source)));
   }
 
-  private static QemuCommand remove(String node, String name) {
+  static QemuCommand remove(String node, String name) {
     return new QemuCommand("block-dirty-bitmap-remove", Map.of("node", node, "name", name));
   }
 
@@ -141,17 +119,17 @@ final class DirtyBitmapTracker {
    * Sets the seal: writes the last block of an empty disk of the same size, then merges that disk's
    * bitmap into this bitmap.
    */
-  private static List<QemuCommand> seal(BlockNode node, String name) {
+  static List<QemuCommand> seal(BlockNode node, String name, String emptyNode) {
     long last = (node.sizeBytes() - 1) / BLOCK_BYTES * BLOCK_BYTES;
-    String write = "qemu-io %s \"write %d %d\"".formatted(SEAL, last, node.sizeBytes() - last);
+    String write = "qemu-io %s \"write %d %d\"".formatted(emptyNode, last, node.sizeBytes() - last);
     return List.of(
         new QemuCommand(
             "blockdev-add",
-            Map.of("driver", "null-co", "node-name", SEAL, "size", node.sizeBytes())),
-        add(SEAL, SEAL, true),
+            Map.of("driver", "null-co", "node-name", emptyNode, "size", node.sizeBytes())),
+        add(emptyNode, emptyNode, true),
         new QemuCommand("human-monitor-command", Map.of("command-line", write)),
-        merge(node.name(), name, Map.of("node", SEAL, "name", SEAL)),
-        new QemuCommand("blockdev-del", Map.of("node-name", SEAL)));
+        merge(node.name(), name, Map.of("node", emptyNode, "name", emptyNode)),
+        new QemuCommand("blockdev-del", Map.of("node-name", emptyNode)));
   }
 
   /**
@@ -162,7 +140,7 @@ final class DirtyBitmapTracker {
    */
   Optional<FrozenDisk.ChangedExtents> changesSince(String id, String target, NbdConnector nbd) {
     BlockNode node = nodes.get(target);
-    if (node == null || !node.bitmaps().contains(prefix + id)) return Optional.empty();
+    if (node == null || !node.bitmaps().containsKey(prefix + id)) return Optional.empty();
     try {
       Optional<DirtyBitmap> changes = read(node, prefix + id, prefix + target, nbd);
       if (changes.isEmpty() || changes.get().isLastBlockDirty())
@@ -180,18 +158,13 @@ final class DirtyBitmapTracker {
   /**
    * Checked after the backup moment, because a snapshot may have been taken just before it.
    *
-   * @param qmpReplies includes the response to {@link #NODES}
+   * @param qmpReplies includes the response to {@link QemuCommand#NODES}
    */
   private boolean isTrusted(DescriptionAndQmpReplies qmpReplies, BlockNode node, String name) {
     if (!qmpReplies.vm().equals(vm)) return false;
-    for (JsonNode job : qmpReplies.responses().getFirst()) {
-      if (!job.path("node-name").asText().equals(node.name())) continue;
-      for (JsonNode bitmap : job.path("dirty-bitmaps"))
-        if (bitmap.path("name").asText().equals(name))
-          return bitmap.path("recording").asBoolean()
-              && !bitmap.path("busy").asBoolean()
-              && !bitmap.path("inconsistent").asBoolean();
-    }
+    for (JsonNode now : qmpReplies.responses().getFirst())
+      if (now.path("node-name").asText().equals(node.name()))
+        return BlockNode.parse(now, prefix).isRecording(name);
     return false;
   }
 
@@ -207,7 +180,7 @@ final class DirtyBitmapTracker {
       DescriptionAndQmpReplies qmpReplies =
           libvirt.describeAndSendQmp(
               vm.uuid(),
-              NODES,
+              QemuCommand.NODES,
               add(node.name(), copy, false),
               merge(node.name(), copy, name),
               new QemuCommand(
@@ -236,7 +209,8 @@ final class DirtyBitmapTracker {
   /** Called when this backup has become a point. Earlier bitmaps are no longer needed. */
   void onCommitted(String target) {
     BlockNode node = nodes.get(target);
-    if (node != null) node.bitmaps().forEach(name -> unneeded.add(remove(node.name(), name)));
+    if (node != null)
+      node.bitmaps().keySet().forEach(name -> unneeded.add(remove(node.name(), name)));
   }
 
   /** Called when this backup will not become a point. */

@@ -1,5 +1,6 @@
 package io.backstay.vm;
 
+import com.fasterxml.jackson.core.json.JsonWriteFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.MappingIterator;
 import io.backstay.device.ProgramRunner;
@@ -56,8 +57,20 @@ public final class Libvirt {
   private final ProgramRunner tools;
   private volatile Optional<StateDirectories> stateDirectories = Optional.empty();
 
+  private final Optional<VirshSession> session;
+
+  /** Continuous backup describes the same VM every few seconds, and parsing is slow. */
+  private volatile Optional<Map.Entry<String, VmDescription>> lastDescription = Optional.empty();
+
   public Libvirt(ProgramRunner programRunner) {
     this.tools = programRunner;
+    this.session = Optional.empty();
+  }
+
+  /** Sends all commands through the session. Only for calls whose arguments need no quoting. */
+  Libvirt(ProgramRunner programRunner, VirshSession session) {
+    this.tools = programRunner;
+    this.session = Optional.of(session);
   }
 
   ProgramRunner tools() {
@@ -143,16 +156,22 @@ public final class Libvirt {
     return ifVmExists(
         uuid,
         () -> {
-          String[] output = virsh(line).split("(?m)^" + NEXT + "$");
+          String text = virsh(line);
+          var last = lastDescription.filter(entry -> entry.getKey().equals(text));
+          if (last.isPresent()) return last.get().getValue();
+          String[] output = text.split("(?m)^" + NEXT + "$");
           if (output.length != 3)
             throw new IOException("virsh returned no definition for VM " + uuid);
           VmDefinition next = new VmDefinition(output[2].strip());
           VmDefinition current = new VmDefinition(output[0]);
-          return new VmDescription(
-              VirtualMachine.parse(output[0]),
-              current,
-              next.withDrivesOf(current),
-              output[1].contains(uuid));
+          var described =
+              new VmDescription(
+                  VirtualMachine.parse(output[0]),
+                  current,
+                  next.withDrivesOf(current),
+                  output[1].contains(uuid));
+          lastDescription = Optional.of(Map.entry(text, described));
+          return described;
         });
   }
 
@@ -258,6 +277,12 @@ public final class Libvirt {
     }
   }
 
+  /** Whether libvirt is migrating, saving, snapshotting or backing up a running VM. */
+  boolean hasJob(String uuid) throws IOException {
+    Matcher type = NUMBER.matcher(virsh("domjobinfo", uuid, "--rawstats"));
+    return !type.find() || Long.parseLong(type.group()) != 0;
+  }
+
   int qemuVersion() throws IOException {
     Matcher version = VERSION.matcher(virsh("version"));
     if (!version.find()) throw new IOException("libvirt did not report its QEMU version");
@@ -272,7 +297,21 @@ public final class Libvirt {
     return Path.of(key).getParent();
   }
 
-  record QemuCommand(String execute, Map<String, ?> arguments) {}
+  record QemuCommand(String execute, Map<String, ?> arguments) {
+    static final QemuCommand DEVICES = new QemuCommand("query-block", Map.of());
+    static final QemuCommand JOBS = new QemuCommand("query-jobs", Map.of());
+    static final QemuCommand NODES =
+        new QemuCommand("query-named-block-nodes", Map.of("flat", true));
+
+    /** This command as a part of a transaction. */
+    Map<String, ?> asAction() {
+      return Map.of("type", execute, "data", arguments);
+    }
+  }
+
+  List<JsonNode> sendQmp(String uuid, List<QemuCommand> commands) throws IOException {
+    return sendQmp(uuid, commands.toArray(QemuCommand[]::new));
+  }
 
   /**
    * Sends all the commands to QEMU, even if one fails. Batching saves slow {@code virsh} calls.
@@ -307,7 +346,13 @@ public final class Libvirt {
     for (QemuCommand command : commands)
       line.append(
           "qemu-monitor-command %s '%s';"
-              .formatted(uuid, Cbor.jsonMapper().writeValueAsString(command)));
+              .formatted(
+                  uuid,
+                  Cbor.jsonMapper()
+                      .writer()
+                      .with(JsonWriteFeature.ESCAPE_NON_ASCII)
+                      .writeValueAsString(command)
+                      .replace("'", "\\u0027")));
     return line.toString();
   }
 
@@ -491,6 +536,7 @@ public final class Libvirt {
   }
 
   private String virsh(Duration timeout, String... arguments) throws IOException {
+    if (session.isPresent()) return session.get().run(String.join(" ", arguments));
     Stream<String> limit =
         Stream.of("--verbose", timeout.toSeconds() + "s", tools.resolveExecutable(PROGRAM));
     return runProgram("timeout", Stream.concat(limit, Stream.of(arguments)).toArray(String[]::new));

@@ -15,6 +15,7 @@ import io.backstay.platform.DeviceProvider;
 import io.backstay.platform.Env;
 import io.backstay.server.GrantVerifier;
 import io.backstay.storage.VmHost;
+import io.backstay.storage.continuous.ChangeCapture;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
@@ -34,6 +35,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.UUID;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -56,6 +58,8 @@ public final class LibvirtVmHost implements VmHost {
   private final Libvirt libvirt;
   private final VmSettingsStore settings;
   private final VmInventory inventory;
+  private final VmCutRegistry cuts;
+  private final String owner;
   private final VmRestoreService restores;
   private final DeviceProvider devices;
   private final LvmSnapshotter snapshots;
@@ -69,12 +73,12 @@ public final class LibvirtVmHost implements VmHost {
       StorageServerContext self, DeviceProvider files, ProgramRunner programRunner, Env env) {
     Path directory = self.directory().resolve("vms");
     HookRegistry hooks = HookRegistry.of(programRunner, self.directory());
-    String owner = Cbor.hash(self.directory().toString()).substring(0, 8);
+    this.owner = Cbor.hash(self.directory().toString()).substring(0, 8);
     this.self = self;
     this.libvirt = new Libvirt(programRunner);
     this.settings = new VmSettingsStore(directory);
     this.inventory = new VmInventory(libvirt, settings, env);
-    VmCutRegistry cuts = new VmCutRegistry(libvirt, settings, files, hooks, env, owner);
+    this.cuts = new VmCutRegistry(libvirt, settings, files, hooks, env, owner);
     this.env = env;
     this.snapshots = new LvmSnapshotter(owner, files, programRunner, env);
     this.devices =
@@ -160,6 +164,11 @@ public final class LibvirtVmHost implements VmHost {
         });
         yield new Reply.Done();
       }
+      case VmCommand.ListCaptures _ ->
+          throw new IllegalArgumentException("the storage service lists the captures");
+      case VmCommand.CheckCapture check -> new Reply.VmIncluded(checkCapture(check));
+      case VmCommand.PauseBackups pause -> pauseBackups(pause);
+      case VmCommand.CheckStandby check -> new Reply.VmRestorePlanned(restores.checkStandby(check));
       case VmCommand.PreviewVmRestore preview ->
           new Reply.VmRestorePlanned(restores.preview(preview));
       case VmCommand.PrepareVmRestore prepare ->
@@ -170,6 +179,54 @@ public final class LibvirtVmHost implements VmHost {
         yield new Reply.Done();
       }
     };
+  }
+
+  @Override
+  public ChangeCapture newCapture(String uuid) {
+    return captureOf(uuid);
+  }
+
+  private QemuChangeCapture captureOf(String uuid) {
+    return new QemuChangeCapture(
+        UUID.fromString(uuid).toString(), libvirt.tools(), settings, cuts, owner, env);
+  }
+
+  private List<String> checkCapture(VmCommand.CheckCapture check)
+      throws BackstayException, IOException, InterruptedException {
+    try (QemuChangeCapture capture = captureOf(check.uuid())) {
+      Libvirt.VmDescription described =
+          libvirt
+              .describe(check.uuid())
+              .orElseThrow(() ->
+                  ErrorCode.NOT_FOUND.exception("libvirt no longer has the VM " + check.uuid()));
+      try {
+        return capture.check(described, check.targets());
+      } catch (CannotFreezeException e) {
+        throw ErrorCode.UNSUPPORTED
+            .exception("the VM cannot be backed up continuously")
+            .attempted("add the virtual machine " + described.vm().name())
+            .found(e.getMessage())
+            .next(e.nextStep());
+      }
+    }
+  }
+
+  /** A running cycle notices the setting, and releases the lock soon. */
+  private Reply.Done pauseBackups(VmCommand.PauseBackups pause)
+      throws IOException, InterruptedException {
+    String uuid = pause.uuid();
+    settings.update(all -> {
+      all.pauses().put(uuid, env.now().plus(pause.duration()));
+      all.pauses().values().removeIf(until -> !until.isAfter(env.now()));
+    });
+    if (pause.duration().isPositive())
+      try (var _ = cuts.lock(uuid);
+          QemuChangeCapture capture = captureOf(uuid)) {
+        cuts.abortOpenCut(uuid);
+        if (libvirt.findVm(uuid).filter(VirtualMachine::isRunning).isPresent())
+          capture.removeLeftovers();
+      }
+    return new Reply.Done();
   }
 
   private Reply.Vms list(VmCommand.ListVms list) throws IOException, InterruptedException {
@@ -194,7 +251,8 @@ public final class LibvirtVmHost implements VmHost {
         Optional.empty(),
         true,
         restores.activeJobs(),
-        settings.get().rehearsals());
+        settings.get().rehearsals(),
+        settings.get().standbyChecks());
   }
 
   private VmBackupCoverageResolver coverage(List<VmInventory.VmEntry> present) {

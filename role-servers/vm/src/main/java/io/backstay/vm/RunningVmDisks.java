@@ -11,6 +11,7 @@ import io.backstay.vm.VirtualMachine.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -184,7 +185,7 @@ final class RunningVmDisks implements FrozenDiskSet {
     return disks;
   }
 
-  private static void requireSafe(Libvirt libvirt, VirtualMachine vm, List<String> targets)
+  static void requireSafe(Libvirt libvirt, VirtualMachine vm, Collection<String> targets)
       throws IOException {
     if (vm.disks().stream()
         .noneMatch(disk -> disk.hasIoThread() && targets.contains(disk.target()))) return;

@@ -38,6 +38,7 @@ record VirtualMachine(
    *     off
    * @param alias its name in QEMU; empty while the VM is off
    * @param hasIoThread whether a dedicated thread does its IO
+   * @param isShared whether other VMs may write to it too
    * @param isEncrypted whether QEMU decrypts the disk or one of its backing files
    * @param secret UUID of the libvirt secret that unlocks the source; empty if it needs none
    * @param obstacle why only the VM's own QEMU can read the disk; empty if qemu-nbd can
@@ -52,6 +53,7 @@ record VirtualMachine(
       Optional<String> index,
       Optional<String> alias,
       boolean hasIoThread,
+      boolean isShared,
       boolean isEncrypted,
       Optional<String> secret,
       Optional<String> obstacle) {}
@@ -130,6 +132,7 @@ record VirtualMachine(
         attribute(source, "index"),
         attribute(firstChild(disk, "alias"), "name"),
         attribute(firstChild(disk, "driver"), "iothread").isPresent(),
+        firstChild(disk, "shareable").isPresent(),
         encryptions > 0,
         secret,
         obstacle);

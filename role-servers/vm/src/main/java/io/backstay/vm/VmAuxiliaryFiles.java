@@ -165,6 +165,16 @@ record VmAuxiliaryFiles(Map<String, Path> files, List<VmInfo.OmittedDevice> omis
     return domain.hasAttribute("id");
   }
 
+  /** The identity, size and change time of each file. */
+  Map<String, String> versions() throws IOException {
+    Map<String, String> versions = new TreeMap<>();
+    for (Map.Entry<String, Path> file : files.entrySet())
+      versions.put(
+          file.getKey(),
+          new TreeMap<>(Files.readAttributes(file.getValue(), "unix:ino,size,ctime")).toString());
+    return versions;
+  }
+
   /** What is backed up, for people. */
   List<String> descriptions() {
     return files.keySet().stream()

@@ -29,6 +29,9 @@ final class VmCut {
   /** Prefix of a cut's change stamp, followed by the cut's id. */
   private static final String STAMP = "VM ";
 
+  /** Marks the id of a cut that was taken while the VM was off. */
+  private static final String STOPPED = "off-";
+
   private final FrozenDisk.FreezeInfo freezeInfo;
   private final Set<String> disks;
   private final FrozenDiskSet frozen;
@@ -67,18 +70,15 @@ final class VmCut {
       Set<String> expected)
       throws IOException {
     VirtualMachine vm = described.vm();
-    String id = "%016x".formatted(env.random().nextLong());
+    String id = (vm.isRunning() ? "" : STOPPED) + "%016x".formatted(env.random().nextLong());
     List<String> disks = targets.stream().filter(target -> vm.disk(target).isPresent()).toList();
     // Read just before the disks are captured, so that a failure leaves nothing to undo.
     Optional<VmConfigBundle> definition = Optional.empty();
     if (targets.contains(VmDisk.DEFINITION)) {
       Set<String> excluded = settings.get().excludedParts(vm.uuid());
-      var stateFiles =
-          VmAuxiliaryFiles.of(described.current(), libvirt.stateDirectories(), excluded).read();
-      if (described.autostart()) stateFiles.put(VmConfigBundle.AUTOSTART, new byte[0]);
       definition =
           Optional.of(
-              new VmConfigBundle(described.definition(), Optional.of(expected), stateFiles));
+              new VmConfigSource(described, libvirt.stateDirectories(), excluded, expected).read());
     }
     FrozenDiskSet frozen =
         vm.isRunning() && !disks.isEmpty()
@@ -87,10 +87,21 @@ final class VmCut {
     // Read the clock after the capture, so that no data in a point is newer than the point's time.
     Instant now = env.now().truncatedTo(ChronoUnit.MILLIS);
     return new VmCut(
-        new FrozenDisk.FreezeInfo(new ChangeStamp(STAMP + id), now),
-        Set.copyOf(disks),
-        frozen,
-        definition);
+        new FrozenDisk.FreezeInfo(stampOf(id), now), Set.copyOf(disks), frozen, definition);
+  }
+
+  static ChangeStamp stampOf(String id) {
+    return new ChangeStamp(STAMP + id);
+  }
+
+  static Optional<String> idOf(ChangeStamp stamp) {
+    return Optional.of(stamp.evidence())
+        .filter(text -> text.startsWith(STAMP))
+        .map(text -> text.substring(STAMP.length()));
+  }
+
+  static boolean isOfStoppedVm(ChangeStamp stamp) {
+    return idOf(stamp).filter(id -> id.startsWith(STOPPED)).isPresent();
   }
 
   boolean hasDisk(String target) {
@@ -168,9 +179,9 @@ final class VmCut {
 
     @Override
     public Optional<ChangedExtents> changesSince(ChangeStamp earlier) {
-      return disks.contains(target) && earlier.evidence().startsWith(STAMP)
-          ? frozen.changesSince(earlier.evidence().substring(STAMP.length()), target)
-          : Optional.empty();
+      return idOf(earlier)
+          .filter(_ -> disks.contains(target))
+          .flatMap(id -> frozen.changesSince(id, target));
     }
 
     @Override

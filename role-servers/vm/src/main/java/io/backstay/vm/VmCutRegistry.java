@@ -13,6 +13,7 @@ import io.backstay.platform.UnusablePathException;
 import io.backstay.vm.Libvirt.VmDescription;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -62,8 +63,25 @@ final class VmCutRegistry {
     this.settings = settings;
   }
 
-  private CloseableLock.Handle lock(String uuid) {
+  /** Also held during a {@link CaptureCycle}, which must not overlap with a cut. */
+  CloseableLock.Handle lock(String uuid) {
     return locks.computeIfAbsent(uuid, _ -> new CloseableLock()).acquire();
+  }
+
+  boolean hasOpenCut(String uuid) {
+    return open.containsKey(uuid);
+  }
+
+  /** Present while an operator has paused the VM's backups. */
+  Optional<String> pauseReason(String uuid) {
+    return Optional.ofNullable(settings.get().pauses().get(uuid))
+        .filter(env.now()::isBefore)
+        .map(until -> "the VM's backups are paused until " + until.truncatedTo(ChronoUnit.SECONDS));
+  }
+
+  /** Backups that were reading the cut start over. The caller must hold the VM's lock. */
+  void abortOpenCut(String uuid) {
+    Optional.ofNullable(open.get(uuid)).ifPresent(cut -> release(uuid, cut));
   }
 
   /**
@@ -85,6 +103,8 @@ final class VmCutRegistry {
 
   private FrozenDisk capture(VmDisk disk, List<String> together) throws IOException {
     try (var _ = lock(disk.uuid())) {
+      Optional<String> pause = pauseReason(disk.uuid());
+      if (pause.isPresent()) throw new IOException(pause.get());
       Optional<FrozenDisk> again = reuseOpenCut(disk);
       if (again.isPresent()) return again.get();
       VmDescription described =

@@ -22,6 +22,9 @@ import java.io.IOException;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -49,7 +52,11 @@ final class VmPointResolver {
       List<VmRestorePreview.Disk> disks,
       List<String> warnings) {}
 
-  private record DiskCopies(long sizeBytes, List<VmRestorePreview.SourcePoint> copies) {}
+  private record DiskCopies(Point point, List<VmRestorePreview.SourcePoint> copies) {
+    long sizeBytes() {
+      return point.sizeBytes();
+    }
+  }
 
   private final ServerRpc servers;
   private final Env env;
@@ -59,6 +66,9 @@ final class VmPointResolver {
 
   /** Why an archive was not used, by name. */
   private final Map<String, String> unreachable = new TreeMap<>();
+
+  /** By volume, then by archive in order of preference. */
+  private final Map<String, Map<String, PointCursor>> cursors = new HashMap<>();
 
   VmPointResolver(
       ServerRpc servers,
@@ -82,29 +92,42 @@ final class VmPointResolver {
     for (ServerRecord archive : view.servers(Role.ARCHIVE))
       if (request.lost().equals(Optional.of(archive.host())))
         unreachable.put(archive.name(), "its host is lost");
-    NavigableMap<Instant, DiskCopies> definitions = points(volumes.definition());
-    NavigableMap<Instant, Map<String, DiskCopies>> moments = new TreeMap<>();
-    for (Map.Entry<String, VolumeRecord> disk : volumes.disks().entrySet())
-      if (!request.without().contains(disk.getKey()))
-        points(disk.getValue())
-            .forEach((at, diskCopies) ->
-                moments.computeIfAbsent(at, _ -> new TreeMap<>()).put(disk.getKey(), diskCopies));
+    for (VolumeRecord record : volumes.all()) openCursors(view, record);
     Set<String> lacking = new TreeSet<>();
     Map.Entry<Instant, VmConfigBundle> read = null;
     int reads = 0;
-    for (Map.Entry<Instant, Map<String, DiskCopies>> moment : moments.descendingMap().entrySet()) {
-      Instant defined = definitions.floorKey(moment.getKey());
-      if (defined == null || reads == DEFINITIONS_MAX) break;
-      if (read == null || !read.getKey().equals(defined)) {
-        read = Map.entry(defined, bundle(definitions.get(defined)));
-        reads++;
-      }
+    var newest = floorMoment(request.at().orElse(Instant.MAX));
+    for (var moment = newest;
+        moment.isPresent() && reads < DEFINITIONS_MAX;
+        moment = floorMoment(moment.get().getKey().minusNanos(1))) {
+      Optional<DiskCopies> defined = floor(volumes.definition(), moment.get().getKey());
+      if (defined.isEmpty()) break;
+      Point point = defined.get().point();
+      boolean isUnchanged = read != null && !point.unchangedUntil().isBefore(read.getKey());
+      if (!isUnchanged) reads++;
+      read = Map.entry(point.time(), isUnchanged ? read.getValue() : bundle(defined.get()));
       Set<String> missing = expected(read.getValue());
-      missing.removeAll(moment.getValue().keySet());
-      if (missing.isEmpty()) return moment(moment, read, lacking, moments.lastKey());
+      missing.removeAll(moment.get().getValue().keySet());
+      if (missing.isEmpty()) return moment(moment.get(), read, lacking, newest.get().getKey());
       lacking.addAll(missing);
     }
     throw notFound(lacking);
+  }
+
+  /**
+   * The last time up to the given one at which any disk has a point, with these points by target.
+   */
+  private Optional<Map.Entry<Instant, Map<String, DiskCopies>>> floorMoment(Instant time)
+      throws BackstayException, InterruptedException {
+    NavigableMap<Instant, Map<String, DiskCopies>> moments = new TreeMap<>();
+    for (Map.Entry<String, VolumeRecord> disk : volumes.disks().entrySet())
+      if (!request.without().contains(disk.getKey()))
+        floor(disk.getValue(), time)
+            .ifPresent(found ->
+                moments
+                    .computeIfAbsent(found.point().time(), _ -> new TreeMap<>())
+                    .put(disk.getKey(), found));
+    return Optional.ofNullable(moments.lastEntry());
   }
 
   private Set<String> expected(VmConfigBundle bundle) throws IOException {
@@ -168,9 +191,12 @@ final class VmPointResolver {
     }
   }
 
-  private NavigableMap<Instant, DiskCopies> points(VolumeRecord record)
+  /**
+   * An archive on the target host comes first, because a guest that starts at once reads from it.
+   */
+  private void openCursors(CatalogView view, VolumeRecord record)
       throws BackstayException, InterruptedException {
-    NavigableMap<Instant, DiskCopies> points = new TreeMap<>();
+    String host = view.hostOfServer(request.storage());
     List<String> archives =
         request
             .archive()
@@ -178,31 +204,38 @@ final class VmPointResolver {
             .orElse(
                 Stream.concat(Stream.of(record.primary()), record.allArchives().stream())
                     .distinct()
+                    .sorted(
+                        Comparator.comparing(archive -> !view.hostOfServer(archive).equals(host)))
                     .toList());
+    Map<String, PointCursor> byArchive = new LinkedHashMap<>();
     for (String archive : archives)
-      for (Point point : points(archive, record.volume()))
-        points
-            .computeIfAbsent(
-                point.time(), _ -> new DiskCopies(point.sizeBytes(), new ArrayList<>()))
-            .copies()
-            .add(new VmRestorePreview.SourcePoint(archive, point.gid()));
-    return points.headMap(request.at().orElse(Instant.MAX), true);
+      byArchive.put(
+          archive, new PointCursor(record.volume(), request.at(), which -> fetch(archive, which)));
+    cursors.put(record.volume(), byArchive);
   }
 
-  private List<Point> points(String archive, String volume)
+  /** The volume's newest point up to this time, at all archives that have it. */
+  private Optional<DiskCopies> floor(VolumeRecord record, Instant time)
       throws BackstayException, InterruptedException {
-    List<Point> points = new ArrayList<>();
+    NavigableMap<Instant, DiskCopies> found = new TreeMap<>();
+    for (Map.Entry<String, PointCursor> archive : cursors.get(record.volume()).entrySet())
+      archive
+          .getValue()
+          .floor(time)
+          .ifPresent(point ->
+              found
+                  .computeIfAbsent(point.time(), _ -> new DiskCopies(point, new ArrayList<>()))
+                  .copies()
+                  .add(new VmRestorePreview.SourcePoint(archive.getKey(), point.gid())));
+    return Optional.ofNullable(found.lastEntry()).map(Map.Entry::getValue);
+  }
+
+  private Reply.Points fetch(String archive, Command.ListPoints which)
+      throws BackstayException, InterruptedException {
     try {
-      for (var list = Optional.of(new Command.ListPoints(volume));
-          list.isPresent() && !unreachable.containsKey(archive); ) {
-        Reply.Points page =
-            servers.query(
-                archive,
-                new VmRestoreReadCommand.ListRemotePoints(access, list.get()),
-                Reply.Points.class);
-        points.addAll(page.points());
-        list = list.get().nextPageRequest(page);
-      }
+      if (!unreachable.containsKey(archive))
+        return servers.query(
+            archive, new VmRestoreReadCommand.ListRemotePoints(access, which), Reply.Points.class);
     } catch (BackstayException e) {
       // An archive that is still starting has the points, and an older moment would be wrong.
       if (e.error().code() == ErrorCode.STARTING) throw e;
@@ -211,7 +244,7 @@ final class VmPointResolver {
     } catch (IOException e) {
       unreachable.put(archive, UnreachableException.reasonOf(e));
     }
-    return points;
+    return new Reply.Points(List.of(), false, Optional.empty());
   }
 
   private BackstayException notFound(Set<String> lacking) {

@@ -1,6 +1,7 @@
 package io.backstay.vm;
 
 import io.backstay.model.BackstayException;
+import io.backstay.model.CaptureStatus;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.Role;
@@ -92,6 +93,7 @@ final class VmRestorePlanner {
     requireKnownDisks(volumes);
     List<String> warnings = new ArrayList<>();
     if (isOriginal()) warnings.addAll(requireStoppedOnOtherHosts(view, volumes));
+    if (isOriginal()) requireLastWrites(volumes);
     VmPointResolver.VmPoint vmPoint =
         new VmPointResolver(context.self().servers(), context.env(), volumes, request, access)
             .newestComplete(view);
@@ -138,6 +140,29 @@ final class VmRestorePlanner {
     throw ErrorCode.WRONG_STATE
         .exception("libvirt does not respond on the host of " + request.storage())
         .next("start it there ('systemctl start libvirtd'), or choose another host with --host");
+  }
+
+  /** A planned move must not lose what a continuous VM wrote while it was shutting down. */
+  private void requireLastWrites(VmVolumes volumes)
+      throws BackstayException, IOException, InterruptedException {
+    boolean isPlannedMove =
+        request.at().isEmpty()
+            && request.lost().isEmpty()
+            && !request.storage().equals(volumes.storageServer());
+    if (!isPlannedMove || volumes.definition().captureInterval().isEmpty()) return;
+    CaptureStatus status =
+        context
+            .self()
+            .servers()
+            .query(volumes.storageServer(), new VmCommand.ListCaptures(), Reply.Captures.class)
+            .vms()
+            .get(volumes.prefix());
+    if (status != null && status.state() == CaptureStatus.State.INACTIVE) return;
+    throw ErrorCode.WRONG_STATE
+        .exception("the VM's last writes are not backed up yet")
+        .attempted("move %s to the host of %s".formatted(volumes.prefix(), request.storage()))
+        .next(
+            "wait until 'backstay vm list' shows it as inactive, or accept an earlier moment with --at");
   }
 
   private void requireKnownDisks(VmVolumes volumes) throws BackstayException {

@@ -5,6 +5,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.SignedContent;
+import io.backstay.model.VmInfo;
 import io.backstay.model.VmRestorePreview;
 import io.backstay.model.VmRestoreRequest;
 import io.backstay.nbd.NbdLimits;
@@ -97,6 +98,44 @@ final class VmRestoreService {
         .plan()
         .job()
         .preview();
+  }
+
+  /** Plans a copy, which needs the same networks, firmware and space as a failover. */
+  VmRestorePreview checkStandby(VmCommand.CheckStandby check)
+      throws BackstayException, IOException, InterruptedException {
+    context
+        .self()
+        .grants()
+        .verifyVmAccess(check.access())
+        .requireAllowed(context.self().name(), check.volume(), context.self().name());
+    VmRestoreRequest request =
+        VmRestoreRequest.builder()
+            .volume(check.volume())
+            .storage(context.self().name())
+            .purpose(VmRestoreRequest.Purpose.COPY)
+            .name(Optional.of("backstay-standby-check"))
+            .start(true)
+            .build();
+    try {
+      VmRestorePreview preview = preview(new VmCommand.PreviewVmRestore(request, check.access()));
+      recordStandbyCheck(request, Optional.empty());
+      return preview;
+    } catch (BackstayException e) {
+      recordStandbyCheck(
+          request, Optional.of("%s (%s)".formatted(e.error().message(), e.error().found())));
+      throw e;
+    }
+  }
+
+  private void recordStandbyCheck(VmRestoreRequest request, Optional<String> problem)
+      throws IOException {
+    context
+        .settings()
+        .update(all ->
+            all.standbyChecks()
+                .put(
+                    request.sourceVolumePrefix(),
+                    new VmInfo.StandbyCheck(context.env().now(), problem)));
   }
 
   VmRestorePreview prepare(VmCommand.PrepareVmRestore prepare)

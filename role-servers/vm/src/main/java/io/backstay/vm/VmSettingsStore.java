@@ -8,8 +8,10 @@ import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
@@ -54,18 +56,29 @@ final class VmSettingsStore {
    * @param shortages by UUID
    * @param rehearsals by the prefix of the VM's volumes
    * @param failures why the last attempt to capture a disk failed, by {@link VmDisk#pseudoPath}
+   * @param pauses when the backups of a VM resume, by UUID
+   * @param standbyChecks by the prefix of the VM's volumes
    */
   record SelectionsAndOutcomes(
       Map<String, BackupSelection> choices,
       Map<String, VmInfo.ScratchShortage> shortages,
       Map<String, VmInfo.BootRehearsalResult> rehearsals,
-      Map<String, String> failures) {
+      Map<String, String> failures,
+      Map<String, Instant> pauses,
+      Map<String, VmInfo.StandbyCheck> standbyChecks) {
+    SelectionsAndOutcomes {
+      pauses = Objects.requireNonNullElse(pauses, Map.of());
+      standbyChecks = Objects.requireNonNullElse(standbyChecks, Map.of());
+    }
+
     SelectionsAndOutcomes copy() {
       return new SelectionsAndOutcomes(
           new TreeMap<>(choices),
           new TreeMap<>(shortages),
           new TreeMap<>(rehearsals),
-          new TreeMap<>(failures));
+          new TreeMap<>(failures),
+          new TreeMap<>(pauses),
+          new TreeMap<>(standbyChecks));
     }
 
     Optional<BackupSelection> selectionFor(String uuid) {
@@ -87,7 +100,7 @@ final class VmSettingsStore {
   private final Path file;
   private final CloseableLock lock = new CloseableLock();
   private volatile SelectionsAndOutcomes andOutcomes =
-      new SelectionsAndOutcomes(Map.of(), Map.of(), Map.of(), Map.of());
+      new SelectionsAndOutcomes(Map.of(), Map.of(), Map.of(), Map.of(), Map.of(), Map.of());
 
   VmSettingsStore(Path directory) {
     this.file = directory.resolve("settings.json");

@@ -1,9 +1,11 @@
 package io.backstay.workflow.vm;
 
 import io.backstay.activity.ApplicationFailures;
+import io.backstay.activity.VmRestoreActivities;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
+import io.backstay.model.SignedContent;
 import io.backstay.model.VmInfo;
 import io.backstay.model.VmRestorePreview;
 import io.backstay.model.VmRestoreRequest;
@@ -32,10 +34,23 @@ public final class VmDrillWorkflowImpl implements VmDrillWorkflow {
             .build();
     VmRestoreSteps vm = new VmRestoreSteps(steps, plan);
     Result result =
-        vm.withPreparedVm(
-            request, input.grant(), preview -> boot(vm, request.sourceVolumePrefix(), preview));
+        Boolean.TRUE.equals(input.checkOnly())
+            ? check(plan, request, input.grant())
+            : vm.withPreparedVm(
+                request, input.grant(), preview -> boot(vm, request.sourceVolumePrefix(), preview));
     steps.progressLog().finish();
     return result;
+  }
+
+  private Result check(VmRestorePlan plan, VmRestoreRequest request, String grant) {
+    SignedContent access = VmRestoreSteps.requireAccess(grant);
+    VmRestorePreview preview =
+        steps.call(
+            VmRestoreActivities.class,
+            "checking " + plan.host(),
+            vms -> vms.checkStandby(plan.storage(), request.volume(), access));
+    return new Result(
+        request.sourceVolumePrefix(), plan.host(), preview.time(), 0, preview.warnings());
   }
 
   private static Result boot(VmRestoreSteps vmSteps, String vm, VmRestorePreview preview) {

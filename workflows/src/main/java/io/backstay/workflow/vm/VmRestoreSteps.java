@@ -42,14 +42,7 @@ final class VmRestoreSteps {
    */
   <R> R withPreparedVm(
       VmRestoreRequest request, String access, Function<VmRestorePreview, R> work) {
-    SignedContent signed =
-        GrantCodec.decode(access)
-            .orElseThrow(() ->
-                ApplicationFailures.of(
-                    ErrorInfo.of(
-                            ErrorCode.GRANT_REQUIRED,
-                            "reading a VM's backup requires an operator's signature")
-                        .next("use the backstay command, which signs the permission")));
+    SignedContent signed = requireAccess(access);
     String description = "choosing the moment and checking " + plan.host();
     try {
       steps.progressLog().beginStep(description);
@@ -100,5 +93,15 @@ final class VmRestoreSteps {
                   + progress.waiting().map("; waiting: %s"::formatted).orElse(""));
       timer.sleep();
     }
+  }
+
+  static SignedContent requireAccess(String access) {
+    return GrantCodec.decode(access)
+        .orElseThrow(() ->
+            ApplicationFailures.of(
+                ErrorInfo.of(
+                        ErrorCode.GRANT_REQUIRED,
+                        "reading a VM's backup requires an operator's signature")
+                    .next("use the backstay command, which signs the permission")));
   }
 }

@@ -259,6 +259,7 @@ public record AddVolumePlan(Head head, VolumeRecord record, List<String> servers
         List.of(),
         Optional.empty(),
         Optional.empty(),
+        Optional.empty(),
         Optional.empty());
   }
 

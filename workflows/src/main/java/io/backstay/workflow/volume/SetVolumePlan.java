@@ -46,6 +46,8 @@ public record SetVolumePlan(
   /** The setting in a change of the primary archive. */
   public static final String PRIMARY = "primary";
 
+  private static final int CAPTURE_SECONDS_MIN = 2;
+
   public SetVolumePlan {
     changes = List.copyOf(changes);
     recipients = recipients == null ? List.of() : List.copyOf(recipients);
@@ -93,6 +95,10 @@ public record SetVolumePlan(
       Optional<Reply.VolumeInfo> source)
       throws BackstayException {
     ArchiveSelector.requireLoggedVolume(record, "change the log settings of");
+    if (update.cutSeconds().equals(Optional.of(0)))
+      throw ErrorCode.BAD_INPUT
+          .exception("a logged volume needs a cut interval")
+          .next("specify a time, such as 5s");
     if (update.proxies().isPresent())
       new ServerResolver(view).byNames(update.proxies().get(), Role.PROXY);
     if (source.isEmpty())
@@ -133,6 +139,48 @@ public record SetVolumePlan(
         info.values().stream().allMatch(volume -> volume.recordVersion() == next.version()),
         record.allArchivesExcept(last).stream().filter(info::containsKey).toList(),
         null);
+  }
+
+  /**
+   * Plans switching the continuous backup of a VM on or off.
+   *
+   * @param record of the VM's definition
+   * @param seconds the time between points; 0 for off
+   */
+  public static SetVolumePlan forCapture(
+      Head head, VolumeRecord record, int seconds, Optional<Reply.VolumeInfo> source)
+      throws BackstayException {
+    requireCaptureSeconds(seconds);
+    if (source.isEmpty())
+      throw Plan.incompleteVolumeAddError(
+          record.storage(), "change the settings of " + record.volume());
+    int before = record.captureSeconds().orElse(0);
+    VolumeRecord next = before == seconds ? record : record.withCaptureSeconds(seconds);
+    var change =
+        new VolumeLogSettings.Change("cut-interval", formatCapture(before), formatCapture(seconds));
+    return new SetVolumePlan(
+        head,
+        next,
+        before == seconds ? List.of() : List.of(change),
+        source.get().recordVersion() == next.version(),
+        null,
+        null);
+  }
+
+  /**
+   * @throws BackstayException {@code bad-input} if a VM cannot have points this often
+   */
+  public static void requireCaptureSeconds(int seconds) throws BackstayException {
+    if (seconds == 0 || seconds >= CAPTURE_SECONDS_MIN) return;
+    throw ErrorCode.BAD_INPUT
+        .exception(
+            "the cut interval of a VM must be at least %d seconds".formatted(CAPTURE_SECONDS_MIN))
+        .found("each point briefly holds up the guest's writes")
+        .next("use a longer --cut-interval");
+  }
+
+  private static String formatCapture(int seconds) {
+    return seconds == 0 ? SetVolumeWorkflow.Input.NONE : seconds + "s";
   }
 
   /** A retired volume has no storage server. */

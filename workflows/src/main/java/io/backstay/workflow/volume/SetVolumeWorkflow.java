@@ -25,6 +25,8 @@ public interface SetVolumeWorkflow {
    *
    * @param rateLimit maximum rate of the log to the proxy; {@link #NONE} removes the limit
    * @param diffRateLimit maximum rate of the diffs from a proxy to an archive; same format
+   * @param cutInterval for the definition of a VM, this switches continuous backup on, and {@link
+   *     #NONE} switches it off
    * @param device path of the source of a plain volume, or the new path of a logged volume's data
    *     device, as [HOST:]/absolute/path; cannot be combined with other fields
    * @param share whether archives may store its images together with similar ones; cannot be
@@ -49,7 +51,7 @@ public interface SetVolumeWorkflow {
       proxies = AddVolumeWorkflow.Input.requireServerNames("proxies", proxies);
       limit(rateLimit);
       limit(diffRateLimit);
-      AddVolumeWorkflow.Input.cutSeconds(cutInterval);
+      cutSeconds(cutInterval);
       boolean log =
           Stream.of(
                   proxies, releaseOn, compression, rateLimit, diffRateLimit, cutInterval, onLogFull)
@@ -68,6 +70,15 @@ public interface SetVolumeWorkflow {
                 + " rateLimit, diffRateLimit, cutInterval, onLogFull, device, share");
     }
 
+    /** Changes only the cut interval. */
+    public static Input ofCutInterval(String volume, String cutInterval) {
+      return new Input(volume, null, null, null, null, null, cutInterval, null, null, null);
+    }
+
+    private static Optional<Integer> cutSeconds(String interval) {
+      return NONE.equals(interval) ? Optional.of(0) : AddVolumeWorkflow.Input.cutSeconds(interval);
+    }
+
     private static Optional<Long> limit(String rate) {
       return Optional.ofNullable(rate)
           .map(text -> text.strip().equalsIgnoreCase(NONE) ? 0L : RateParser.parse(text));
@@ -80,7 +91,7 @@ public interface SetVolumeWorkflow {
           Optional.ofNullable(compression),
           limit(rateLimit),
           limit(diffRateLimit),
-          AddVolumeWorkflow.Input.cutSeconds(cutInterval),
+          cutSeconds(cutInterval),
           Optional.ofNullable(onLogFull));
     }
 

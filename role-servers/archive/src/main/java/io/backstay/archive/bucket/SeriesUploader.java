@@ -89,7 +89,7 @@ final class SeriesUploader {
     if (newestStored.isPresent()) objects.inspect(uploads().chain(newestStored.get()), 0);
     Set<String> before = new HashSet<>(uploads().chainInfos().keySet());
     int pointsBefore = uploads().bestPerPoint().size();
-    long target = local.pointsFrom(0).getLast().gid();
+    long target = newestToUpload(0).gid();
     for (UploadRecord draft : uploads().inState(UploadRecord.State.DRAFT)) resume(draft);
     for (Optional<Point> next; (next = next(target, newestOnly)).isPresent(); ) {
       Optional<UploadRecord> base = base(next.get());
@@ -119,6 +119,20 @@ final class SeriesUploader {
         transferKind, newest.point().gid(), uploads().bestPerPoint().size() - pointsBefore);
   }
 
+  /**
+   * The newest point, or for a continuous VM the newest that is a backup or ends a day. The VM's
+   * disks are uploaded at different times, and would otherwise have no moment in common.
+   */
+  private Point newestToUpload(long fromGid) throws IOException {
+    List<Point> points = local.pointsFrom(fromGid);
+    LocalDate today = day(points.getLast());
+    return points.reversed().stream()
+        .filter(point ->
+            point.proof() != Point.ConsistencyProof.CONTINUOUS || !day(point).equals(today))
+        .findFirst()
+        .orElseGet(points::getFirst);
+  }
+
   private UploadGraph uploads() {
     return writer.uploads();
   }
@@ -139,7 +153,7 @@ final class SeriesUploader {
     Optional<UploadRecord> head = head();
     long last = head.map(upload -> upload.point().gid()).orElse(-1L);
     if (last >= target) {
-      Point newest = local.pointsFrom(target).getLast();
+      Point newest = newestToUpload(target);
       if (isIntact(head.get()) && local.contains(head.get().point())) return Optional.empty();
       // The newest point is damaged in the bucket, or the archive was rolled back behind it.
       boolean exists =

@@ -96,11 +96,11 @@ public final class VolumeConverter {
     DiffStore diffs =
         DiffStore.open(source, Optional.of(target.child(SCRATCH)), new ChainReadCache());
     DiffList all = diffs.all();
-    // A plain volume has only the diffs of hash backups.
+    // A plain volume has only compared diffs.
     boolean isLogged =
         metadata
             .map(ArchiveVolumeMetadata::isLogged)
-            .orElseGet(() -> all.hashBackupDiffs().size() < all.size());
+            .orElseGet(() -> all.comparedDiffs().size() < all.size());
 
     List<String> written = new ArrayList<>();
     List<ImageChain> chains = new ArrayList<>();

@@ -31,7 +31,7 @@ public final class BundlePlan {
     return stored.fileBytes() > 0
         && stored.fileBytes() < WDIFF_BYTES_MAX
         && stored.diff().isClean()
-        && !stored.diff().compared();
+        && !stored.isHashBackup();
   }
 
   /** Returns false if the diff does not fit, or is not a later one of the same session. */

@@ -137,6 +137,11 @@ public final class DiffList extends AbstractList<StoredDiff> {
 
   /** The diffs that come from hash backups. */
   public DiffList hashBackupDiffs() {
+    return filterSpansByFirstDiff(StoredDiff::isHashBackup);
+  }
+
+  /** The diffs that apply to exactly one point: hash backups, and the captured changes of VMs. */
+  public DiffList comparedDiffs() {
     return filterSpansByFirstDiff(storedDiff -> storedDiff.diff().compared());
   }
 

@@ -95,6 +95,7 @@ final class DiffListSegment {
     return earlier.toGid() == later.fromGid()
         && sameLog
         && later.diff().compared() == compared
+        && later.isCaptured() == earlier.isCaptured()
         && isRegular(earlier)
         && isRegular(later)
         && earlier.end().equals(later.begin())

@@ -9,8 +9,8 @@ import java.util.function.ToLongFunction;
 
 /**
  * Consecutive diffs, oldest first: a part of one {@link DiffListSegment}. The diffs belong to one
- * session and are all of one kind (hash backup or log), and their times never decrease. A span of
- * several diffs has no dirty ones. Immutable.
+ * session and are all of one kind (hash backup, log or captured), and their times never decrease. A
+ * span of several diffs has no dirty ones. Immutable.
  *
  * <p>For a whole segment, the first diff, the last diff and the totals are in memory. Everything
  * else is read on demand, and may fail with {@link java.io.UncheckedIOException}.

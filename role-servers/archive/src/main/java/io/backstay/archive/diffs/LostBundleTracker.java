@@ -60,7 +60,11 @@ final class LostBundleTracker {
   }
 
   private DiffList listedIn(BundleName name) {
-    return diffs.touching(name.session(), name.fromGid(), name.toGid());
+    return diffs
+        .all()
+        .filterSpansByFirstDiff(
+            stored -> stored.session().number() == name.session() && !stored.isHashBackup())
+        .touchingGidRange(name.fromGid(), name.toGid());
   }
 
   private static UnreadableDiff gap(Bundle bundle, long fromGid, long toGid) {

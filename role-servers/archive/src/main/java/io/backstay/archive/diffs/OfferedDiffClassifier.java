@@ -108,12 +108,14 @@ public final class OfferedDiffClassifier {
   /** A hash backup's diff is stored whole or not at all: merging and applying never split it. */
   private DiffOfferVerdict matchHashBackup(DiffSidecar offered, List<Cut> images)
       throws IOException {
-    long gid = offered.endCut().gid();
-    Stream<Cut> ends =
-        diffs.all().hashBackupDiffs().touchingGidRange(gid, gid).stream().map(StoredDiff::end);
-    if (Stream.concat(images.stream(), ends).anyMatch(here -> differs(here, offered.endCut())))
-      return new DiffOfferVerdict.Conflict(
-          "gid %d refers to a different point on this archive".formatted(offered.endCut().gid()));
+    for (Cut cut : List.of(offered.endCut(), offered.begin())) {
+      Stream<Cut> ends =
+          diffs.all().comparedDiffs().touchingGidRange(cut.gid(), cut.gid()).stream()
+              .map(StoredDiff::end);
+      if (Stream.concat(images.stream(), ends).anyMatch(here -> differs(here, cut)))
+        return new DiffOfferVerdict.Conflict(
+            "gid %d refers to a different point on this archive".formatted(cut.gid()));
+    }
     Optional<StoredDiff> stored = diffs.find(StoredDiff.of(offered, offered.toDiff(false)));
     return stored.isPresent() && files.isIntact(stored.get())
         ? new DiffOfferVerdict.AlreadyStored("it is here")

@@ -91,6 +91,19 @@ public record StoredDiff(
     return begin.lsid() == end.lsid();
   }
 
+  /** Whether the diff leads to a continuous point of a VM. */
+  public boolean isCaptured() {
+    return proof == Point.ConsistencyProof.CONTINUOUS;
+  }
+
+  /**
+   * Whether the diff was made by comparing the source with a point. A captured diff is also marked
+   * as compared, because it applies to only one point, but it repairs no damage in that point.
+   */
+  public boolean isHashBackup() {
+    return diff.compared() && !isCaptured();
+  }
+
   /** The gid that this diff applies to. */
   public long fromGid() {
     return diff.from().begin();
@@ -107,7 +120,7 @@ public record StoredDiff(
     // A log records the total size of its writes. For a hash backup, estimate the size from the
     // number of packs; all but the last are full.
     long rawBytes =
-        diff.compared()
+        isHashBackup()
             ? (long) packs * SortedDiffWriter.PACK_BYTES
             : (end.lsid() - begin.lsid()) * LogLayout.LARGE_BLOCK_BYTES;
     return rawBytes > 0 && fileBytes * 100 >= rawBytes * INCOMPRESSIBLE_PERCENT;

@@ -14,6 +14,8 @@ import io.backstay.operation.OperationLedger;
 import io.backstay.operation.SoftDeleteMarker;
 import io.backstay.operation.StateTransitionTable;
 import io.backstay.operation.VolumeMetadata;
+import io.backstay.wire.Message;
+import io.backstay.wire.PlainVolumeCutFactory;
 import io.backstay.wire.Reply;
 import java.time.Duration;
 import java.time.Instant;
@@ -372,6 +374,19 @@ public record ArchiveVolumeMetadata(
     long behindImages = newest().map(image -> image.point().gid() + 1).orElse(0L);
     long next = Math.max(nextGid, Math.max(behindImages, behindDiffs));
     return record.orElseThrow().allArchives().size() == 1 ? next : Math.max(next, epoch);
+  }
+
+  /**
+   * The gid for a backup of a plain volume. A backup that reserves gids gets the range that belongs
+   * to its epoch, so it cannot collide with continuous points that only another archive has
+   * received.
+   */
+  public long gidForBackup(Message.OpenImage open, long behindDiffs) {
+    long next = nextGidForPlainVolume(open.epoch(), behindDiffs);
+    long range = PlainVolumeCutFactory.GIDS_PER_BACKUP;
+    return open.reservesGids()
+        ? Math.multiplyExact(Math.max(Math.ceilDiv(next, range), open.epoch()), range)
+        : next;
   }
 
   /** Sets the volume's own retention policy. */

@@ -5,16 +5,22 @@ import io.backstay.archive.diffs.BundlePlan;
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.points.DiffIngestStore;
+import io.backstay.archive.points.PointResolver;
+import io.backstay.archive.points.RestorablePoints;
 import io.backstay.archive.points.StaleVolumeDetector;
+import io.backstay.chain.Snap;
 import io.backstay.diff.DiffChecksums;
 import io.backstay.diff.DiffOutput;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
+import io.backstay.model.Cut;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.LogSession;
+import io.backstay.model.Point;
 import io.backstay.model.Role;
 import io.backstay.model.ShippingSettings;
 import io.backstay.model.SignedContent;
+import io.backstay.model.VmDisk;
 import io.backstay.model.VolumeRecord;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.BufferPool;
@@ -29,6 +35,7 @@ import io.backstay.wire.Message;
 import io.backstay.wire.Message.WdiffVerdict.Verdict;
 import io.backstay.wire.Payload;
 import io.backstay.wire.Peer;
+import io.backstay.wire.PlainVolumeCutFactory;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -40,8 +47,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Receives the diffs of a volume from any proxy, in any order. {@link Message.OpenWdiffs} describes
- * the messages. Diffs that are already stored are not received again.
+ * Receives the diffs of a volume from any proxy, in any order, or from the storage server of a VM,
+ * in order. {@link Message.OpenWdiffs} describes the messages. Diffs that are already stored are
+ * not received again.
  */
 public final class DiffIngest {
   private static final Logger LOG = LoggerFactory.getLogger(DiffIngest.class);
@@ -52,6 +60,7 @@ public final class DiffIngest {
   private final ServerContext context;
   private final VolumeMetadataStore<ArchiveVolumeMetadata> store;
   private final DiffIngestStore diffs;
+  private final PointResolver points;
   private final StaleVolumeDetector staleVolumes;
   private final Semaphore batches = new Semaphore(BundlePlan.TRANSFERS_MAX);
 
@@ -59,11 +68,13 @@ public final class DiffIngest {
       ServerContext context,
       VolumeMetadataStore<ArchiveVolumeMetadata> store,
       DiffIngestStore diffs,
+      PointResolver points,
       StaleVolumeDetector staleVolumes) {
     this.staleVolumes = staleVolumes;
     this.context = context;
     this.store = store;
     this.diffs = diffs;
+    this.points = points;
   }
 
   /** Handles the whole conversation, until the proxy closes it. */
@@ -84,7 +95,8 @@ public final class DiffIngest {
       if (newest.isPresent()) authorise(channel.peer(), newest.get());
       switch (frame.message()) {
         case Message.WdiffOffer offer -> handleOffer(channel, volume, known, offer);
-        case Message.WdiffBatchOffer offer -> handleBatch(channel, volume, known, offer.sidecars());
+        case Message.WdiffBatchOffer offer when channel.peer().role() != Role.STORAGE ->
+            handleBatch(channel, volume, known, offer.sidecars());
         case Message.WdiffIdle idle ->
             diffs.recordNoWritesSinceCut(volume, idle.session(), idle.gid(), clampToNow(idle.at()));
         case Message other -> {
@@ -101,21 +113,26 @@ public final class DiffIngest {
     return reported.isAfter(now) ? now : reported;
   }
 
-  /**
-   * A proxy or another archive may send diffs only if the volume's record lists both the sender and
-   * this archive.
-   */
+  /** A server may send diffs only if the volume's record lists both the sender and this archive. */
   private void authorise(Peer peer, VolumeRecord record) throws BackstayException {
-    PeerRoleAuthoriser.require(peer, "send diffs of " + record.volume(), Role.PROXY, Role.ARCHIVE);
+    PeerRoleAuthoriser.require(
+        peer, "send diffs of " + record.volume(), Role.PROXY, Role.ARCHIVE, Role.STORAGE);
     if (store.get(record.volume()).record().isEmpty())
       throw ErrorCode.UNKNOWN_VOLUME.exception(
           "volume %s is not stored on this archive".formatted(record.volume()));
+    String self = context.config().name();
     boolean known =
-        peer.role() == Role.ARCHIVE
-            ? record.allArchives().containsAll(List.of(peer.name(), context.config().name()))
-            : record.shipping().isPresent()
-                && record.shipping().get().allProxies().contains(peer.name())
-                && record.archives().contains(context.config().name());
+        switch (peer.role()) {
+          case ARCHIVE -> record.allArchives().containsAll(List.of(peer.name(), self));
+          case STORAGE ->
+              VmDisk.parsePseudoPath(record.device()).isPresent()
+                  && record.storages().contains(peer.name())
+                  && record.allArchives().contains(self);
+          default ->
+              record.shipping().isPresent()
+                  && record.shipping().get().allProxies().contains(peer.name())
+                  && record.archives().contains(self);
+        };
     if (known) return;
     throw ErrorCode.NOT_AUTHORISED
         .exception("the sender is not allowed to send diffs for this volume")
@@ -123,8 +140,9 @@ public final class DiffIngest {
             "send diffs of %s from %s to %s"
                 .formatted(record.volume(), peer.name(), context.config().name()))
         .found(
-            "the volume record lists proxies %s and archives %s"
+            "the volume record lists storage server %s, proxies %s and archives %s"
                 .formatted(
+                    record.storage(),
                     record.shipping().map(ShippingSettings::allProxies).orElse(List.of()),
                     record.allArchives()));
   }
@@ -148,6 +166,8 @@ public final class DiffIngest {
       throws BackstayException, IOException, InterruptedException {
     DiffSidecar sidecar = decode(volume, offer.sidecar());
     OfferResponse offerResponse = evaluateOffer(volume, known, sidecar);
+    if (offerResponse.verdict == Verdict.ACCEPT && channel.peer().role() == Role.STORAGE)
+      offerResponse = evaluateCaptured(volume, sidecar);
     if (offerResponse.verdict == Verdict.ACCEPT)
       offerResponse = checkSpace(volume, sidecar.fileBytes());
     if (offerResponse.verdict == Verdict.ACCEPT) {
@@ -259,6 +279,42 @@ public final class DiffIngest {
           "the volume size is %d bytes on this archive, but %d bytes in the diff"
               .formatted(known.record().get().sizeBytes(), sidecar.volumeBytes()));
     return new OfferResponse(Verdict.ACCEPT, "");
+  }
+
+  /**
+   * A storage server may only append one continuous point to the newest point. So it cannot rewrite
+   * history, and each diff that is acknowledged is restorable.
+   */
+  private OfferResponse evaluateCaptured(String volume, DiffSidecar sidecar) throws IOException {
+    Cut begin = sidecar.begin();
+    Cut end = sidecar.endCut();
+    boolean isOneStep =
+        sidecar.compared()
+            && sidecar.proof() == Point.ConsistencyProof.CONTINUOUS
+            && end.lsid() >= begin.lsid()
+            && end.equals(
+                PlainVolumeCutFactory.next(
+                    begin, end.time(), end.lsid() - begin.lsid(), end.firstWrite()))
+            && !PlainVolumeCutFactory.startsReservedRange(end.gid())
+            && sidecar.from().equals(Snap.clean(begin.gid()))
+            && sidecar.to().equals(Snap.clean(end.gid()))
+            && end.volumeBytes().equals(Optional.of(sidecar.volumeBytes()));
+    if (!isOneStep)
+      throw new IOException("%s is not a continuous point".formatted(sidecar.toDiff(true)));
+    RestorablePoints restorables = points.restorablePoints(volume);
+    if (restorables.recipe(end.gid()).filter(recipe -> recipe.endCut().equals(end)).isPresent())
+      return new OfferResponse(Verdict.HAVE_IT, "");
+    boolean continues =
+        restorables
+            .newest()
+            .flatMap(point -> restorables.recipe(point.gid()))
+            .filter(recipe ->
+                recipe.endCut().equals(begin) && recipe.session().equals(sidecar.session()))
+            .isPresent();
+    return continues
+        ? new OfferResponse(Verdict.ACCEPT, "")
+        : new OfferResponse(
+            Verdict.GID_CONFLICT, "gid %d is not its newest point".formatted(begin.gid()));
   }
 
   private OfferResponse checkSpace(String volume, long bytes) throws IOException {

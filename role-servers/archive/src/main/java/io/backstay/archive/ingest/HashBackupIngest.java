@@ -4,7 +4,6 @@ import io.backstay.archive.diffs.DiffList;
 import io.backstay.archive.diffs.DiffStore;
 import io.backstay.archive.diffs.StoredDiff;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
-import io.backstay.archive.images.PlainVolumeCutFactory;
 import io.backstay.archive.images.PointImage;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.DamageAssessor;
@@ -33,6 +32,7 @@ import io.backstay.transfer.ImageReceiver;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Message;
+import io.backstay.wire.PlainVolumeCutFactory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -130,7 +130,7 @@ final class HashBackupIngest {
   /** The result of this operation, if it was already committed and only the reply was lost. */
   private Optional<Message.Committed> committed(Message.OpenImage open) throws IOException {
     DiffStore diffs = diffStores.diffStore(open.volume());
-    DiffList compared = diffs.all().hashBackupDiffs();
+    DiffList compared = diffs.all().comparedDiffs();
     for (StoredDiff storedDiff :
         compared.subList(Math.max(0, compared.size() - RECENT_MAX), compared.size()))
       if (diffs.readSidecar(storedDiff).operation().equals(Optional.of(open.operation())))
@@ -246,10 +246,7 @@ final class HashBackupIngest {
   /** The new point's origin: a position in the volume's log, or the next gid of a plain volume. */
   private Message.ImageLogStart origin(Message.OpenImage open) throws IOException {
     if (open.logOrigin().isPresent()) return open.logOrigin().get();
-    long gid =
-        store
-            .get(open.volume())
-            .nextGidForPlainVolume(open.epoch(), diffStores.nextGid(open.volume()));
+    long gid = store.get(open.volume()).gidForBackup(open, diffStores.nextGid(open.volume()));
     return PlainVolumeCutFactory.forPlainVolumePoint(
         gid, open.frozenAt().orElse(context.env().now()), open.sizeBytes());
   }

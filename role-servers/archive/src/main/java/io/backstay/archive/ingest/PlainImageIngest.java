@@ -4,13 +4,13 @@ import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.ImageCutInterval;
 import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.PartialImage;
-import io.backstay.archive.images.PlainVolumeCutFactory;
 import io.backstay.archive.images.PointImage;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.RansomwareAlert;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Point;
 import io.backstay.wire.Message;
+import io.backstay.wire.PlainVolumeCutFactory;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.Optional;
@@ -49,7 +49,7 @@ final class PlainImageIngest extends ImageIngest {
     return before -> {
       Point point =
           new Point(
-              before.nextGidForPlainVolume(open.epoch(), behindDiffs),
+              before.gidForBackup(open, behindDiffs),
               partial.begun(),
               Optional.empty(),
               true,

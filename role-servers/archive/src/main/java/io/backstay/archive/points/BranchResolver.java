@@ -41,7 +41,7 @@ public final class BranchResolver {
   private BranchResolver(ImageRecord image, DiffList all) {
     this.image = image;
     this.all = all;
-    this.hashBackups = new LinkedHashSet<>(all.hashBackupDiffs());
+    this.hashBackups = new LinkedHashSet<>(all.comparedDiffs());
   }
 
   /** The diffs of each branch, oldest first. */
@@ -125,7 +125,7 @@ public final class BranchResolver {
    */
   public static Set<Long> branchBoundaryGids(ArchiveVolumeMetadata volume, DiffStore diffs) {
     if (!volume.isLogged()) return forks(diffs.all());
-    return diffs.all().hashBackupDiffs().stream()
+    return diffs.all().comparedDiffs().stream()
         .map(StoredDiff::diff)
         .flatMap(diff -> Stream.of(diff.from(), diff.to()))
         .filter(Snap::isClean)

@@ -19,6 +19,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.Cut;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.LogSession;
+import io.backstay.model.Point;
 import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Directory;
@@ -414,7 +415,8 @@ public final class DiffStoreRegistry implements DiffIngestStore {
 
   /** If a diff begins at a snapshot that a user asked for, merges must keep that point. */
   private static boolean isMergeable(DiffSidecar sidecar) {
-    return !sidecar.compared() && !sidecar.begin().explicit();
+    return (!sidecar.compared() || sidecar.proof() == Point.ConsistencyProof.CONTINUOUS)
+        && !sidecar.begin().explicit();
   }
 
   @Override

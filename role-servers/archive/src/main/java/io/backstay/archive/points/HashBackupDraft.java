@@ -125,7 +125,7 @@ public final class HashBackupDraft implements Closeable {
     boolean isReplaced =
         now.images().stream().anyMatch(image -> image.point().gid() >= begin)
             || diffs
-                .hashBackupDiffs()
+                .comparedDiffs()
                 .lastOfEachSpan()
                 .anyMatch(storedDiff -> storedDiff.end().gid() >= begin);
     if (!exists || isReplaced) discard(volume);

@@ -102,8 +102,13 @@ public record RansomwareAlert(Instant since, Instant until, long bytes) {
 
   /** The log spans that contain a suspicious amount of incompressible data within one day. */
   private static DiffList suspicious(long usedBytes, DiffList diffs) {
+    // If a continuous VM is rewritten quickly, hash backups transfer part of the changes.
+    boolean isContinuousVm = diffs.lastOfEachSpan().anyMatch(StoredDiff::isCaptured);
     List<DiffListSpan> spans =
-        diffs.filterSpansByFirstDiff(diff -> !diff.diff().compared()).spans().stream()
+        diffs
+            .filterSpansByFirstDiff(diff -> isContinuousVm || !diff.diff().compared())
+            .spans()
+            .stream()
             .sorted(Comparator.comparing(span -> span.getFirst().end().removeClockCorrections()))
             .toList();
     List<DiffListSpan> found = new ArrayList<>();

@@ -170,7 +170,7 @@ public final class RestorablePoints {
     long serial = recipe.image().serial();
     return chains.stream()
         .filter(chain -> chain.image().serial() == serial && chain.recipe(gid).isEmpty())
-        .flatMap(chain -> chain.diffs().hashBackupDiffs().stream())
+        .flatMap(chain -> chain.diffs().comparedDiffs().stream())
         .filter(diff -> diff.fromGid() < gid && recipe.diffs().findWithSameFiles(diff).isEmpty())
         .mapToLong(StoredDiff::fromGid)
         .min();

@@ -52,11 +52,11 @@ public final class TimelineBuilder {
     Point previous = null;
     for (Point point : restorables.covering(span.from(), span.to())) {
       sum.add(point);
-      if (previous != null && volume.isLogged())
+      if (previous != null && (isContinuous(volume, previous) || isContinuous(volume, point)))
         sum.addCoverageBetween(previous, point, request.maxGap());
       previous = point;
     }
-    if (volume.isLogged()) newest.ifPresent(sum::addQuietPeriod);
+    newest.filter(point -> isContinuous(volume, point)).ifPresent(sum::addQuietPeriod);
 
     List<Timeline.Gap> gaps = BackupGapFinder.find(volume, restorables, images, span, now);
     int omitted = Math.max(0, gaps.size() - Timeline.LISTED_MAX);
@@ -73,6 +73,10 @@ public final class TimelineBuilder {
         List.copyOf(gaps.subList(omitted, gaps.size())),
         sum.marks(),
         omitted > 0 || sum.hasOmittedMarkers());
+  }
+
+  private static boolean isContinuous(ArchiveVolumeMetadata volume, Point point) {
+    return volume.isLogged() || point.proof() == Point.ConsistencyProof.CONTINUOUS;
   }
 
   /** By default, the span includes all points, even if the storage server's clock is ahead. */
@@ -129,16 +133,17 @@ public final class TimelineBuilder {
     BitSet continuous = new BitSet();
     Cut previous = null;
     for (PointRange range : restorables.ranges()) {
+      boolean isContinuous = volume.isLogged() || !range.last().explicit();
       boolean isComplete =
-          volume.isLogged() && range.last().gid() - range.first().gid() == range.size() - 1;
+          isContinuous && range.last().gid() - range.first().gid() == range.size() - 1;
       boolean isInSpan = span.overlaps(range.first().time(), range.last().time());
-      if (previous != null && previous.gid() + 1 == range.first().gid())
+      if (isContinuous && previous != null && previous.gid() + 1 == range.first().gid())
         span.mark(continuous, previous.time(), range.first().time());
       if (isComplete) span.mark(continuous, range.first().time(), range.last().time());
       int stride = isInSpan && !isComplete ? 1 : Math.max(1, range.size() - 1);
       for (int i = 0; i < range.size(); i += stride) {
         Cut cut = range.cut(i);
-        if (i > 0 && previous.gid() + 1 == cut.gid())
+        if (isContinuous && i > 0 && previous.gid() + 1 == cut.gid())
           span.mark(continuous, previous.time(), cut.time());
         if (span.contains(cut.time()) && !volume.deletedPoints().containsKey(cut.gid()))
           points.set(span.indexOf(cut.time()));
@@ -147,8 +152,8 @@ public final class TimelineBuilder {
     }
     restorables
         .newest()
+        .filter(point -> isContinuous(volume, point))
         .ifPresent(point -> span.mark(continuous, point.time(), point.unchangedUntil()));
-    if (!volume.isLogged()) continuous.clear();
     BitSet gaps = new BitSet();
     for (Timeline.Gap gap : BackupGapFinder.find(volume, restorables, images, span, now))
       span.mark(gaps, gap.from(), gap.to());

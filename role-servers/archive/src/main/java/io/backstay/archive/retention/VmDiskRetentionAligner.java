@@ -5,12 +5,11 @@ import io.backstay.model.Point;
 import io.backstay.model.PointRemovalDecision;
 import io.backstay.model.VolumeRecord;
 import io.backstay.platform.SourceIdentity;
-import java.time.Instant;
-import java.util.HashSet;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.Function;
+import java.util.stream.StreamSupport;
 
 /**
  * Ensures that a VM's backup moment is kept for all of its disks or for none. Otherwise, each disk
@@ -41,10 +40,15 @@ final class VmDiskRetentionAligner {
    */
   static Function<Point, Optional<String>> keepReasons(
       String other, Iterable<PointRemovalDecision> decisions) {
-    Set<Instant> retained = new HashSet<>();
-    for (PointRemovalDecision decision : decisions)
-      if (decision.isRetained()) retained.add(decision.time());
+    // Eight bytes for each retained point: 1 MB for a week of continuous backup.
+    long[] retained =
+        StreamSupport.stream(decisions.spliterator(), false)
+            .filter(PointRemovalDecision::isRetained)
+            .mapToLong(decision -> decision.time().toEpochMilli())
+            .sorted()
+            .toArray();
     Optional<String> reason = Optional.of("taken at the same time as a retained point of " + other);
-    return point -> retained.contains(point.time()) ? reason : Optional.empty();
+    return point ->
+        Arrays.binarySearch(retained, point.time().toEpochMilli()) >= 0 ? reason : Optional.empty();
   }
 }

@@ -2,13 +2,13 @@ package io.backstay.archive.bucket;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.backstay.archive.images.PlainVolumeCutFactory;
 import io.backstay.bucket.ChangeSource;
 import io.backstay.bucket.ExtentSink;
 import io.backstay.model.Point;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.BufferPool;
 import io.backstay.wire.Message;
+import io.backstay.wire.PlainVolumeCutFactory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Instant;

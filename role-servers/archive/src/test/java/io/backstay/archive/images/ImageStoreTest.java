@@ -13,6 +13,7 @@ import io.backstay.model.Point;
 import io.backstay.platform.ChangeStamp;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
+import io.backstay.wire.PlainVolumeCutFactory;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;

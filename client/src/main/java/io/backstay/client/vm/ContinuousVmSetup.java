@@ -1,0 +1,133 @@
+package io.backstay.client.vm;
+
+import io.backstay.client.connection.ClientConnection;
+import io.backstay.client.run.RunAwaiter;
+import io.backstay.client.run.RunClient;
+import io.backstay.client.schedule.BackupPolicySpec;
+import io.backstay.client.schedule.BackupPolicySummary;
+import io.backstay.client.schedule.ScheduleClient;
+import io.backstay.model.BackstayException;
+import io.backstay.model.CaptureStatus;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.Names;
+import io.backstay.model.Point;
+import io.backstay.model.RetentionPolicy;
+import io.backstay.model.VmDisk;
+import io.backstay.model.VmVolumes;
+import io.backstay.wire.Command;
+import io.backstay.wire.Reply;
+import io.backstay.wire.ServerRpc;
+import io.backstay.wire.VmCommand;
+import io.backstay.workflow.volume.SetVolumePlan;
+import io.backstay.workflow.volume.SetVolumeWorkflow;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.ZoneId;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The steps of {@link AddVmRequest} that switch continuous backup on or off.
+ *
+ * @param cutInterval see {@link SetVolumeWorkflow.Input#cutInterval}
+ */
+record ContinuousVmSetup(ClientConnection connection, RunAwaiter awaiter, String cutInterval) {
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
+  private static final int POLLS_MAX = 120;
+
+  boolean isOn() {
+    return !cutInterval.equals(SetVolumeWorkflow.Input.NONE);
+  }
+
+  /** Checks that a VM supports continuous backup of these disks, and returns warnings. */
+  List<String> check(GroupVmInventory.HostedVm vm, List<String> targets)
+      throws BackstayException, IOException, InterruptedException {
+    SetVolumePlan.requireCaptureSeconds(input(vm).toUpdate().cutSeconds().orElseThrow());
+    return connection
+        .serverRpc()
+        .query(
+            vm.storage().name(),
+            new VmCommand.CheckCapture(vm.vm().uuid(), targets),
+            Reply.VmIncluded.class)
+        .warnings();
+  }
+
+  /**
+   * The policy for VMs that have neither a policy nor points. Others get none, because its
+   * retention could remove points that an operator wants to keep.
+   */
+  Optional<BackupPolicySpec> defaultPolicy(String name, String selection, List<String> volumes)
+      throws BackstayException, IOException, InterruptedException {
+    for (BackupPolicySummary policy : new ScheduleClient(connection).listBackupPolicies())
+      if (!Collections.disjoint(policy.covers(), volumes)) return Optional.empty();
+    for (String volume : connection.serverRpc().fetchCatalog().volumes().keySet())
+      if (Names.selectorPattern(selection).matcher(volume).matches()
+          && newestPoint(volume).isPresent()) return Optional.empty();
+    var keep = new RetentionPolicy(0, Duration.ofDays(1), 48, 14, 0, 0, 0, ZoneId.systemDefault());
+    return Optional.of(
+        new BackupPolicySpec(
+            name,
+            selection,
+            AddVmRequest.CONTINUOUS_BACKUP_INTERVAL,
+            Optional.of(keep),
+            List.of(),
+            Optional.empty(),
+            Optional.empty()));
+  }
+
+  /**
+   * Once the setting is stored, a worker starts the same backup, so an interruption is harmless.
+   */
+  void apply(GroupVmInventory.HostedVm vm)
+      throws BackstayException, IOException, InterruptedException {
+    RunClient runs = new RunClient(connection);
+    awaiter.follow(runs.start(input(vm)));
+    if (isOn()) AddVmRequest.backUp(runs, awaiter, Names.VM + vm.vm().prefix());
+  }
+
+  /**
+   * Waits until the archive has a continuous point of a running VM.
+   *
+   * @throws BackstayException {@code not-confirmed} after a minute
+   */
+  void awaitFirstPoint(GroupVmInventory.HostedVm vm)
+      throws BackstayException, IOException, InterruptedException {
+    for (int poll = 0; poll < POLLS_MAX; poll++) {
+      if (!vm.vm().running()
+          || newestPoint(input(vm).volume())
+              .filter(point -> point.proof() == Point.ConsistencyProof.CONTINUOUS)
+              .isPresent()) return;
+      connection.env().sleep(POLL_INTERVAL);
+    }
+    Reply.Captures captures =
+        connection
+            .serverRpc()
+            .query(vm.storage().name(), new VmCommand.ListCaptures(), Reply.Captures.class);
+    throw ErrorCode.NOT_CONFIRMED
+        .exception("%s is backed up, but has no continuous point yet".formatted(vm.vm().name()))
+        .found(
+            Optional.ofNullable(captures.vms().get(vm.vm().prefix()))
+                .flatMap(CaptureStatus::reason)
+                .orElse("none has reached the archive"))
+        .next("Backstay keeps trying; see: backstay vm list");
+  }
+
+  private Optional<Point> newestPoint(String volume)
+      throws BackstayException, IOException, InterruptedException {
+    ServerRpc servers = connection.serverRpc();
+    return servers
+        .query(
+            servers.fetchCatalog().volumes().get(volume).primary(),
+            new Command.ListPoints(volume, 0, 1),
+            Reply.Points.class)
+        .points()
+        .stream()
+        .findFirst();
+  }
+
+  private SetVolumeWorkflow.Input input(GroupVmInventory.HostedVm vm) {
+    return SetVolumeWorkflow.Input.ofCutInterval(
+        VmVolumes.volumeName(vm.vm().prefix(), VmDisk.DEFINITION), cutInterval);
+  }
+}

@@ -1,0 +1,183 @@
+package io.backstay.vm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.fake.Await;
+import io.backstay.fake.Prerequisites;
+import io.backstay.platform.Env;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * The continuous backup of a running VM, from the command to the restored disks (rules V18 to V27).
+ */
+@Tag("vm")
+class ContinuousVmIT {
+  @TempDir private Path directory;
+  private TestVm vm;
+  private VmGroup group;
+
+  private void start(String... options) throws Exception {
+    Prerequisites.requireTemporal();
+    vm = TestVm.start(Files.createDirectory(directory.resolve("vm")));
+    group = VmGroup.up(directory, vm, options);
+  }
+
+  @AfterEach
+  void stop() throws Exception {
+    try (var _ = vm;
+        var _ = group) {
+      if (group != null) System.out.println(group.processes().logs());
+    }
+  }
+
+  private void addContinuous(String... options) {
+    group
+        .backstay(
+            Stream.concat(
+                    Stream.of("vm", "add", "web", "--continuous", "--cut-interval", "2s"),
+                    Stream.of(options))
+                .toArray(String[]::new))
+        .successJson("vm-add");
+  }
+
+  @Test
+  @Tag("gate")
+  void eachMomentIsExactAndCanBeRestoredByItsTime() throws Exception {
+    start();
+    addContinuous();
+    group.awaitContinuousPoint("a0");
+    group.awaitContinuousPoint("a0");
+    assertThat(group.backstay("status").successJson("status").findValuesAsText("protection"))
+        .containsOnly("CONTINUOUS");
+    assertThat(group.backstay("policy", "list").json().findValuesAsText("keep"))
+        .containsExactly("48 hours, 14 days");
+
+    group.backstay("vm", "pause", "web").successJson("vm-pause");
+    assertThat(vm.hasCycleNodes()).isFalse();
+    NavigableMap<Instant, Long> moments = group.verifyMoments(Instant.MIN);
+    Map.Entry<Instant, Long> wanted = moments.lowerEntry(moments.lastKey());
+
+    assertThat(List.copyOf(moments.values())).hasSizeGreaterThan(3).isSorted();
+    assertThat(restoreCopy("--at", wanted.getKey().toString()))
+        .isEqualTo(wanted.getValue())
+        .isLessThan(moments.lastEntry().getValue());
+    assertThat(vm.errors()).isZero();
+  }
+
+  /** Returns the last write in the copy. */
+  private long restoreCopy(String... options) throws Exception {
+    JsonNode disks =
+        group
+            .backstay(
+                Stream.concat(
+                        Stream.of("vm", "restore", "web", "--as", "copy", "--format", "raw"),
+                        Stream.of(options))
+                    .toArray(String[]::new))
+            .successJson("vm-restore")
+            .path("disks");
+    return vm.lastConsistentWrite(
+        Files.readAllBytes(Path.of(disks.path("vda").asText())),
+        Files.readAllBytes(Path.of(disks.path("vdb").asText())));
+  }
+
+  @Test
+  void whatCannotWorkIsRefusedBeforeAnythingIsAdded() throws Exception {
+    start();
+    Path disk = Files.write(directory.resolve("shared"), new byte[1 << 20]);
+    vm.define(
+        "cluster",
+        "",
+        "<disk type='file'><driver type='raw'/><source file='%s'/><target dev='vda'/><shareable/></disk>"
+            .formatted(disk));
+
+    assertThat(group.runExpectingError("vm", "add", "cluster", "--continuous"))
+        .contains("vda is shared", "--exclude vda");
+    assertThat(group.runExpectingError("vm", "add", "web", "--continuous", "--cut-interval", "1s"))
+        .contains("at least 2 seconds");
+    assertThat(group.runExpectingError("vm", "add", "web", "--continuous", "--standby", "s0"))
+        .contains("own host");
+    assertThat(group.backstay("status").json().path("volumes")).isEmpty();
+  }
+
+  @Test
+  void aScheduledVmBecomesContinuousAndBackWithItsPointsAndCopies() throws Exception {
+    start("--archives", "2");
+    group
+        .backstay("vm", "add", "web", "--archive", "a0", "--schedule", "3650d", "--copy", "a1")
+        .successJson("vm-add");
+    Set<Instant> scheduled = group.points("web-vda").keySet();
+    JsonNode policies = group.backstay("policy", "list").json();
+
+    addContinuous();
+    group.awaitContinuousPoint("a1");
+    addContinuous("--schedule", "3650d", "--copy", "a1");
+    group.awaitContinuousPoint("a1");
+    group.backstay("vm", "add", "web", "--continuous", "no").successJson("vm-add");
+    group.backstay("backup", "vm:web").successJson("backup-several");
+
+    assertThat(
+            group
+                .backstay("run", "show", "hash-backup/web-vda")
+                .json()
+                .at("/result/bytesCompared")
+                .asLong())
+        .as("only the changes are read")
+        .isBetween(1L, 10L << 20);
+    assertThat(group.backstay("policy", "list").json()).isEqualTo(policies);
+    assertThat(group.verifyMoments(Instant.MIN).keySet()).containsAll(scheduled);
+    assertThat(group.newestPoint("web-vda", "a0").path("proof").asText())
+        .isEqualTo("crash-consistent");
+  }
+
+  @Test
+  void aShutdownIsBackedUpAndThePointsResumeAfterTheStart() throws Exception {
+    start();
+    addContinuous();
+
+    vm.switchOff();
+    Await.until("the last backup", () -> capture().path("state").asText().equals("INACTIVE"));
+    List<byte[]> disks = vm.disks();
+    assertThat(group.read("web-vdb", group.points("web-vdb").lastEntry().getValue()))
+        .isEqualTo(disks.get(1));
+
+    vm.switchOn();
+    Instant started = Env.system().now();
+    group.awaitContinuousPoint("a0");
+    assertThat(group.verifyMoments(started)).hasSizeGreaterThan(1);
+  }
+
+  @Test
+  void anIdleGuestStaysUpToDateAndDoctorExplainsAPause() throws Exception {
+    start();
+    addContinuous();
+    vm.virsh("suspend", "web");
+    Await.until(
+        "a report of no writes", () -> group.newestPoint("web-vda", "a0").hasNonNull("quietUntil"));
+    assertThat(group.findings()).doesNotContain("vm-continuous-late");
+
+    group.backstay("vm", "pause", "web", "--for", "1h").successJson("vm-pause");
+    Await.slowlyUntil("the finding", () -> group.findings().contains("vm-continuous-late"));
+    assertThat(group.backstay("doctor").out()).contains("paused until");
+    Set<Instant> points = group.points("web-vda").keySet();
+
+    group.backstay("vm", "resume", "web").successJson("vm-pause");
+    Await.until("its end", () -> !group.findings().contains("vm-continuous-late"));
+    assertThat(group.points("web-vda").keySet()).isEqualTo(points);
+  }
+
+  private JsonNode capture() {
+    return group.backstay("vm", "list").successJson("vm-list").at("/0/continuous/status");
+  }
+}
