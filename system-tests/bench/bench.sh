@@ -13,6 +13,8 @@ Usage: backstay bench WHAT [--size 4G] [--rounds 3] [--seconds 6] [--volumes 500
   files        single files from XFS on LVM, beside guestfish
   hash-backup  after 1 percent of the blocks changed, beside restic and rsync
   continuous   what continuous backup costs clients, and how far behind an archive is
+  vm           continuous backup of a Linux guest that runs SQLite: delay, cost for the guest, data sent
+  vm-many      the CPU time for --guests continuous guests, also after all have been restarted
   many         a group of --volumes, a tenth of them logged and written, with 96 MiB of heap
   console      the first screen with --volumes in Chromium, also while an archive hangs; memory with 50 viewers
   pool         an archive with a 4+2 pool beside a plain one: backup, restore, rebuild, apply and scrub
@@ -428,6 +430,7 @@ run_bench() {
       source "$root/system-tests/bench/attach.sh"
       attach
       ;;
+    vm | vm-many) python3 "$root/system-tests/bench/vm.py" "$what" "$launcher" "$work" "$rounds" "$guests" ;;
     console)
       # shellcheck source=system-tests/bench/console.sh
       source "$root/system-tests/bench/console.sh"

@@ -44,17 +44,16 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Tag("vm")
 @Tag("hosts")
 class VmHostDiesIT {
-  private static final String PACKAGES =
+  static final String PACKAGES =
       "libvirt-daemon-system libvirt-clients qemu-system-x86 qemu-utils ovmf swtpm swtpm-tools guestfish libguestfs-xfs linux-image-cloud-amd64 7zip nbdfuse nbdkit fuse3 curl jq";
-  private static final String INSTALL =
-      "apt-get install --yes --no-install-recommends /backstay.deb";
+  static final String INSTALL = "apt-get install --yes --no-install-recommends /backstay.deb";
   private static final String OPERATOR = "h3";
   private static final String IMAGES = "/var/lib/libvirt/images";
   private static final String SUMS = "cd /srv; sha256sum data /dev/vdb /etc/fstab";
   private static final Duration AWAIT_MAX = Duration.ofMinutes(10);
 
   /** These hosts are containers, so libvirt cannot create cgroups and namespaces of its own. */
-  private static final String[] HYPERVISOR = {
+  static final String[] HYPERVISOR = {
     "printf 'cgroup_controllers = []\\nnamespaces = []\\nremember_owner = 0\\n' >>/etc/libvirt/qemu.conf",
     "systemctl restart libvirtd || { journalctl -u libvirtd -n 20; false; }",
     "ip link add br0 type bridge",

@@ -177,6 +177,37 @@ class ContinuousVmIT {
     assertThat(group.points("web-vda").keySet()).isEqualTo(points);
   }
 
+  @Test
+  void newDisksAndDefinitionsAreCapturedAndFilesAndBucketsWork() throws Exception {
+    start();
+    addContinuous();
+    Path added = Files.write(directory.resolve("vm/third"), new byte[1 << 20]);
+    vm.virsh("attach-disk", "web", added.toString(), "vdc");
+    Await.until(
+        "a point of the new disk",
+        () -> group.newestPoint("web-vdc", "a0").path("proof").asText().equals("continuous"));
+    vm.virsh("desc", "web", "--config", "a new description");
+    group.awaitContinuousPoint("a0");
+    group.awaitContinuousPoint("a0");
+
+    restoreCopy();
+    assertThat(vm.virsh("dumpxml", "copy")).contains("a new description", "copy-vdc");
+    Path found = directory.resolve("found");
+    group.runForked("file", "get", "web-vdb", "/etc/motd", "--to", found.toString());
+    assertThat(found.resolve("motd")).hasContent(TestVm.MESSAGE);
+
+    group.processes().addDirectoryBucket("offsite", directory);
+    group.backstay("replicate", "web-vda", "--to", "offsite").successJson("replicate");
+    group.awaitContinuousPoint("a0");
+    group.backstay("replicate", "web-vdb", "--to", "offsite").successJson("replicate");
+    assertThat(
+            group
+                .backstay("point", "list", "web-vdb", "--archive", "offsite")
+                .json()
+                .findValuesAsText("time"))
+        .contains(group.newestPoint("web-vda", "offsite").path("time").asText());
+  }
+
   private JsonNode capture() {
     return group.backstay("vm", "list").successJson("vm-list").at("/0/continuous/status");
   }

@@ -360,7 +360,9 @@ class UnusualVmsIT {
             List.of(),
             Optional.empty(),
             Optional.empty(),
-            Optional.empty(), Optional.empty(), Optional.empty());
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty());
     RunAwaiter killing =
         new RunAwaiter() {
           @Override

@@ -151,13 +151,14 @@ public record DiffSidecar(
       throw new IllegalArgumentException(
           "%d bytes of checksums do not match a wdiff of %d bytes"
               .formatted(checksums.size(), fileBytes));
-    requireOrder(begin, cuts);
+    requireOrder(begin, cuts, compared);
   }
 
-  private static void requireOrder(Cut begin, List<Cut> cuts) {
+  /** The cuts of a compared diff need not be positions in one log. */
+  private static void requireOrder(Cut begin, List<Cut> cuts, boolean compared) {
     Cut last = begin;
     for (Cut cut : cuts) {
-      boolean sameLog = cut.session() == last.session();
+      boolean sameLog = !compared && cut.session() == last.session();
       if (cut.session() < last.session()
           || cut.gid() <= last.gid()
           || sameLog && cut.lsid() < last.lsid())

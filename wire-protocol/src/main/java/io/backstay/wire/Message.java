@@ -398,7 +398,8 @@ public sealed interface Message {
    * </pre>
    *
    * <p>Offers are answered in order; the pieces of accepted diffs follow in the order of the
-   * offers.
+   * offers. The storage server of a continuous VM takes the place of the proxy, and repeats this
+   * message to reuse the connection for another volume.
    */
   record OpenWdiffs(SignedContent record) implements Message {}
 

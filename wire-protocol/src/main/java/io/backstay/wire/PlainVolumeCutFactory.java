@@ -7,6 +7,7 @@ import io.backstay.wire.Message.ImageLogStart;
 import io.backstay.wlog.SessionUuid;
 import java.time.Instant;
 import java.util.Optional;
+import java.util.OptionalLong;
 
 /**
  * Creates the cut for a plain volume's point. A plain volume has no log, so the cut is computed
@@ -20,13 +21,10 @@ public final class PlainVolumeCutFactory {
    * Each backup of a continuous VM gets a multiple of this as its gid. The gids up to the next
    * multiple are reserved for the continuous points that follow it.
    */
-  public static final long GIDS_PER_BACKUP = 100_000;
+  public static final long GIDS_PER_BACKUP = 10_000;
 
-  /** An lsid counts the captured blocks. With this room for each gid, it never decreases. */
-  private static final long BLOCKS_PER_GID = 1 << 20;
-
-  /** Keeps the lsid of an implausibly high gid from overflowing. */
-  private static final long SCALED_GID_MAX = 1L << 42;
+  /** Above every gid, and so above the lsid of every backup. */
+  private static final long CAPTURED_LSID_MIN = 1L << 61;
 
   private PlainVolumeCutFactory() {}
 
@@ -38,7 +36,7 @@ public final class PlainVolumeCutFactory {
     Cut cut =
         new Cut(
             SESSION,
-            gid + Math.min(gid, SCALED_GID_MAX) * BLOCKS_PER_GID,
+            gid,
             gid,
             time,
             Optional.empty(),
@@ -67,7 +65,7 @@ public final class PlainVolumeCutFactory {
       Cut previous, Instant time, long blocks, Optional<Instant> unchangedUntil) {
     return new Cut(
         SESSION,
-        previous.lsid() + Math.min(blocks, BLOCKS_PER_GID),
+        blockCounter(previous) + blocks,
         previous.gid() + 1,
         time,
         unchangedUntil.filter(_ -> blocks > 0),
@@ -77,5 +75,23 @@ public final class PlainVolumeCutFactory {
         previous.volumeBytes(),
         Optional.empty(),
         Optional.empty());
+  }
+
+  /**
+   * The 4 KiB blocks that were captured between two points; empty if there is a backup between
+   * them.
+   */
+  public static OptionalLong blocksBetween(Cut begin, Cut end) {
+    return begin.gid() / GIDS_PER_BACKUP == end.gid() / GIDS_PER_BACKUP
+        ? OptionalLong.of(end.lsid() - blockCounter(begin))
+        : OptionalLong.empty();
+  }
+
+  /**
+   * The lsid of a continuous point counts blocks. Equal lsids mean that nothing was written, so the
+   * count starts at an unrelated number after each backup.
+   */
+  private static long blockCounter(Cut cut) {
+    return cut.explicit() ? CAPTURED_LSID_MIN + (cut.fingerprint() >>> 4) : cut.lsid();
   }
 }

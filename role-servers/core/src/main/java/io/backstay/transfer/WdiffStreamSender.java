@@ -117,9 +117,11 @@ public final class WdiffStreamSender {
         Payload payload;
         try {
           int length = (int) Math.min(pool.bufferBytes(), fileBytes - at);
-          // The file may continue after the wdiff, and direct IO cannot stop in the middle of a block.
-int readBytes = Math.clamp(file.sizeBytes() - at, length, pool.bufferBytes());
-file.read(at, lease.buffer().clear().limit(readBytes)); payload = Payload.of(lease.buffer().flip().limit(length), lease::close);
+          // The file may continue after the wdiff, and direct IO cannot stop in the middle of a
+          // block.
+          int readBytes = Math.clamp(file.sizeBytes() - at, length, pool.bufferBytes());
+          file.read(at, lease.buffer().clear().limit(readBytes));
+          payload = Payload.of(lease.buffer().flip().limit(length), lease::close);
         } catch (IOException | RuntimeException e) {
           lease.close();
           throw e;

@@ -36,7 +36,9 @@ import io.backstay.server.RoleService;
 import io.backstay.server.ServerConfig;
 import io.backstay.server.ServerContext;
 import io.backstay.space.ReserveBackedDirectory;
+import io.backstay.storage.DeviceAttacher;
 import io.backstay.storage.StorageService;
+import io.backstay.storage.VmHost;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Channel;
 import io.backstay.wire.Command;
@@ -150,6 +152,7 @@ final class InMemoryGroup implements AfterEachCallback {
     volatile Set<String> blocked = Set.of();
 
     MemoryEndpoint endpoint = new MemoryEndpoint();
+    VmHost vms = VmHost.NONE;
     private MemoryNetwork network;
     private KillableEnv time;
     UnaryOperator<Directory> stateWrapper = UnaryOperator.identity();
@@ -200,7 +203,9 @@ final class InMemoryGroup implements AfterEachCallback {
       endpoint = new MemoryEndpoint();
       RoleService next =
           switch (self.role()) {
-            case STORAGE -> new StorageService(context, disk.sharedMemoryStore(), endpoint);
+            case STORAGE ->
+                new StorageService(
+                    context, disk.sharedMemoryStore(), endpoint, DeviceAttacher.NONE, vms);
             case PROXY -> new ProxyService(context);
             default -> new ArchiveService(context, disk.sharedMemoryStore(), endpoint);
           };

@@ -70,7 +70,8 @@ final class BackupTask<W extends Work.Backup> implements OperationTask<StorageVo
     StorageVolumeMetadata volume = store.get(operation.volume());
     VolumeRecord record = volume.record().orElseThrow();
     if (record.kind() == VolumeKind.PLAIN) {
-      ContinuousBackupService.Handover handover = continuous.suspendForBackup(record, operation);
+      ContinuousBackupService.Handover handover =
+          continuous.suspendForBackup(record, backup.archive(), operation);
       Optional<StorageVolumeMetadata.LastBackup> newest =
           handover
               .newest()

@@ -6,6 +6,7 @@ import io.backstay.model.Cut;
 import io.backstay.model.LogSession;
 import io.backstay.model.Point;
 import io.backstay.wdiff.DiffSidecar;
+import io.backstay.wire.PlainVolumeCutFactory;
 import io.backstay.wlog.LogLayout;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
@@ -13,6 +14,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.zip.CRC32C;
 
 /**
@@ -73,7 +75,7 @@ public record StoredDiff(
   private static Optional<Instant> quietUntil(DiffSidecar sidecar) {
     Optional<Instant> until = Optional.empty();
     for (Cut cut : sidecar.cuts()) {
-      if (cut.lsid() > sidecar.begin().lsid())
+      if (cut.lsid() != sidecar.begin().lsid())
         return cut.firstWrite().isPresent()
             ? cut.firstWrite().map(cut::removeClockCorrections)
             : until;
@@ -83,7 +85,7 @@ public record StoredDiff(
   }
 
   private static boolean sharesTime(Cut cut, Cut next) {
-    return next.lsid() > cut.lsid() && next.time().equals(cut.time());
+    return next.lsid() != cut.lsid() && next.time().equals(cut.time());
   }
 
   /** Whether nothing was written between the diff's start and end. */
@@ -119,10 +121,13 @@ public record StoredDiff(
     if (!diff.compared() && begin.session() != end.session()) return false;
     // A log records the total size of its writes. For a hash backup, estimate the size from the
     // number of packs; all but the last are full.
+    OptionalLong blocks = OptionalLong.empty();
+    if (isCaptured()) blocks = PlainVolumeCutFactory.blocksBetween(begin, end);
+    else if (!diff.compared()) blocks = OptionalLong.of(end.lsid() - begin.lsid());
     long rawBytes =
-        isHashBackup()
-            ? (long) packs * SortedDiffWriter.PACK_BYTES
-            : (end.lsid() - begin.lsid()) * LogLayout.LARGE_BLOCK_BYTES;
+        blocks.isPresent()
+            ? blocks.getAsLong() * LogLayout.LARGE_BLOCK_BYTES
+            : (long) packs * SortedDiffWriter.PACK_BYTES;
     return rawBytes > 0 && fileBytes * 100 >= rawBytes * INCOMPRESSIBLE_PERCENT;
   }
 

@@ -68,7 +68,7 @@ public record ArchiveVolumeMetadata(
   /** No volume will reach either limit in its lifetime (see {@link #isPlausibleSessionAndGid}). */
   private static final int SESSIONS_AHEAD_MAX = 100_000;
 
-  private static final long GIDS_AHEAD_MAX = 1L << 48;
+  private static final long GIDS_AHEAD_MAX = 1L << 53;
 
   /** Steady states, with the names that walb uses. */
   public enum State {

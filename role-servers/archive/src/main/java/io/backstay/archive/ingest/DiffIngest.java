@@ -77,8 +77,14 @@ public final class DiffIngest {
     this.points = points;
   }
 
-  /** Handles the whole conversation, until the proxy closes it. */
+  /** Handles the whole conversation, until the sender closes it. */
   public void serve(Channel channel, Message.OpenWdiffs open)
+      throws BackstayException, IOException, InterruptedException {
+    for (Message.OpenWdiffs next = open; ; ) next = serveVolume(channel, next);
+  }
+
+  /** Returns the message with which the sender turns to another volume. */
+  private Message.OpenWdiffs serveVolume(Channel channel, Message.OpenWdiffs open)
       throws BackstayException, IOException, InterruptedException {
     VolumeRecord theirs = context.recordVerifier().verify(open.record());
     authorise(channel.peer(), theirs);
@@ -90,6 +96,10 @@ public final class DiffIngest {
     channel.send(Frame.of(new Message.WdiffsReady(newer)));
     while (true) {
       Frame frame = channel.receive();
+      if (frame.message() instanceof Message.OpenWdiffs next) {
+        frame.payload().close();
+        return next;
+      }
       // Check again: the proxy may have been removed from the volume since its record was issued.
       Optional<VolumeRecord> newest = store.get(volume).record();
       if (newest.isPresent()) authorise(channel.peer(), newest.get());
@@ -166,8 +176,8 @@ public final class DiffIngest {
       throws BackstayException, IOException, InterruptedException {
     DiffSidecar sidecar = decode(volume, offer.sidecar());
     OfferResponse offerResponse = evaluateOffer(volume, known, sidecar);
-    if (offerResponse.verdict == Verdict.ACCEPT && channel.peer().role() == Role.STORAGE)
-      offerResponse = evaluateCaptured(volume, sidecar);
+    if ((offerResponse.verdict == Verdict.ACCEPT || offerResponse.verdict == Verdict.HAVE_IT)
+        && channel.peer().role() == Role.STORAGE) offerResponse = evaluateCaptured(volume, sidecar);
     if (offerResponse.verdict == Verdict.ACCEPT)
       offerResponse = checkSpace(volume, sidecar.fileBytes());
     if (offerResponse.verdict == Verdict.ACCEPT) {
@@ -288,14 +298,12 @@ public final class DiffIngest {
   private OfferResponse evaluateCaptured(String volume, DiffSidecar sidecar) throws IOException {
     Cut begin = sidecar.begin();
     Cut end = sidecar.endCut();
+    long blocks = PlainVolumeCutFactory.blocksBetween(begin, end).orElse(-1);
     boolean isOneStep =
         sidecar.compared()
             && sidecar.proof() == Point.ConsistencyProof.CONTINUOUS
-            && end.lsid() >= begin.lsid()
-            && end.equals(
-                PlainVolumeCutFactory.next(
-                    begin, end.time(), end.lsid() - begin.lsid(), end.firstWrite()))
-            && !PlainVolumeCutFactory.startsReservedRange(end.gid())
+            && blocks >= 0
+            && end.equals(PlainVolumeCutFactory.next(begin, end.time(), blocks, end.firstWrite()))
             && sidecar.from().equals(Snap.clean(begin.gid()))
             && sidecar.to().equals(Snap.clean(end.gid()))
             && end.volumeBytes().equals(Optional.of(sidecar.volumeBytes()));

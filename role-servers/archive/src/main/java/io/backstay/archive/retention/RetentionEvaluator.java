@@ -104,19 +104,30 @@ public final class RetentionEvaluator {
   }
 
   private void read(List<Point> points) {
+    Point ofQuarter = points.getFirst();
     for (Point point : points) {
       if (newest.isEmpty() || quarter(newest.get()) != quarter(point)) {
-        newest.ifPresent(this::endsQuarter);
+        endsQuarter(ofQuarter);
+        ofQuarter = point;
         days.add(point, (first, _) -> first);
       }
+      ofQuarter = representative(ofQuarter, point);
       if (point.label().isPresent()) labelled.add(point);
       newest = Optional.of(point);
     }
-    endsQuarter(newest.orElseThrow());
+    endsQuarter(ofQuarter);
   }
 
   private void endsQuarter(Point point) {
-    for (Periods tier : periods) tier.add(point, (_, later) -> later);
+    for (Periods tier : periods) tier.add(point, RetentionEvaluator::representative);
+  }
+
+  /** The later point, except that a VM's backup wins because it can be application-consistent. */
+  private static Point representative(Point earlier, Point later) {
+    return later.proof() == Point.ConsistencyProof.CONTINUOUS
+            && earlier.proof() != Point.ConsistencyProof.CONTINUOUS
+        ? earlier
+        : later;
   }
 
   private static long quarter(Point point) {
@@ -156,8 +167,13 @@ public final class RetentionEvaluator {
     RetentionEvaluator retention = new RetentionEvaluator(policy, points, _ -> false);
     Stream<Point> completed =
         retention.periods.stream()
-            .flatMap(periods -> periods.last().stream())
-            .filter(point -> point.gid() != retention.newest.orElseThrow().gid());
+            .flatMap(periods ->
+                periods.last().stream()
+                    .filter(point ->
+                        !periods
+                            .name
+                            .apply(point)
+                            .equals(periods.name.apply(retention.newest.orElseThrow()))));
     return Stream.concat(retention.labelled.stream(), completed)
         .distinct()
         .sorted(Comparator.comparingLong(Point::gid))

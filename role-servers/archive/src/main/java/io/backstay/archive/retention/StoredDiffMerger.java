@@ -176,7 +176,7 @@ public final class StoredDiffMerger {
    */
   private static void thinCuts(List<Cut> cuts, Cut begin, Set<Cut> ends) {
     if (cuts.size() <= NEWEST_CUTS) return;
-    int written = BinarySearch.firstMatch(cuts.size(), i -> cuts.get(i).lsid() > begin.lsid());
+    int written = BinarySearch.firstMatch(cuts.size(), i -> cuts.get(i).lsid() != begin.lsid());
     Set<Cut> first = new HashSet<>(List.of(cuts.getFirst()));
     first.addAll(cuts.subList(Math.max(0, written - 1), Math.min(cuts.size(), written + 1)));
     cuts.subList(0, cuts.size() - NEWEST_CUTS)

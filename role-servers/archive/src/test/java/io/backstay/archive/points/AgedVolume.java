@@ -219,8 +219,8 @@ public record AgedVolume(int points, long sizeBytes, Instant newest, int days) {
     }
   }
 
-  private static void writeLoose(
-      Directory diffs, DiffGenerator.GeneratedDiff diff, ByteBuffer memory) throws IOException {
+  static void writeLoose(Directory diffs, DiffGenerator.GeneratedDiff diff, ByteBuffer memory)
+      throws IOException {
     DiffSidecar sidecar = diff.sidecar();
     boolean isMergeable = !sidecar.compared() && !sidecar.begin().explicit();
     write(diffs, sidecar.fileName(), sidecar.encodeFile());

@@ -10,9 +10,12 @@ import io.backstay.diff.SortedDiffWriter;
 import io.backstay.fake.RecordFixtures;
 import io.backstay.model.Cut;
 import io.backstay.model.Point;
+import io.backstay.wire.PlainVolumeCutFactory;
 import io.backstay.wlog.LogLayout;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -114,5 +117,43 @@ class RansomwareAlertTest {
     assertThat(RansomwareAlert.detect(USED_BYTES, hashBackups(Duration.ofDays(9), most, full)))
         .as("slowly")
         .isEmpty();
+  }
+
+  @Test
+  void theContinuousPointsOfAVmAreAddedUp() {
+    assertThat(RansomwareAlert.detect(USED_BYTES, captured(100))).isPresent();
+    assertThat(RansomwareAlert.detect(USED_BYTES, captured(50))).isEmpty();
+  }
+
+  private static DiffList captured(int percentOfChanges) {
+    List<StoredDiff> diffs = new ArrayList<>();
+    Cut begin =
+        PlainVolumeCutFactory.forPlainVolumePoint(
+                PlainVolumeCutFactory.GIDS_PER_BACKUP, Instant.EPOCH, USED_BYTES)
+            .begin();
+    while (diffs.size() < 20) {
+      Cut end =
+          PlainVolumeCutFactory.next(
+              begin,
+              begin.time().plusSeconds(5),
+              LOG_BYTES / LogLayout.LARGE_BLOCK_BYTES,
+              Optional.empty());
+      diffs.add(
+          new StoredDiff(
+              new Diff(Snap.clean(begin.gid()), Snap.clean(end.gid()), true, true, end.time()),
+              TestDiffs.SESSION,
+              begin,
+              end,
+              1,
+              1,
+              Optional.empty(),
+              false,
+              USED_BYTES,
+              LOG_BYTES * percentOfChanges / 100,
+              0,
+              Point.ConsistencyProof.CONTINUOUS));
+      begin = end;
+    }
+    return DiffList.of(diffs);
   }
 }

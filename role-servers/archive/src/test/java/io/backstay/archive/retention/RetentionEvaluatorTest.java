@@ -3,6 +3,7 @@ package io.backstay.archive.retention;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.model.Point;
+import io.backstay.model.PointBuilder;
 import io.backstay.model.PointRemovalDecision;
 import io.backstay.model.RetentionPolicy;
 import java.time.Duration;
@@ -125,5 +126,21 @@ class RetentionEvaluatorTest {
     for (int i = 0; i < 100; i++)
       points.add(point(100 + i, points.get(9).time().plusSeconds(60L + i), Optional.empty()));
     assertThat(retainedGids(policy(10, 0, 0, 0), points)).contains(3L, 4L, 5L, 6L, 7L, 8L, 9L);
+  }
+
+  @Test
+  void aBackupOfAContinuousVmRepresentsItsPeriodAndIsLockedOnlyWhenThatHasEnded() {
+    List<Point> points =
+        every(Duration.ofMinutes(5), 36).stream()
+            .map(point ->
+                point.gid() % 12 == 4
+                    ? point
+                    : PointBuilder.builder(point).proof(Point.ConsistencyProof.CONTINUOUS).build())
+            .toList();
+
+    assertThat(retainedGids(policy(0, 3, 0, 0), points)).containsExactly(0L, 4L, 16L, 28L, 35L);
+    assertThat(RetentionEvaluator.lockedPoints(policy(0, 3, 0, 0), points))
+        .extracting(Point::gid)
+        .containsExactly(4L, 16L);
   }
 }

@@ -154,7 +154,8 @@ final class CaptureLoop {
         if (!spool.hasRoomFor(changed.bytes())) release(volumes, 0);
         if (!spool.hasRoomFor(changed.bytes()))
           return blockedBy(
-              State.DELAYED, "the spool in %s is full".formatted(spool.directory().description()));
+              isPrimaryFailing(volumes) ? State.NEEDS_BACKUP : State.DELAYED,
+              "the spool in %s is full".formatted(spool.directory().description()));
         runCycle(changed.cycle(), volumes);
       }
     }
@@ -192,7 +193,15 @@ final class CaptureLoop {
       for (String archive : volume.record().allArchives()) {
         Route route = new Route(volume.record(), archive);
         if (!obsolete.remove(route))
-          senders.put(route, new SpoolSender(context, spool, volume, archive));
+          senders.put(
+              route,
+              new SpoolSender(
+                  context,
+                  spool,
+                  volume,
+                  archive,
+                  host.archives()
+                      .computeIfAbsent(archive, _ -> new ArchiveChannels(context, archive))));
       }
     obsolete.forEach(route -> senders.remove(route).stop());
     release(volumes, REPLICA_LAG_MAX);
@@ -233,6 +242,11 @@ final class CaptureLoop {
     return baselines;
   }
 
+  /** If so, a backup is requested, because a waiting backup makes another archive the primary. */
+  private boolean isPrimaryFailing(Map<String, CapturedVolume> volumes) {
+    return volumes.values().stream().anyMatch(volume -> problemAtPrimary(volume).isPresent());
+  }
+
   private boolean isOutOfGids(CapturedVolume volume) {
     return spool
         .head(volume.name())
@@ -241,14 +255,16 @@ final class CaptureLoop {
   }
 
   /** See {@link ContinuousBackupService#suspendForBackup}. */
-  Optional<CapturedVolume.StampedPoint> suspendForBackup(String target, RunningOperation operation)
+  Optional<CapturedVolume.StampedPoint> suspendForBackup(
+      String target, String archive, RunningOperation operation)
       throws BackstayException, IOException, InterruptedException {
     try (var _ = lock.acquire()) {
       CapturedVolume volume = isStopped ? null : refresh().get(target);
       if (volume == null) return Optional.empty();
       Optional<CaptureSpool.Head> head =
           spool.head(volume.name()).filter(CaptureSpool.Head::isCaptured);
-      if (head.isPresent()) awaitDelivery(volume, head.get().cut().gid(), operation);
+      if (head.isPresent() && volume.record().allArchives().contains(archive))
+        awaitDelivery(volume, archive, head.get().cut().gid(), operation);
       backingUp.add(volume.name());
       blocked = backupIsRunning();
       task.wake();
@@ -257,15 +273,16 @@ final class CaptureLoop {
     }
   }
 
-  private void awaitDelivery(CapturedVolume volume, long gid, RunningOperation operation)
+  private void awaitDelivery(
+      CapturedVolume volume, String archive, long gid, RunningOperation operation)
       throws BackstayException, IOException, InterruptedException {
-    String primary = volume.record().primary();
     while (true) {
-      Optional<CaptureStatus.DeliveryProblem> problem = problemAtPrimary(volume);
+      Optional<CaptureStatus.DeliveryProblem> problem =
+          senders.get(new Route(volume.record(), archive)).problem();
       if (problem.isPresent() && !problem.get().lacksBase())
         throw new IOException(
-            "continuous points are waiting for %s: %s".formatted(primary, problem.get().reason()));
-      if (problem.isPresent() || deliveredGid(volume, primary) >= gid) return;
+            "continuous points are waiting for %s: %s".formatted(archive, problem.get().reason()));
+      if (problem.isPresent() || deliveredGid(volume, archive) >= gid) return;
       operation.throwIfStopped();
       context.env().sleep(DELIVERY_POLL_INTERVAL);
     }

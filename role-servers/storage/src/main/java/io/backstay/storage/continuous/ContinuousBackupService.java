@@ -78,6 +78,7 @@ public final class ContinuousBackupService {
     task.stopAndWait();
     loops.values().forEach(CaptureLoop::stop);
     loops.values().forEach(CaptureLoop::close);
+    budget.ifPresent(host -> host.archives().values().forEach(ArchiveChannels::closeIdle));
   }
 
   private void reconcile() throws IOException {
@@ -135,9 +136,10 @@ public final class ContinuousBackupService {
    * Delivers the volume's spooled points, and stops its VM's cycles until the operation has ended.
    * Does nothing for other volumes.
    *
-   * @throws IOException if the primary archive cannot take the points now; the cycles then continue
+   * @throws IOException if the backup's archive cannot take the points now; the cycles then
+   *     continue
    */
-  public Handover suspendForBackup(VolumeRecord record, RunningOperation operation)
+  public Handover suspendForBackup(VolumeRecord record, String archive, RunningOperation operation)
       throws BackstayException, IOException, InterruptedException {
     Optional<VmDisk> disk = VmDisk.parsePseudoPath(record.device());
     if (disk.isEmpty()) return Handover.NONE;
@@ -145,7 +147,7 @@ public final class ContinuousBackupService {
     CaptureLoop loop = loops.get(new VmKey(VmVolumes.prefixOf(record.volume()), disk.get().uuid()));
     return loop == null
         ? Handover.NONE
-        : new Handover(true, loop.suspendForBackup(disk.get().target(), operation));
+        : new Handover(true, loop.suspendForBackup(disk.get().target(), archive, operation));
   }
 
   public Reply.Captures status() {

@@ -2,6 +2,8 @@ package io.backstay.storage.continuous;
 
 import io.backstay.platform.BufferPool;
 import io.backstay.server.ServerContext;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 
 /**
@@ -12,7 +14,8 @@ import java.util.concurrent.Semaphore;
  * @param cycles limits the concurrent cycles, and with them the scratch space
  * @param buffers one for each concurrent cycle
  */
-record HostBudget(TimeBudget cpu, Semaphore cycles, BufferPool buffers) {
+record HostBudget(
+    TimeBudget cpu, Semaphore cycles, BufferPool buffers, Map<String, ArchiveChannels> archives) {
   private static final double CPU_SHARE = 0.1;
   private static final int CYCLES_MAX = 2;
 
@@ -20,6 +23,7 @@ record HostBudget(TimeBudget cpu, Semaphore cycles, BufferPool buffers) {
     return new HostBudget(
         new TimeBudget(context.env(), CPU_SHARE * Runtime.getRuntime().availableProcessors()),
         new Semaphore(CYCLES_MAX, true),
-        context.newBufferPool(CYCLES_MAX, SpoolFile.MEMORY_BYTES));
+        context.newBufferPool(CYCLES_MAX, SpoolFile.MEMORY_BYTES),
+        new ConcurrentHashMap<>());
   }
 }

@@ -36,11 +36,19 @@ final class SpoolSender {
   private final CapturedVolume volume;
   private final String archive;
   private final PeriodicTask task;
-  private volatile Optional<Channel> channel = Optional.empty();
+  private final ArchiveChannels channels;
+  private Optional<CaptureSpool.Head> sent = Optional.empty();
+  private long lastDials;
   private volatile Optional<Progress> progress = Optional.empty();
   private volatile boolean isStopped;
 
-  SpoolSender(ServerContext context, CaptureSpool spool, CapturedVolume volume, String archive) {
+  SpoolSender(
+      ServerContext context,
+      CaptureSpool spool,
+      CapturedVolume volume,
+      String archive,
+      ArchiveChannels channels) {
+    this.channels = channels;
     this.context = context;
     this.spool = spool;
     this.volume = volume;
@@ -57,21 +65,20 @@ final class SpoolSender {
   private void run() throws InterruptedException {
     Optional<CaptureSpool.Head> head =
         spool.head(volume.name()).filter(CaptureSpool.Head::isCaptured);
+    if (head.isEmpty() || head.equals(sent) && problem().isEmpty()) return;
     try {
-      if (head.isPresent()) send(head.get());
+      channels.use(volume.signed(), (channel, dials) -> send(head.get(), channel, dials));
+      sent = head;
     } catch (BackstayException | IOException | RuntimeException e) {
-      disconnect();
       report(head.get(), false, String.valueOf(e.getMessage()));
-    } finally {
-      if (isStopped) disconnect();
     }
   }
 
-  private void send(CaptureSpool.Head head)
+  private void send(CaptureSpool.Head head, Channel open, long dials)
       throws BackstayException, IOException, InterruptedException {
-    // An archive that was restarted may have lost points, so a new connection offers all diffs.
-    long delivered = channel.isPresent() && problem().isEmpty() ? progress(head).deliveredGid() : 0;
-    Channel open = connect();
+    // An archive that was restarted may have lost points, so all diffs are then offered again.
+    long delivered = dials == lastDials && problem().isEmpty() ? progress(head).deliveredGid() : 0;
+    lastDials = dials;
     long newest = head.cut().gid();
     // Only the verdict on the newest diff matters: a replication may have brought the others.
     for (SpoolFile file : spool.between(volume.name(), delivered, newest)) offer(open, head, file);
@@ -89,6 +96,7 @@ final class SpoolSender {
   /** Returns the reason if the diff cannot be delivered, and repeating the offer would not help. */
   private Optional<String> offer(Channel open, CaptureSpool.Head head, SpoolFile file)
       throws BackstayException, IOException, InterruptedException {
+    if (isStopped) throw new IOException("the sender was stopped");
     task.heartbeat();
     DiffSidecar sidecar;
     try (BufferPool.Lease lease = context.bufferPool().acquire()) {
@@ -110,20 +118,6 @@ final class SpoolSender {
           throw new IOException(
               "%s (%s)".formatted(verdict.found(), verdict.verdict().externalName()));
     };
-  }
-
-  private Channel connect() throws BackstayException, IOException, InterruptedException {
-    Optional<Channel> present = channel;
-    if (present.isPresent()) return present.get();
-    Channel opened = context.dial(archive);
-    channel = Optional.of(opened);
-    WdiffStreamSender.open(opened, volume.signed());
-    return opened;
-  }
-
-  private void disconnect() {
-    channel.ifPresent(Channel::close);
-    channel = Optional.empty();
   }
 
   private void report(CaptureSpool.Head head, boolean lacksBase, String reason) {
@@ -156,6 +150,5 @@ final class SpoolSender {
   void stop() {
     isStopped = true;
     task.stop();
-    channel.ifPresent(Channel::close);
   }
 }
