@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Runs cycles back to back against a guest that submits writes during the cut, as it would under
- * KVM. An ordinary emulated guest cannot, and so hides QEMU's races (rules V18 to V20 and V22).
+ * KVM. An ordinary emulated guest cannot, and so hides QEMU's races (rules V18, V19, V20 and V22).
  */
 @Tag("vm")
 @Timeout(value = 1, unit = TimeUnit.HOURS)

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * A VM is backed up continuously while everything around it fails, and an administrator works on
  * it. Every moment holds exactly the writes 1 to N, the points always resume, and the guest never
- * stops or sees an error (rules V18 to V21, V24, V26 and V27).
+ * stops or sees an error (rules V18, V19, V20, V21, V24, V26 and V27).
  */
 @Timeout(value = 4, unit = TimeUnit.HOURS)
 @Tag("vm")

@@ -20,7 +20,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The continuous backup of a running VM, from the command to the restored disks (rules V18 to V27).
+ * The continuous backup of a running VM, from the command to the restored disks (rules V19, V21,
+ * V25, V26 and V27).
  */
 @Tag("vm")
 class ContinuousVmIT {

@@ -44,7 +44,7 @@ class CloneSimulationIT {
     assertThat(counts).containsKey("losses of disks");
   }
 
-  /** Rule Z10: a shared base must decrypt under each of its names. */
+  /** Rule Z10: clones hard-link one encrypted file, so it must decrypt under each of its names. */
   @Test
   void encryptedClonesKeepEveryPointAndLeakNoSpace() {
     long first = SimulatedGroup.FIRST_ENCRYPTED_SEED;
