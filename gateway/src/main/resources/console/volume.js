@@ -67,7 +67,7 @@ function OneVolume({ row, name, parameters }) {
           gid,
         ),
         actions.button('#rehearse', 'Rehearse a restore', 'rehearsal'),
-        row.backup === 'continuous'
+        row.backup === 'continuous' && row.kind !== 'VM'
           ? actions.button('#snapshot', 'Take snapshot', 'snapshot')
           : row.backup !== 'retired' && actions.button('#backup', 'Back up now', 'backup'),
       ),

@@ -75,7 +75,12 @@ class ContinuousVmFailoverIT {
             guest.toString());
     hosts.trainPackage();
     hosts.copyPackage("h1", "h2");
-    on("h1", VmHostDiesIT.INSTALL, "backstay up --address h1");
+    on(
+        "h1",
+        VmHostDiesIT.INSTALL,
+        "backstay up --address h1",
+        "echo 'a long passphrase' >pass",
+        "backstay kit write kit --passphrase-file pass");
     on(
         "h2",
         VmHostDiesIT.INSTALL,

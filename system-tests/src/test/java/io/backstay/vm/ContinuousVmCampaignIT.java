@@ -60,7 +60,10 @@ class ContinuousVmCampaignIT {
     RESIZE,
     SNAPSHOT_AND_COMMIT,
     MOVE,
-    SAVE
+    SAVE,
+    SAVE_IN_CYCLE,
+    MIGRATION,
+    MIGRATION_IN_CYCLE
   }
 
   private final Random random = new Random(CaseSampler.seed());
@@ -68,6 +71,7 @@ class ContinuousVmCampaignIT {
   private final Deque<Path> mounts = new ArrayDeque<>();
   @TempDir private Path directory;
   private TestVm vm;
+  private TestVm otherHost;
   private VmGroup group;
   private Path scratch;
   private Path spool;
@@ -80,8 +84,11 @@ class ContinuousVmCampaignIT {
     System.out.println("seed=" + CaseSampler.seed());
     Prerequisites.requireTemporal();
     scratch = mount("vm/libvirt/qemu/lib");
-    try (TestVm testVm = TestVm.start(directory.resolve("vm"));
+    try (TestVm other = TestVm.start(directory.resolve("other"));
+        TestVm testVm = TestVm.start(directory.resolve("vm"));
         VmGroup servers = VmGroup.up(directory, testVm, "--archives", "2")) {
+      other.virsh("destroy web; undefine web");
+      otherHost = other;
       vm = testVm;
       group = servers;
       spool = mount("group/servers/s0/storage/continuous");
@@ -99,6 +106,7 @@ class ContinuousVmCampaignIT {
           "--cut-interval",
           "2s");
       List<Event> events = new ArrayList<>(List.of(Event.values()));
+      events.removeIf(event -> !event.name().matches(System.getProperty("backstay.events", ".*")));
       NavigableMap<Instant, Long> moments = group.verifyMoments(Instant.MIN);
       do {
         Collections.shuffle(events, random);
@@ -191,6 +199,27 @@ class ContinuousVmCampaignIT {
         administer(vm::snapshot);
         group.awaitContinuousPoint("a0");
         administer(() -> vm.virsh("blockcommit", "web", "vda", "--active", "--wait", "--pivot"));
+      }
+      case SAVE_IN_CYCLE -> {
+        freezeStorageInCycle();
+        if (new ProgramRunner(vm.path()).succeeds("virsh", "managedsave", "web"))
+          vm.virsh("start", "web");
+        LiveGroup.signal("CONT", group.pid("s0"));
+      }
+      case MIGRATION -> {
+        administer(() -> vm.migrateTo(otherHost));
+        awaitReason("no longer has the VM");
+        otherHost.migrateTo(vm);
+      }
+      case MIGRATION_IN_CYCLE -> {
+        freezeStorageInCycle();
+        try {
+          vm.migrateTo(otherHost);
+        } catch (IOException e) {
+          System.out.println(e.getMessage());
+        }
+        if (otherHost.isActive("web")) otherHost.migrateTo(vm);
+        LiveGroup.signal("CONT", group.pid("s0"));
       }
       case MOVE -> administer(vm::move);
       case SAVE -> {

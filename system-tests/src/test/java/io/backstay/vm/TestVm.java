@@ -17,6 +17,7 @@ import java.lang.ProcessBuilder.Redirect;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -27,6 +28,7 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
+import java.util.UUID;
 import java.util.stream.Stream;
 
 /**
@@ -124,6 +126,12 @@ final class TestVm implements AutoCloseable {
         "#!/bin/sh\n[ ! -e \"$0-$1\" ] || . \"$0-$1\"\nexec %s -c 'qemu:///session?socket=%s' \"$@\"\n"
             .formatted(system.resolveExecutable("virsh"), at("libvirt/libvirt-sock")));
     Files.setPosixFilePermissions(wrapper, PosixFilePermissions.fromString("rwxr-xr-x"));
+    // libvirt refuses to migrate a guest between daemons with the same UUID.
+    Files.writeString(
+        Files.createDirectories(at("libvirt")).resolve("libvirtd.conf"),
+        "host_uuid = \"%s\"%n"
+            .formatted(
+                UUID.nameUUIDFromBytes(directory.toString().getBytes(StandardCharsets.UTF_8))));
     startLibvirt();
     Files.createDirectories(at("second"));
     disk(at("first.raw"));
@@ -210,6 +218,22 @@ final class TestVm implements AutoCloseable {
         "--transient-job",
         "--wait",
         "--pivot");
+  }
+
+  /**
+   * Moves the running guest and its definition to another libvirt, which must not have a VM "web".
+   */
+  void migrateTo(TestVm other) throws IOException, InterruptedException {
+    virsh(
+        "migrate",
+        "web",
+        "qemu+unix:///session?socket=" + other.at("libvirt/libvirt-sock"),
+        "--migrateuri",
+        "tcp://127.0.0.1",
+        "--live",
+        "--unsafe",
+        "--persistent",
+        "--undefinesource");
   }
 
   private String newFile() {

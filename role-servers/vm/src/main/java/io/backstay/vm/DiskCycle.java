@@ -218,7 +218,8 @@ final class DiskCycle implements Closeable {
     Optional<String> error = jobs.error(copy);
     if (error.isPresent())
       throw new IOException(
-          "QEMU could not copy the changes of %s: %s".formatted(disk.target(), error.get()));
+          "QEMU could not copy the changes of %s to a scratch file: %s"
+              .formatted(disk.target(), error.get()));
     for (String job : List.of(copy, undo)) images.get(job).requireDataBytes(jobs.copiedBytes(job));
   }
 

@@ -8,7 +8,7 @@ import java.util.Optional;
 record ScratchPlan(TrackedDisk disk, long copyBytes, long undoBytes) {
   // Room for what the guest writes between the probe and the end of the copy.
   private static final long HEADROOM_BYTES_MIN = 1 << 20;
-  private static final long HEADROOM_BYTES = 32 << 20;
+  private static final long HEADROOM_BYTES = 128 << 20;
 
   /**
    * Empty if the changes do not fit.

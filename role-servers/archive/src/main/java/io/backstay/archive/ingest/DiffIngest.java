@@ -308,7 +308,8 @@ public final class DiffIngest {
             && sidecar.to().equals(Snap.clean(end.gid()))
             && end.volumeBytes().equals(Optional.of(sidecar.volumeBytes()));
     if (!isOneStep)
-      throw new IOException("%s is not a continuous point".formatted(sidecar.toDiff(true)));
+      return new OfferResponse(
+          Verdict.GID_CONFLICT, "%s is not a continuous point".formatted(sidecar.toDiff(true)));
     RestorablePoints restorables = points.restorablePoints(volume);
     if (restorables.recipe(end.gid()).filter(recipe -> recipe.endCut().equals(end)).isPresent())
       return new OfferResponse(Verdict.HAVE_IT, "");
