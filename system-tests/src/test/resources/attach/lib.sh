@@ -54,12 +54,16 @@ has_all_lines() { cmp "$1" <(seq "$(written)"); }
 
 # Starts a group on its own file system, which a guest can take over.
 start_group() {
+  create_disk
+  backstay up --gateways 0 --while $$ "$@"
+}
+
+create_disk() {
   truncate -s "${disk_size:-8G}" disk.img
   mkfs.ext4 -q -m 0 disk.img
   mkdir disk
   mount -o loop disk.img disk
   trap clean_up EXIT
-  backstay up --gateways 0 --while $$ "$@"
 }
 
 clean_up() {
