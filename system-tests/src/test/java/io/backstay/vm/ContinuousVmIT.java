@@ -3,6 +3,7 @@ package io.backstay.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.device.ProgramRunner;
 import io.backstay.fake.Await;
 import io.backstay.fake.Prerequisites;
 import io.backstay.platform.Env;
@@ -183,16 +184,16 @@ class ContinuousVmIT {
     start();
     addContinuous();
     Path added = Files.write(directory.resolve("vm/third"), new byte[1 << 20]);
-    vm.virsh("attach-disk", "web", added.toString(), "vdc");
+    vm.virsh("attach-disk", "web", added.toString(), "sdc", "--targetbus", "usb");
     Await.until(
         "a point of the new disk",
-        () -> group.newestPoint("web-vdc", "a0").path("proof").asText().equals("continuous"));
+        () -> group.newestPoint("web-sdc", "a0").path("proof").asText().equals("continuous"));
     vm.virsh("desc", "web", "--config", "a new description");
     group.awaitContinuousPoint("a0");
     group.awaitContinuousPoint("a0");
 
     restoreCopy();
-    assertThat(vm.virsh("dumpxml", "copy")).contains("a new description", "copy-vdc");
+    assertThat(vm.virsh("dumpxml", "copy")).contains("a new description", "copy-sdc");
     Path found = directory.resolve("found");
     group.runForked("file", "get", "web-vdb", "/etc/motd", "--to", found.toString());
     assertThat(found.resolve("motd")).hasContent(TestVm.MESSAGE);
@@ -207,6 +208,26 @@ class ContinuousVmIT {
                 .json()
                 .findValuesAsText("time"))
         .contains(group.newestPoint("web-vda", "offsite").path("time").asText());
+  }
+
+  @Test
+  void aPauseEndsTheJobOfARunningBackupWhichThenStartsOver() throws Exception {
+    start();
+    addContinuous();
+    Libvirt libvirt = new Libvirt(new ProgramRunner(vm.path()));
+    group.runForked("backup", "full", "vm:web", "--rate-limit", "1MiB/s", "--detach");
+    while (!libvirt.hasJob("web")) vm.awaitWrites(5);
+
+    group.backstay("vm", "pause", "web").successJson("vm-pause");
+    assertThat(libvirt.hasJob("web")).isFalse();
+    vm.snapshot();
+    Instant resumed = Env.system().now();
+    group.backstay("vm", "resume", "web").successJson("vm-pause");
+
+    group.runForked("run", "wait", "for-each-volume/FullBackup/vm:web");
+    group.awaitContinuousPoint("a0");
+    assertThat(group.verifyMoments(resumed)).hasSizeGreaterThan(1);
+    assertThat(vm.errors()).isZero();
   }
 
   private JsonNode capture() {

@@ -130,9 +130,7 @@ final class VmGapScheduler {
         if (problem.lacksBase()
             && record.volume().equals(problem.volume())
             && record.replicas().contains(problem.archive()))
-          replications.add(
-              new ReplicateWorkflow.Input(
-                  record.volume(), problem.archive(), record.primary(), null, null));
+          replications.add(ReplicateWorkflow.Input.fromPrimary(record, problem.archive()));
     return replications;
   }
 

@@ -13,6 +13,7 @@ import io.backstay.model.Role;
 import io.backstay.model.VmDisk;
 import io.backstay.model.VmInfo;
 import io.backstay.model.VmVolumes;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.VmVolumeReconciler;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
@@ -141,10 +142,7 @@ public record AddVmRequest(
       backUp(runs, runAwaiter, selection);
     // Make the copies now, because their schedules may not be due for a day.
     for (String archive : wanted.map(BackupPolicySpec::copies).orElse(List.of()))
-      runAwaiter.follow(
-          runs.start(
-              new ForEachVolumeWorkflow.Input(
-                  selection, ReplicateWorkflow.TYPE, Map.of("to", archive))));
+      copy(connection, runAwaiter, result, archive);
     if (standbyHost.isPresent()) standbyHost.get().setUp(connection, runAwaiter, name, warn);
     else if (standby.isPresent()) VmStandby.removeSchedules(connection, name);
     if (continuous.isPresent())
@@ -181,6 +179,20 @@ public record AddVmRequest(
                     .volumes()
                     .contains(known.get(hostedVm.vm().prefix()).definition().volume()))
         .toList();
+  }
+
+  private static void copy(
+      ClientConnection connection, RunAwaiter runAwaiter, Result added, String archive)
+      throws BackstayException, IOException, InterruptedException {
+    RunClient runs = new RunClient(connection);
+    // The backup has started replications to existing copies, with which the batch would collide.
+    for (VolumeRecord record : connection.serverRpc().fetchCatalog().volumes().values())
+      if (added.volumes().contains(record.volume()) && record.replicas().contains(archive))
+        runAwaiter.follow(runs.start(ReplicateWorkflow.Input.fromPrimary(record, archive)));
+    runAwaiter.follow(
+        runs.start(
+            new ForEachVolumeWorkflow.Input(
+                added.selection(), ReplicateWorkflow.TYPE, Map.of("to", archive))));
   }
 
   static void backUp(RunClient runs, RunAwaiter runAwaiter, String selection)

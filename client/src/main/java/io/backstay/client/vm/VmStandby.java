@@ -97,10 +97,7 @@ record VmStandby(String storage, String archive) {
     RunClient runs = new RunClient(connection);
     for (VolumeRecord record : vm.all())
       if (!record.primary().equals(archive))
-        awaiter.follow(
-            runs.start(
-                new ReplicateWorkflow.Input(
-                    record.volume(), archive, record.primary(), null, null)));
+        awaiter.follow(runs.start(ReplicateWorkflow.Input.fromPrimary(record, archive)));
     awaiter.follow(
         runs.start(
             new VmDrillWorkflow.Input(

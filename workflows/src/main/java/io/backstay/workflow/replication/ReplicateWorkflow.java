@@ -2,6 +2,7 @@ package io.backstay.workflow.replication;
 
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.WorkResult;
 import io.backstay.workflow.core.HostPath;
 import io.backstay.workflow.core.PointSelector;
@@ -86,6 +87,13 @@ public interface ReplicateWorkflow {
 
     boolean isNewestOnly() {
       return from != null;
+    }
+
+    /**
+     * Equal to the input of the replication that follows a backup, so a start attaches to that run.
+     */
+    public static Input fromPrimary(VolumeRecord record, String to) {
+      return new Input(record.volume(), to, record.primary(), null, null);
     }
 
     @Override

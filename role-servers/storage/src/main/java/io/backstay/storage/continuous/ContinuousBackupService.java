@@ -18,6 +18,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -67,7 +68,7 @@ public final class ContinuousBackupService {
             context.env(),
             "start the continuous backup of VMs",
             RECONCILE_INTERVAL,
-            this::reconcile);
+            this::reconcileAll);
   }
 
   public void start() {
@@ -81,7 +82,16 @@ public final class ContinuousBackupService {
     budget.ifPresent(host -> host.archives().values().forEach(ArchiveChannels::closeIdle));
   }
 
-  private void reconcile() throws IOException {
+  private void reconcileAll() throws IOException {
+    Optional<IOException> failure = reconcile().values().stream().findFirst();
+    if (failure.isPresent()) throw failure.get();
+  }
+
+  /**
+   * Starts and stops loops. Returns why some could not start, so that one VM does not affect
+   * others.
+   */
+  private Map<VmKey, IOException> reconcile() throws IOException {
     try (var _ = lock.acquire()) {
       vms = VmVolumes.groupByPrefix(records.get());
       List<VmKey> wanted =
@@ -96,7 +106,14 @@ public final class ContinuousBackupService {
           if (!vms.containsKey(vm.prefix()))
             context.directory().child(DIRECTORY).delete(vm.prefix());
         }
-      for (VmKey vm : wanted) if (!loops.containsKey(vm)) loops.put(vm, startLoop(vm));
+      Map<VmKey, IOException> failures = new HashMap<>();
+      for (VmKey vm : wanted)
+        try {
+          if (!loops.containsKey(vm)) loops.put(vm, startLoop(vm));
+        } catch (IOException e) {
+          failures.put(vm, e);
+        }
+      return failures;
     }
   }
 
@@ -143,10 +160,11 @@ public final class ContinuousBackupService {
       throws BackstayException, IOException, InterruptedException {
     Optional<VmDisk> disk = VmDisk.parsePseudoPath(record.device());
     if (disk.isEmpty()) return Handover.NONE;
-    reconcile();
-    CaptureLoop loop = loops.get(new VmKey(VmVolumes.prefixOf(record.volume()), disk.get().uuid()));
+    VmKey vm = new VmKey(VmVolumes.prefixOf(record.volume()), disk.get().uuid());
+    boolean hasUnusableSpool = reconcile().containsKey(vm);
+    CaptureLoop loop = loops.get(vm);
     return loop == null
-        ? Handover.NONE
+        ? new Handover(hasUnusableSpool, Optional.empty())
         : new Handover(true, loop.suspendForBackup(disk.get().target(), archive, operation));
   }
 
