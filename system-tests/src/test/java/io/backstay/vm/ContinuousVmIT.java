@@ -19,11 +19,14 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
  * The continuous backup of a running VM, from the command to the restored disks (rules V19, V21,
  * V25, V26 and V27).
  */
+@Execution(ExecutionMode.CONCURRENT)
 @Tag("vm")
 class ContinuousVmIT {
   @TempDir private Path directory;

@@ -95,6 +95,8 @@ class CapturedPointsIT {
   }
 
   @Test
+  @Tag("campaign")
+  @Timeout(value = 10, unit = TimeUnit.MINUTES)
   void aPowerLossAtAnyStepLeavesNoGapAndNoPartialMoment() throws Exception {
     switchOn();
     for (int step = 1; ; step++) {

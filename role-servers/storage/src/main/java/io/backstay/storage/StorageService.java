@@ -168,7 +168,7 @@ public final class StorageService implements RoleService {
     targets.pruneOldRecords();
     vms.recoverAtStartup(this::records);
     operations.resume();
-    if (vms != VmHost.NONE) continuous.start();
+    if (!vms.equals(VmHost.NONE)) continuous.start();
   }
 
   private Optional<CapturedVolume> capturedVolume(String name) {

@@ -99,7 +99,7 @@ public final class ContinuousBackupService {
               .filter(vm -> vm.definition().captureSeconds().isPresent())
               .map(vm -> new VmKey(vm.prefix(), vm.vmUuid()))
               .toList();
-      for (VmKey vm : loops.keySet())
+      for (VmKey vm : List.copyOf(loops.keySet()))
         if (!wanted.contains(vm)) {
           loops.remove(vm).close();
           // The VM was deleted or has moved, so the archives no longer accept its diffs from here.
