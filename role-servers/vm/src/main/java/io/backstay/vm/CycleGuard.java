@@ -20,7 +20,7 @@ final class CycleGuard implements AutoCloseable {
       """
       trap '' HUP INT TERM PIPE
       virsh=$1 vm=$2 cycle=
-      call() { timeout -s KILL 20 "$virsh" "$@" </dev/null; }
+      run_virsh() { timeout -s KILL 20 "$virsh" "$@" </dev/null; }
       each() {
         for ((disk = 0; disk < disks; disk++)); do
           for name in $3; do
@@ -32,10 +32,10 @@ final class CycleGuard implements AutoCloseable {
       clean() {
         # Several passes, because commands of the server may still be on their way.
         for ((tries = 0, passes = 0; tries < 600 && passes < 3; tries++)); do
-          call "$(each job-cancel id 'c u'; each job-dismiss id 'c u'; each blockdev-del node-name 's c u e')" >/dev/null
-          if nodes=$(call qemu-monitor-command $vm '{"execute":"query-named-block-nodes"}'); then
+          run_virsh "$(each job-cancel id 'c u'; each job-dismiss id 'c u'; each blockdev-del node-name 's c u e')" >/dev/null
+          if nodes=$(run_virsh qemu-monitor-command $vm '{"execute":"query-named-block-nodes"}'); then
             [[ $nodes == *$cycle* ]] || ((passes++))
-          elif running=$(call list --uuid) && [[ $running != *$vm* ]]; then
+          elif running=$(run_virsh list --uuid) && [[ $running != *$vm* ]]; then
             break
           fi
           sleep 1
