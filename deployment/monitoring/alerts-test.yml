@@ -57,6 +57,18 @@ tests:
           - {labels: '{alertname="BackstayContinuousBackupLate"}', value: 1}
           - {labels: '{alertname="BackstayContinuousBackupStopped"}', value: 1}
 
+  - name: a continuous VM is late only while it runs
+    interval: 1m
+    input_series:
+      - {series: 'backstay_vm_continuous{group="g",server="s0",volume="web-vda"}', values: 1 stale}
+      - {series: 'backstay_vm_continuous{group="g",server="s0",volume="off-vda"}', values: 1 0x30}
+      - {series: 'backstay_restorable_age_seconds{group="g",server="a0",volume="web-vda"}', values: 0+60x30}
+      - {series: 'backstay_restorable_age_seconds{group="g",server="a0",volume="off-vda"}', values: 0+60x30}
+    promql_expr_test:
+      - expr: count by (volume) (ALERTS{alertname="BackstayContinuousBackupLate",alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{volume="web-vda"}', value: 1}]
+
   - name: each problem of a pool has its alert
     interval: 1m
     input_series:

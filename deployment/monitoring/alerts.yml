@@ -9,7 +9,8 @@ groups:
         expr: |
           min by (group, volume) (backstay_restorable_age_seconds{volume!~".*~.*"}) > 900
           and on (group, volume)
-          (max_over_time(backstay_log_protected[1d]) == 1 or backstay_log_discarded == 1)
+          (max_over_time(backstay_log_protected[1d]) == 1 or backstay_log_discarded == 1
+            or last_over_time(backstay_vm_continuous[1d]) == 1)
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -20,7 +21,8 @@ groups:
         expr: |
           min by (group, volume) (backstay_restorable_age_seconds{volume!~".*~.*"}) > 3600
           and on (group, volume)
-          (max_over_time(backstay_log_protected[1d]) == 1 or backstay_log_discarded == 1)
+          (max_over_time(backstay_log_protected[1d]) == 1 or backstay_log_discarded == 1
+            or last_over_time(backstay_vm_continuous[1d]) == 1)
         for: 2m
         labels: {severity: critical}
         annotations:

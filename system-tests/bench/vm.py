@@ -120,9 +120,10 @@ def collisions(attempts):
     return f"{failed} of {attempts} randomly timed resizes failed"
 
 
-def one_guest(_):
+def one_guest(libvirtd):
     start_database()
     backstay("vm", "add", "db", "--continuous")
+    print("CPU:", cpu_shares(libvirtd))
     print(collisions(200))
     ratios, waits = [], []
     for _ in range(ROUNDS):
@@ -148,7 +149,7 @@ def one_guest(_):
 def cpu_shares(libvirtd):
     """The share of the host's CPU time that each kind of process uses during two rounds."""
     servers = {server["name"]: server["pid"] for server in backstay("status")["servers"]}
-    groups = {"storage server": [servers["s0"]], "archive": [servers["a0"]], "libvirtd": [libvirtd],
+    groups = {"storage server": [servers["s0"]], "archive": [servers["a0"]], "worker": [servers["w0"]], "libvirtd": [libvirtd],
               "virsh and guards": subprocess.getoutput(f"pgrep -P {servers['s0']}").split(),
               "QEMU": run("pgrep", "-f", f"blockdev.*{DISKS}").split()}
 

@@ -535,6 +535,7 @@ final class MemoryServer {
                 Optional.of(
                     new Reply.ArchiveVolumeInfo(
                         points.of(volume.volume()).stream().reduce((_, last) -> last),
+                        Optional.empty(),
                         Optional.ofNullable(chains.get(volume.volume())),
                         Optional.ofNullable(storedBytes.get(volume.volume())),
                         Optional.ofNullable(storedBytes.get(volume.volume()))

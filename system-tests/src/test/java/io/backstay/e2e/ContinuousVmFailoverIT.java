@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.archive.points.AgedVmDisk;
 import io.backstay.device.FileDirectory;
-import io.backstay.device.ProgramRunner;
 import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import java.nio.file.Files;
@@ -54,7 +53,8 @@ class ContinuousVmFailoverIT {
 
   @Test
   void theGuestMovesToItsStandbyAndFailsBack(@TempDir Path scratch) throws Exception {
-    try (RealHosts started = RealHosts.withPackages(scratch, VmHostDiesIT.PACKAGES, "h1", "h2")) {
+    try (RealHosts started =
+        RealHosts.withPackages(scratch, TestHypervisors.PACKAGES, "h1", "h2")) {
       hosts = started;
       install();
       addWeekOfPoints();
@@ -65,27 +65,8 @@ class ContinuousVmFailoverIT {
   }
 
   private void install() throws Exception {
-    for (String host : List.of("h1", "h2")) on(host, VmHostDiesIT.HYPERVISOR);
-    Path guest = Path.of(System.getProperty("user.home"), ".cache/backstay/guest");
-    new ProgramRunner(System.getenv("PATH"))
-        .run(
-            Path.of(System.getProperty("backstay.root", ".."), "system-tests/rigs/guest")
-                .toRealPath()
-                .toString(),
-            guest.toString());
-    hosts.trainPackage();
-    hosts.copyPackage("h1", "h2");
-    on(
-        "h1",
-        VmHostDiesIT.INSTALL,
-        "backstay up --address h1",
-        "echo 'a long passphrase' >pass",
-        "backstay kit write kit --passphrase-file pass");
-    on(
-        "h2",
-        VmHostDiesIT.INSTALL,
-        "echo %s | backstay join -"
-            .formatted(on("h1", "backstay host invite h2 --storages 1 --archives 1").strip()));
+    TestHypervisors.install(hosts);
+    Path guest = TestHypervisors.buildGuest();
     for (String host : List.of("h1", "h2"))
       for (String file : List.of("vmlinuz", "initramfs.gz"))
         Files.copy(guest.resolve(file), hosts.pathOn(host, IMAGES + "/" + file));
@@ -147,7 +128,7 @@ class ContinuousVmFailoverIT {
 
     for (String volume : VOLUMES) backstay("replica promote %s a1".formatted(volume));
     backstay("vm add web --standby h1");
-    await("the guest", () -> isAgentResponding("h2"));
+    await("the guest", () -> TestHypervisors.isAgentResponding(hosts, "h2", "web"));
     awaitContinuousPoints("a0");
   }
 
@@ -158,7 +139,7 @@ class ContinuousVmFailoverIT {
     backstay("vm restore web --host h1 --lost h2 --start --yes --detach");
     await("the start", () -> on("h1", "virsh list --name").contains("web"));
     System.out.println("the VM runs after " + Duration.between(typed, env.now()));
-    await("the guest", () -> isAgentResponding("h1"));
+    await("the guest", () -> TestHypervisors.isAgentResponding(hosts, "h1", "web"));
     System.out.println("the guest has booted after " + Duration.between(typed, env.now()));
     JsonNode restored = backstay("run wait restore-vm/web");
     System.out.println(
@@ -182,11 +163,6 @@ class ContinuousVmFailoverIT {
             return point.path("proof").asText().equals("continuous")
                 && Instant.parse(point.path("time").asText()).isAfter(now);
           });
-  }
-
-  private boolean isAgentResponding(String host) throws Exception {
-    return hosts.run(host, "virsh qemu-agent-command web '{\"execute\":\"guest-ping\"}'").exit()
-        == 0;
   }
 
   private String doctor() throws Exception {

@@ -3,7 +3,6 @@ package io.backstay.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.backstay.device.ProgramRunner;
 import io.backstay.model.ErrorCode;
 import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
@@ -44,21 +43,11 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Tag("vm")
 @Tag("hosts")
 class VmHostDiesIT {
-  static final String PACKAGES =
-      "libvirt-daemon-system libvirt-clients qemu-system-x86 qemu-utils ovmf swtpm swtpm-tools guestfish libguestfs-xfs linux-image-cloud-amd64 7zip nbdfuse nbdkit fuse3 curl jq";
-  static final String INSTALL = "apt-get install --yes --no-install-recommends /backstay.deb";
+
   private static final String OPERATOR = "h3";
   private static final String IMAGES = "/var/lib/libvirt/images";
   private static final String SUMS = "cd /srv; sha256sum data /dev/vdb /etc/fstab";
   private static final Duration AWAIT_MAX = Duration.ofMinutes(10);
-
-  /** These hosts are containers, so libvirt cannot create cgroups and namespaces of its own. */
-  static final String[] HYPERVISOR = {
-    "printf 'cgroup_controllers = []\\nnamespaces = []\\nremember_owner = 0\\n' >>/etc/libvirt/qemu.conf",
-    "systemctl restart libvirtd || { journalctl -u libvirtd -n 20; false; }",
-    "ip link add br0 type bridge",
-    "[ -e /dev/fuse ] || mknod -m 666 /dev/fuse c 10 229"
-  };
 
   private static final String GUEST =
       """
@@ -88,28 +77,13 @@ class VmHostDiesIT {
 
   @BeforeAll
   void install(@TempDir Path scratch) throws Exception {
-    Path guest = Path.of(System.getProperty("user.home"), ".cache/backstay/guest");
-    Path script =
-        Path.of(System.getProperty("backstay.root", ".."), "system-tests/rigs/guest").toRealPath();
-    hosts = RealHosts.withPackages(scratch, PACKAGES, "h1", "h2", OPERATOR);
-    // Restart libvirtd right after the boot. Later, it may be exiting because it is idle, and a
-    // restart at that moment can fail.
-    for (String host : List.of("h1", "h2")) on(host, HYPERVISOR);
-    new ProgramRunner(System.getenv("PATH")).run(script.toString(), guest.toString(), "uefi");
-    hosts.trainPackage();
-    hosts.copyPackage("h1", "h2", OPERATOR);
-
-    on(
-        "h1",
-        INSTALL,
-        "backstay up --address h1",
-        "echo 'a long passphrase' >pass",
-        "backstay kit write kit --passphrase-file pass");
-    String invitation = on("h1", "backstay host invite h2 --storages 1 --archives 1");
-    on("h2", INSTALL, "echo %s | backstay join -".formatted(invitation.strip()));
+    Path guest = TestHypervisors.buildGuest("uefi");
+    hosts = RealHosts.withPackages(scratch, TestHypervisors.PACKAGES, "h1", "h2", OPERATOR);
+    TestHypervisors.install(hosts);
+    hosts.copyPackage(OPERATOR);
     on("h1", "backstay group operator add alice --to /alice", "tar -C / -cf /keys alice");
     Files.copy(hosts.pathOn("h1", "/keys"), hosts.pathOn(OPERATOR, "/keys"));
-    on(OPERATOR, INSTALL, "tar -C / -xf /keys");
+    on(OPERATOR, TestHypervisors.INSTALL, "tar -C / -xf /keys");
     Files.copy(guest.resolve("uefi.qcow2"), hosts.pathOn("h2", IMAGES + "/web.qcow2"));
     Files.writeString(hosts.pathOn("h2", "/web.xml"), GUEST);
     on(
@@ -147,6 +121,11 @@ class VmHostDiesIT {
     }
     assertThat(operator("point list web-vda").findValuesAsText("proof")).containsOnly("consistent");
     operator("doctor");
+
+    operator("vm add web --continuous");
+    operator("vm pause web");
+    operator("vm resume web");
+    operator("vm add web --continuous no");
   }
 
   private boolean hasMoment(String archive) throws Exception {
@@ -307,15 +286,7 @@ class VmHostDiesIT {
   }
 
   private void awaitAgent(String host, String vm) throws Exception {
-    await(
-        "the agent of " + vm,
-        () ->
-            hosts
-                    .run(
-                        host,
-                        "virsh qemu-agent-command %s '{\"execute\":\"guest-ping\"}'".formatted(vm))
-                    .exit()
-                == 0);
+    await("the agent of " + vm, () -> TestHypervisors.isAgentResponding(hosts, host, vm));
   }
 
   /** Runs shell commands in the guest, and returns their output. */

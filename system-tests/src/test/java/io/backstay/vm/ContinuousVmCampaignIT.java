@@ -38,6 +38,11 @@ import org.junit.jupiter.api.io.TempDir;
 class ContinuousVmCampaignIT {
   private static final int MOMENTS = Integer.getInteger("backstay.moments", 2000);
   private static final int INTERVAL_MILLIS = 2000;
+  private static final String ARCHIVE = "group/servers/a0";
+  private static final int ARCHIVE_MIB = 2048;
+
+  /** Each event happens about this often. */
+  private static final int ROUNDS = 2;
 
   private enum Event {
     STORAGE_KILLED,
@@ -46,6 +51,7 @@ class ContinuousVmCampaignIT {
     GUARD_FROZEN,
     ARCHIVE_KILLED,
     ARCHIVE_FROZEN,
+    ARCHIVE_FULL,
     REPLICA_KILLED,
     WORKER_AND_CATALOG_KILLED,
     WORKER_AND_CATALOG_FROZEN,
@@ -75,6 +81,7 @@ class ContinuousVmCampaignIT {
   private VmGroup group;
   private Path scratch;
   private Path spool;
+  private Path archive;
   private int sizeMib = 32;
   private int operations;
   private int collisions;
@@ -83,7 +90,7 @@ class ContinuousVmCampaignIT {
   void everyMomentIsExactAndTheGuestIsUnharmed() throws Throwable {
     System.out.println("seed=" + CaseSampler.seed());
     Prerequisites.requireTemporal();
-    scratch = mount("vm/libvirt/qemu/lib");
+    scratch = mount("vm/libvirt/qemu/lib", 256);
     try (TestVm other = TestVm.start(directory.resolve("other"));
         TestVm testVm = TestVm.start(directory.resolve("vm"));
         VmGroup servers = VmGroup.up(directory, testVm, "--archives", "2")) {
@@ -91,7 +98,14 @@ class ContinuousVmCampaignIT {
       otherHost = other;
       vm = testVm;
       group = servers;
-      spool = mount("group/servers/s0/storage/continuous");
+      spool = mount("group/servers/s0/storage/continuous", 256);
+      group.withoutRestarts(() -> {
+        group.kill("a0");
+        Path saved = Files.move(directory.resolve(ARCHIVE), directory.resolve("saved"));
+        archive = mount(ARCHIVE, ARCHIVE_MIB);
+        tools.run("cp", "-a", saved + "/.", archive.toString());
+      });
+      Await.until("the archive", () -> group.backstay("status").exitCode() == 0);
       group.runForked(
           "vm",
           "add",
@@ -117,6 +131,8 @@ class ContinuousVmCampaignIT {
           requireHealthyGuest();
           group.awaitContinuousPoint("a0");
           group.awaitContinuousPoint("a1");
+          int wanted = moments.size() + Math.ceilDiv(MOMENTS, ROUNDS * events.size());
+          Await.slowlyUntil("more moments", () -> group.points("web-vda").size() > wanted);
           moments.putAll(group.verifyMoments(moments.lastKey()));
           System.out.printf(
               "%s %s: %d exact moments; %d of %d operations collided%n",
@@ -186,6 +202,7 @@ class ContinuousVmCampaignIT {
         vm.switchOn();
       }
       case SCRATCH_FULL -> whileFull(scratch, "scratch space");
+      case ARCHIVE_FULL -> whileFull(archive, "\"archive\":\"a0\"");
       case SPOOL_FULL -> whileFull(spool, "is full");
       case SPOOL_LOST ->
           group.withoutRestarts(() -> {
@@ -300,9 +317,16 @@ class ContinuousVmCampaignIT {
     assertThat(vm.errors()).as("errors that the guest saw").isZero();
   }
 
-  private Path mount(String name) throws Exception {
+  private Path mount(String name, int sizeMib) throws Exception {
     Path path = Files.createDirectories(directory.resolve(name));
-    tools.run("mount", "-t", "tmpfs", "-o", "size=256m,mode=700", "tmpfs", path.toString());
+    tools.run(
+        "mount",
+        "-t",
+        "tmpfs",
+        "-o",
+        "size=%dm,mode=700".formatted(sizeMib),
+        "tmpfs",
+        path.toString());
     mounts.push(path);
     return path;
   }

@@ -10,6 +10,7 @@ import io.backstay.platform.Env;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -114,6 +115,18 @@ class ContinuousVmIT {
     assertThat(group.runExpectingError("vm", "add", "web", "--continuous", "--standby", "s0"))
         .contains("own host");
     assertThat(group.backstay("status").json().path("volumes")).isEmpty();
+
+    // With --all, neither an unsupported VM nor one with a policy of its own affects the others.
+    group.backstay("vm", "add", "cluster", "--schedule", "3650d").successJson("vm-add");
+    assertThat(
+            group
+                .backstay("vm", "add", "--all", "--continuous")
+                .successJson("vm-add")
+                .path("warnings")
+                .toString())
+        .contains("cluster cannot be backed up continuously");
+    assertThat(group.backstay("policy", "list").json().findValuesAsText("keep"))
+        .containsOnlyOnce("48 hours, 14 days");
   }
 
   @Test
@@ -147,15 +160,21 @@ class ContinuousVmIT {
   }
 
   @Test
-  void aShutdownIsBackedUpAndThePointsResumeAfterTheStart() throws Exception {
+  void aShutdownIsBackedUpAndThePointsResumeAfterTheStart() throws Throwable {
     start();
     addContinuous();
 
     vm.switchOff();
-    Await.until("the last backup", () -> capture().path("state").asText().equals("INACTIVE"));
-    List<byte[]> disks = vm.disks();
-    assertThat(group.read("web-vdb", group.points("web-vdb").lastEntry().getValue()))
-        .isEqualTo(disks.get(1));
+    awaitLastWrites();
+
+    // The storage server does not see this run of the VM.
+    group.withoutRestarts(() -> {
+      group.kill("s0");
+      vm.switchOn();
+      vm.awaitWrites(20);
+      vm.switchOff();
+    });
+    awaitLastWrites();
 
     vm.switchOn();
     Instant started = Env.system().now();
@@ -175,6 +194,7 @@ class ContinuousVmIT {
     group.backstay("vm", "pause", "web", "--for", "1h").successJson("vm-pause");
     Await.slowlyUntil("the finding", () -> group.findings().contains("vm-continuous-late"));
     assertThat(group.backstay("doctor").out()).contains("paused until");
+    assertThat(group.backstay("check").exitCode()).isOne();
     Set<Instant> points = group.points("web-vda").keySet();
 
     group.backstay("vm", "resume", "web").successJson("vm-pause");
@@ -183,7 +203,7 @@ class ContinuousVmIT {
   }
 
   @Test
-  void newDisksAndDefinitionsAreCapturedAndFilesAndBucketsWork() throws Exception {
+  void newDisksAndDefinitionsAreCapturedAndFilesCanBeRestored() throws Exception {
     start();
     addContinuous();
     Path added = Files.write(directory.resolve("vm/third"), new byte[1 << 20]);
@@ -200,17 +220,27 @@ class ContinuousVmIT {
     Path found = directory.resolve("found");
     group.runForked("file", "get", "web-vdb", "/etc/motd", "--to", found.toString());
     assertThat(found.resolve("motd")).hasContent(TestVm.MESSAGE);
+  }
 
+  @Test
+  void volumesThatAreUploadedAtDifferentTimesCanBeRestoredTogether() throws Exception {
+    start("--archives", "2");
+    addContinuous("--archive", "a0");
     group.processes().addDirectoryBucket("offsite", directory);
-    group.backstay("replicate", "web-vda", "--to", "offsite").successJson("replicate");
-    group.awaitContinuousPoint("a0");
-    group.backstay("replicate", "web-vdb", "--to", "offsite").successJson("replicate");
-    assertThat(
-            group
-                .backstay("point", "list", "web-vdb", "--archive", "offsite")
-                .json()
-                .findValuesAsText("time"))
-        .contains(group.newestPoint("web-vda", "offsite").path("time").asText());
+    List<String> volumes = List.of("web-vda", "web-vdb", "web-definition");
+    for (String volume : volumes) {
+      group.awaitContinuousPoint("a0");
+      group.backstay("replicate", volume, "--to", "offsite").successJson("replicate");
+    }
+    String time = group.newestPoint("web-vda", "offsite").path("time").asText();
+
+    for (String volume : volumes)
+      group
+          .backstay("replicate", volume, "--archive", "offsite", "--to", "a1", "--at", time)
+          .successJson("replicate");
+
+    assertThat(restoreCopy("--archive", "a1", "--at", time))
+        .isEqualTo(group.verifyMoments(Instant.MIN).get(Instant.parse(time)));
   }
 
   @Test
@@ -233,7 +263,21 @@ class ContinuousVmIT {
     assertThat(vm.errors()).isZero();
   }
 
-  private JsonNode capture() {
-    return group.backstay("vm", "list").successJson("vm-list").at("/0/continuous/status");
+  private void awaitLastWrites() throws Exception {
+    Await.until(
+        "the last backup",
+        () ->
+            group
+                .backstay("vm", "list")
+                .json()
+                .at("/0/continuous/status/state")
+                .asText()
+                .equals("INACTIVE"));
+    assertThat(
+            Arrays.mismatch(
+                group.read("web-vdb", group.points("web-vdb").lastEntry().getValue()),
+                vm.disks().get(1)))
+        .as("the first difference")
+        .isEqualTo(-1);
   }
 }

@@ -119,7 +119,7 @@ final class VmGroup implements AutoCloseable {
    * The newest point of a volume at an archive; missing if there is none, or the archive is down.
    */
   JsonNode newestPoint(String volume, String archive) {
-    JsonNode points = backstay("point", "list", volume, "--archive", archive).json();
+    JsonNode points = backstay("point", "list", volume, "--archive", archive, "--last", "1").json();
     return points.path(points.size() - 1);
   }
 

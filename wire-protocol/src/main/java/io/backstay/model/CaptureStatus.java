@@ -16,8 +16,10 @@ public record CaptureStatus(
   /** What the capture is doing. */
   public enum State {
     CAPTURING,
-    /** The VM is excluded, or it is off and its last writes are backed up. */
+    /** The VM is off, and its last writes are backed up. */
     INACTIVE,
+    /** An operator has removed the VM from continuous backup. */
+    EXCLUDED,
     /** Changes are being tracked, and a later point will include them. */
     DELAYED,
     BACKING_UP,
@@ -25,6 +27,10 @@ public record CaptureStatus(
     NEEDS_BACKUP,
     /** The changes are unknown, so a backup must compare whole disks. */
     NEEDS_COMPARISON;
+
+    public boolean expectsPoints() {
+      return this != INACTIVE && this != EXCLUDED;
+    }
 
     public boolean needsBackup() {
       return this == NEEDS_BACKUP || this == NEEDS_COMPARISON;

@@ -23,7 +23,10 @@ public final class PlainVolumeCutFactory {
    */
   public static final long GIDS_PER_BACKUP = 10_000;
 
-  /** Above every gid, and so above the lsid of every backup. */
+  /**
+   * A backup uses its gid as its lsid. Continuous points count from here, so that the two are never
+   * equal, which would mean that nothing was written in between.
+   */
   private static final long CAPTURED_LSID_MIN = 1L << 61;
 
   private PlainVolumeCutFactory() {}

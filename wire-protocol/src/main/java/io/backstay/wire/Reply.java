@@ -319,6 +319,8 @@ public sealed interface Reply {
    * An archive's facts about a volume.
    *
    * @param newest newest restorable point
+   * @param lastBackup time of the newest backup; present only if the newest point is a continuous
+   *     point of a VM
    * @param chain present for a logged volume
    * @param storedBytes disk space of its images and diffs, with each shared file divided among its
    *     users; empty if currently unknown
@@ -330,6 +332,7 @@ public sealed interface Reply {
    */
   record ArchiveVolumeInfo(
       Optional<Point> newest,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Instant> lastBackup,
       Optional<DiffChainInfo> chain,
       Optional<Long> storedBytes,
       Optional<VolumeSpaceUsage> space,

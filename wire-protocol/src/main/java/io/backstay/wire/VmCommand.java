@@ -43,8 +43,16 @@ public sealed interface VmCommand extends Command.ForVms {
    */
   record ExcludeVm(Optional<String> uuid, String name) implements VmCommand {}
 
-  /** Answered by {@link Reply.Captures}, without calling libvirt. */
-  record ListCaptures() implements VmCommand {}
+  /**
+   * Answered by {@link Reply.Captures}, with the results of the last probes.
+   *
+   * @param recheck the prefix of a VM that is probed again first, if it was inactive
+   */
+  record ListCaptures(Optional<String> recheck) implements VmCommand {
+    public ListCaptures() {
+      this(Optional.empty());
+    }
+  }
 
   /**
    * Check that a VM can be backed up continuously. Answered by {@link Reply.VmIncluded}.

@@ -151,6 +151,7 @@ public final class RecordFixtures {
       Optional<Instant> proven) {
     return new Reply.ArchiveVolumeInfo(
         newest,
+        Optional.empty(),
         chain,
         storedBytes,
         storedBytes.map(bytes -> new VolumeSpaceUsage(bytes, bytes, 0)),

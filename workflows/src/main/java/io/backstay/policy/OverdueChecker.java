@@ -165,10 +165,16 @@ public record OverdueChecker(
       if (volumeInfo.isEmpty() && !isReplica) continue;
       if (isReplica && hasAll(volumeInfo, infoLookup.infoFromServer(record.primary()))) continue;
       boolean verifies = VERIFYING.contains(schedule.run());
+      // Continuous points must not hide that a VM's application-consistent backups have stopped.
+      Optional<Instant> lastBackup =
+          volumeInfo
+              .filter(_ -> !isReplica)
+              .flatMap(Reply.VolumeInfo::archive)
+              .flatMap(Reply.ArchiveVolumeInfo::lastBackup);
       Optional<Instant> newest =
           verifies
               ? Optional.ofNullable(verified.get(new CopyKey(archive, record.volume())))
-              : volumeInfo.flatMap(OverdueChecker::newestRestorableTime);
+              : lastBackup.or(() -> volumeInfo.flatMap(OverdueChecker::newestRestorableTime));
       Instant due =
           deadline(
               schedule.when(), newest.filter(schedule.since()::isBefore).orElse(schedule.since()));

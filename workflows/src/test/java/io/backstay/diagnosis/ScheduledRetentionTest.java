@@ -68,6 +68,7 @@ class ScheduledRetentionTest {
             Optional.empty(),
             Optional.empty(),
             Optional.empty(),
+            Optional.empty(),
             List.of(),
             retention,
             Optional.empty());

@@ -52,6 +52,7 @@ class LateVolumeGaugeTest {
   private final List<ScheduleRecord> schedules = new ArrayList<>();
   private final List<OperationReport> ledger = new ArrayList<>();
   private final Map<String, Point> newest = new HashMap<>();
+  private Optional<Instant> lastBackup = Optional.empty();
 
   /** The answers of catalog and archives. */
   private final class FakeServerRpc implements ServerRpc {
@@ -77,10 +78,16 @@ class LateVolumeGaugeTest {
                             Optional.empty(),
                             Optional.empty(),
                             Optional.of(
-                                RecordFixtures.archiveInfo(
+                                new Reply.ArchiveVolumeInfo(
                                     Optional.of(point),
+                                    lastBackup,
                                     Optional.empty(),
                                     Optional.empty(),
+                                    Optional.empty(),
+                                    Optional.empty(),
+                                    Optional.empty(),
+                                    List.of(),
+                                    Reply.RetentionInfo.NONE,
                                     Optional.empty()))))
                     .toList());
         default -> throw new AssertionError(command);
@@ -232,5 +239,14 @@ class LateVolumeGaugeTest {
             Optional.empty(),
             RequestingRun.NONE));
     assertThat(notified()).isEmpty();
+  }
+
+  @Test
+  void continuousPointsDoNotHideMissingBackups() throws Exception {
+    schedules.add(hourly("HashBackup", false, ago(100)));
+    newest.put("a0", point(8, ago(0)));
+    lastBackup = Optional.of(ago(3));
+
+    assertThat(measured()).containsOnly(Map.entry("hashbackup", 3600.0));
   }
 }

@@ -1,9 +1,9 @@
 package io.backstay.cli.vm;
 
-import io.backstay.cli.command.Answer;
 import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.RetentionPrinter;
 import io.backstay.cli.command.RunPrinter;
+import io.backstay.cli.command.YesNo;
 import io.backstay.cli.terminal.SizeConverter;
 import io.backstay.client.schedule.BackupPolicySpec;
 import io.backstay.client.schedule.RetentionShorthand;
@@ -86,7 +86,7 @@ final class AddVmCommand extends CliCommand {
       paramLabel = "yes|no",
       description =
           "Make a crash-consistent restore point every few seconds. Unless you specify otherwise, a new VM also gets an hourly backup, and keeps all points for a day, hourly points for 48 hours and daily points for 14 days.")
-  private Answer continuous;
+  private YesNo continuous;
 
   @Option(
       names = "--cut-interval",
@@ -117,7 +117,7 @@ final class AddVmCommand extends CliCommand {
         names = "--keep",
         paramLabel = "LIST",
         description =
-            "How long to keep points, such as 14d,12m; see 'policy add'. Default: all points are kept.")
+            "How long to keep points, such as 14d,12m; see 'policy add'. Default: all points are kept, except with --continuous.")
     private String keep;
 
     @Option(
@@ -146,14 +146,14 @@ final class AddVmCommand extends CliCommand {
 
   @Override
   public Integer call() throws Exception {
-    if (cutInterval != null && continuous != Answer.YES)
+    if (cutInterval != null && continuous != YesNo.YES)
       throw new IllegalArgumentException("--cut-interval needs --continuous");
-    if (policy != null && policy.interval == null && continuous != Answer.YES)
+    if (policy != null && policy.interval == null && continuous != YesNo.YES)
       throw new IllegalArgumentException("--keep and --copy need --schedule or --continuous");
     Optional<String> interval =
         Optional.ofNullable(continuous)
             .map(answer ->
-                answer == Answer.NO
+                answer == YesNo.NO
                     ? SetVolumeWorkflow.Input.NONE
                     : Objects.requireNonNullElse(cutInterval, WriteLogConfig.CUT_SECONDS + "s"));
     var addition =

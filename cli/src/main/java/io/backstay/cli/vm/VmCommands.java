@@ -4,9 +4,8 @@ import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.CliContext;
 import io.backstay.cli.terminal.Table;
 import io.backstay.cli.terminal.UnitFormat;
-import io.backstay.client.status.VmCapture;
+import io.backstay.client.status.ContinuousBackupStatus;
 import io.backstay.client.vm.VmClient;
-import io.backstay.model.CaptureStatus;
 import io.backstay.model.VmInfo;
 import io.backstay.policy.Plan;
 import io.backstay.workflow.core.DurationParser;
@@ -126,7 +125,7 @@ public final class VmCommands {
       return String.join("\n", notes);
     }
 
-    private static String text(VmClient.VmSummary vm, VmCapture capture) {
+    private static String text(VmClient.VmSummary vm, ContinuousBackupStatus capture) {
       String state =
           capture
               .status()
@@ -134,10 +133,7 @@ public final class VmCommands {
                   status
                       .reason()
                       .map(reason ->
-                          (status.state() == CaptureStatus.State.INACTIVE
-                                  ? "inactive: "
-                                  : "waiting: ")
-                              + reason)
+                          (status.state().expectsPoints() ? "waiting: " : "inactive: ") + reason)
                       .orElse("every %d s".formatted(capture.intervalSeconds())))
               .orElse("unknown");
       return "continuous backup of %s: %s; %s"

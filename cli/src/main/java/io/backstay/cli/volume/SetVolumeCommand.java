@@ -1,8 +1,8 @@
 package io.backstay.cli.volume;
 
-import io.backstay.cli.command.Answer;
 import io.backstay.cli.command.ServerPathConverter;
 import io.backstay.cli.command.SingleVolumeCommand;
+import io.backstay.cli.command.YesNo;
 import io.backstay.model.Compression;
 import io.backstay.model.LogFullPolicy;
 import io.backstay.model.LogReleasePolicy;
@@ -104,7 +104,7 @@ public final class SetVolumeCommand extends SingleVolumeCommand {
       description =
           "Whether archives store data that this volume has in common with others only once (default: yes)."
               + " With 'no', they undo existing sharing in the background, which takes disk space. Cannot be combined with other options.")
-  private Answer share;
+  private YesNo share;
 
   @ArgGroup(exclusive = false, heading = "Hooks:%n")
   private HookOptions hooks;
@@ -141,7 +141,7 @@ public final class SetVolumeCommand extends SingleVolumeCommand {
             cutInterval,
             onLogFull,
             device,
-            share == null ? null : share == Answer.YES);
+            share == null ? null : share == YesNo.YES);
     return run(input);
   }
 }

@@ -211,15 +211,20 @@ public final class ScheduleClient {
    */
   public void ensurePolicy(BackupPolicySpec policy)
       throws BackstayException, IOException, InterruptedException {
+    if (!hasPolicy(policy)) addPolicy(policy);
+  }
+
+  /** Whether a policy with this name and these settings exists. */
+  public boolean hasPolicy(BackupPolicySpec policy)
+      throws BackstayException, IOException, InterruptedException {
     Function<List<ScheduleRecord>, BackupPolicySummary> listed =
         parts -> BackupPolicySummary.of(policy.name(), parts, List.of());
     List<ScheduleRecord> present =
         store.all().stream()
             .filter(schedule -> schedule.policy().equals(Optional.of(policy.name())))
             .toList();
-    if (present.isEmpty()
-        || !listed.apply(present).equals(listed.apply(policy.toSchedules(connection))))
-      addPolicy(policy);
+    return !present.isEmpty()
+        && listed.apply(present).equals(listed.apply(policy.toSchedules(connection)));
   }
 
   private void write(String name, List<ScheduleRecord> schedules)

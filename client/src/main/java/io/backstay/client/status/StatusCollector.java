@@ -160,7 +160,7 @@ public final class StatusCollector {
         new ArrayList<>(known.map(MovedSourceDiagnoser::diagnose).orElse(List.of()));
     known.ifPresent(
         view -> ofSources.addAll(new VmDiagnoser(view, vms, schedules, now).diagnose()));
-    Map<String, VmCapture> vmCaptures = diagnoseCaptures(replies, ofSources);
+    Map<String, ContinuousBackupStatus> vmCaptures = diagnoseCaptures(replies, ofSources);
     for (Problem problem :
         BucketDiagnoser.diagnose(volumes, known.map(CatalogView::volumes).orElse(Map.of()), now))
       ofSources.add(
@@ -349,12 +349,12 @@ public final class StatusCollector {
   }
 
   /** Adds the findings about continuous VMs, and returns their captures by volume. */
-  private Map<String, VmCapture> diagnoseCaptures(
+  private Map<String, ContinuousBackupStatus> diagnoseCaptures(
       VolumeInfoByServer replies, List<Problem> problems) {
-    Map<String, VmCapture> byVolume = new HashMap<>();
+    Map<String, ContinuousBackupStatus> byVolume = new HashMap<>();
     for (VmVolumes vm :
         VmVolumes.groupByPrefix(known.map(CatalogView::volumes).orElse(Map.of()).values()).values())
-      VmCapture.of(vm, captures)
+      ContinuousBackupStatus.of(vm, captures)
           .ifPresent(capture -> {
             vm.all().forEach(record -> byVolume.put(record.volume(), capture));
             new VmCaptureDiagnoser(vm, capture, replies).diagnose().ifPresent(problems::add);

@@ -265,7 +265,7 @@ public record StatusReport(
       List<String> proxies,
       List<StandbyServerStatus> standbys,
       PipelineStatus hops,
-      @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<VmCapture> capture,
+      @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<ContinuousBackupStatus> capture,
       @JsonIgnore List<Problem> problems) {
     /** One line for each problem. */
     @JsonProperty

@@ -18,7 +18,8 @@ import java.util.stream.Stream;
  * Reports a continuous VM whose recent changes are not archived. The archives supply the age, and
  * the storage server the cause. A server that does not respond has its own finding.
  */
-record VmCaptureDiagnoser(VmVolumes vm, VmCapture capture, VolumeInfoByServer replies) {
+record VmCaptureDiagnoser(
+    VmVolumes vm, ContinuousBackupStatus capture, VolumeInfoByServer replies) {
 
   Optional<Problem> diagnose() {
     // The definition gets every point, but a disk's larger diffs may be held up.

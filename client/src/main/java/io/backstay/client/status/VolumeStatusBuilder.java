@@ -26,7 +26,7 @@ import java.util.stream.Stream;
 record VolumeStatusBuilder(
     VolumeRecord record,
     VolumeInfoByServer replies,
-    Optional<VmCapture> capture,
+    Optional<ContinuousBackupStatus> capture,
     List<Problem> problems) {
 
   StatusReport.Volume build() {

@@ -26,9 +26,11 @@ import io.backstay.workflow.vm.VmVolumeChangeRuns;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
@@ -111,9 +113,11 @@ public record AddVmRequest(
         cutInterval.map(interval -> new ContinuousVmSetup(connection, runAwaiter, interval));
     Optional<ContinuousVmSetup> continuous = setup.filter(ContinuousVmSetup::isOn);
     List<String> warnings = new ArrayList<>();
-    if (continuous.isPresent())
-      warnings.addAll(
-          checkContinuous(continuous.get(), selected.map(List::of).orElseGet(vmInventory::all)));
+    Set<String> unsupported =
+        continuous.isPresent()
+            ? checkContinuous(
+                continuous.get(), selected.map(List::of).orElseGet(vmInventory::all), warnings)
+            : Set.of();
 
     var include =
         new VmCommand.IncludeVm(
@@ -129,15 +133,27 @@ public record AddVmRequest(
     GroupVmInventory after = addVolumes(connection, runAwaiter, selection, storages);
     Result result = buildResult(after, storages, selection, warnings);
     result.warnings().forEach(warn);
-    if (wanted.isEmpty() && continuous.isPresent())
-      wanted = continuous.get().defaultPolicy(name, selection, result.volumes());
-    if (wanted.isPresent()) new ScheduleClient(connection).ensurePolicy(wanted.get());
+    List<GroupVmInventory.HostedVm> added = new ArrayList<>(addedVms(after, result));
+    if (wanted.isPresent())
+      new ScheduleClient(connection)
+          .ensurePolicy(
+              continuous.isPresent()
+                  ? continuous.get().withDefaultRetention(wanted.get())
+                  : wanted.get());
+    else if (continuous.isPresent() && !continuous.get().addDefaultPolicy(name, selection))
+      for (GroupVmInventory.HostedVm hostedVm : added)
+        continuous
+            .get()
+            .addDefaultPolicy(hostedVm.vm().prefix(), Names.VM + hostedVm.vm().prefix());
     if (result.volumes().isEmpty()) return result;
 
     RunClient runs = new RunClient(connection);
-    List<GroupVmInventory.HostedVm> added = addedVms(after, result);
-    if (setup.isPresent())
-      for (GroupVmInventory.HostedVm hostedVm : added) setup.get().apply(hostedVm);
+    List<GroupVmInventory.HostedVm> scheduledOnly =
+        added.stream().filter(hostedVm -> unsupported.contains(hostedVm.vm().uuid())).toList();
+    added.removeAll(scheduledOnly);
+    if (setup.isPresent()) setup.get().apply(added, warn);
+    for (GroupVmInventory.HostedVm hostedVm : scheduledOnly)
+      backUp(runs, runAwaiter, Names.VM + hostedVm.vm().prefix());
     if (continuous.isEmpty() && (wanted.isPresent() || standbyHost.isPresent()))
       backUp(runs, runAwaiter, selection);
     // Make the copies now, because their schedules may not be due for a day.
@@ -150,9 +166,14 @@ public record AddVmRequest(
     return result;
   }
 
-  private List<String> checkContinuous(ContinuousVmSetup setup, List<GroupVmInventory.HostedVm> vms)
+  /**
+   * Returns the UUIDs of the VMs that cannot be backed up continuously. A named VM is refused
+   * instead.
+   */
+  private Set<String> checkContinuous(
+      ContinuousVmSetup setup, List<GroupVmInventory.HostedVm> vms, List<String> warnings)
       throws BackstayException, IOException, InterruptedException {
-    List<String> warnings = new ArrayList<>();
+    Set<String> unsupported = new HashSet<>();
     for (GroupVmInventory.HostedVm hostedVm : vms) {
       if (vm.isEmpty() && hostedVm.vm().coverage() == VmInfo.BackupInclusion.EXCLUDED) continue;
       List<String> targets =
@@ -161,12 +182,20 @@ public record AddVmRequest(
               .map(VmInfo.Disk::target)
               .filter(target -> !excluded.contains(target))
               .toList();
-      warnings.addAll(setup.check(hostedVm, targets));
+      try {
+        warnings.addAll(setup.check(hostedVm, targets));
+      } catch (BackstayException e) {
+        if (vm.isPresent() || e.error().code() != ErrorCode.UNSUPPORTED) throw e;
+        unsupported.add(hostedVm.vm().uuid());
+        warnings.add(
+            "%s cannot be backed up continuously: %s"
+                .formatted(hostedVm.vm().name(), e.error().found()));
+      }
     }
     if (vm.isEmpty())
       warnings.add(
-          "VMs that are defined later get only scheduled backups until you repeat this command");
-    return warnings;
+          "VMs that are defined later are not backed up continuously until you repeat this command");
+    return unsupported;
   }
 
   private static List<GroupVmInventory.HostedVm> addedVms(
@@ -185,7 +214,7 @@ public record AddVmRequest(
       ClientConnection connection, RunAwaiter runAwaiter, Result added, String archive)
       throws BackstayException, IOException, InterruptedException {
     RunClient runs = new RunClient(connection);
-    // The backup has started replications to existing copies, with which the batch would collide.
+    // Wait for the replications that the backup has started; the batch fails if one is running.
     for (VolumeRecord record : connection.serverRpc().fetchCatalog().volumes().values())
       if (added.volumes().contains(record.volume()) && record.replicas().contains(archive))
         runAwaiter.follow(runs.start(ReplicateWorkflow.Input.fromPrimary(record, archive)));

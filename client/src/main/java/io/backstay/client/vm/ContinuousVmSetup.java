@@ -23,9 +23,11 @@ import io.backstay.workflow.volume.SetVolumeWorkflow;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.ZoneId;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Consumer;
 
 /**
  * The steps of {@link AddVmRequest} that switch continuous backup on or off.
@@ -54,36 +56,67 @@ record ContinuousVmSetup(ClientConnection connection, RunAwaiter awaiter, String
   }
 
   /**
-   * The policy for VMs that have neither a policy nor points. Others get none, because its
-   * retention could remove points that an operator wants to keep.
+   * Adds the default retention to a policy without one, if its VMs are new. Otherwise, retention
+   * could remove points that an operator wants to keep.
    */
-  Optional<BackupPolicySpec> defaultPolicy(String name, String selection, List<String> volumes)
+  BackupPolicySpec withDefaultRetention(BackupPolicySpec policy)
       throws BackstayException, IOException, InterruptedException {
-    for (BackupPolicySummary policy : new ScheduleClient(connection).listBackupPolicies())
-      if (!Collections.disjoint(policy.covers(), volumes)) return Optional.empty();
-    for (String volume : connection.serverRpc().fetchCatalog().volumes().keySet())
-      if (Names.selectorPattern(selection).matcher(volume).matches()
-          && newestPoint(volume).isPresent()) return Optional.empty();
+    BackupPolicySpec retaining =
+        defaultPolicy(policy.name(), policy.volumes(), policy.interval(), policy.copies());
+    return policy.keep().isEmpty()
+            && (isNew(policy.volumes()) || new ScheduleClient(connection).hasPolicy(retaining))
+        ? retaining
+        : policy;
+  }
+
+  /** Adds the default policy if the selected VMs are all new, and returns whether it did. */
+  boolean addDefaultPolicy(String name, String selection)
+      throws BackstayException, IOException, InterruptedException {
+    if (!isNew(selection)) return false;
+    new ScheduleClient(connection)
+        .ensurePolicy(
+            defaultPolicy(name, selection, AddVmRequest.CONTINUOUS_BACKUP_INTERVAL, List.of()));
+    return true;
+  }
+
+  private static BackupPolicySpec defaultPolicy(
+      String name, String selection, Duration interval, List<String> copies) {
     var keep = new RetentionPolicy(0, Duration.ofDays(1), 48, 14, 0, 0, 0, ZoneId.systemDefault());
-    return Optional.of(
-        new BackupPolicySpec(
-            name,
-            selection,
-            AddVmRequest.CONTINUOUS_BACKUP_INTERVAL,
-            Optional.of(keep),
-            List.of(),
-            Optional.empty(),
-            Optional.empty()));
+    return new BackupPolicySpec(
+        name, selection, interval, Optional.of(keep), copies, Optional.empty(), Optional.empty());
+  }
+
+  /** Whether no selected volume has a policy or a point. */
+  private boolean isNew(String selection)
+      throws BackstayException, IOException, InterruptedException {
+    List<String> volumes =
+        connection.serverRpc().fetchCatalog().volumes().keySet().stream()
+            .filter(Names.selectorPattern(selection).asMatchPredicate())
+            .toList();
+    for (BackupPolicySummary policy : new ScheduleClient(connection).listBackupPolicies())
+      if (!Collections.disjoint(policy.covers(), volumes)) return false;
+    for (String volume : volumes) if (newestPoint(volume).isPresent()) return false;
+    return true;
   }
 
   /**
-   * Once the setting is stored, a worker starts the same backup, so an interruption is harmless.
+   * Changes one VM after the other, and throws the first failure at the end. Once a VM's setting is
+   * stored, a worker starts the same backup, so an interruption is harmless.
    */
-  void apply(GroupVmInventory.HostedVm vm)
+  void apply(List<GroupVmInventory.HostedVm> vms, Consumer<String> warn)
       throws BackstayException, IOException, InterruptedException {
     RunClient runs = new RunClient(connection);
-    awaiter.follow(runs.start(input(vm)));
-    if (isOn()) AddVmRequest.backUp(runs, awaiter, Names.VM + vm.vm().prefix());
+    List<BackstayException> failures = new ArrayList<>();
+    for (GroupVmInventory.HostedVm vm : vms)
+      try {
+        awaiter.follow(runs.start(input(vm)));
+        if (isOn()) AddVmRequest.backUp(runs, awaiter, Names.VM + vm.vm().prefix());
+      } catch (BackstayException e) {
+        if (vms.size() == 1 || e.error().code() == ErrorCode.CANCELLED) throw e;
+        warn.accept("%s failed: %s".formatted(vm.vm().name(), e.getMessage()));
+        failures.add(e);
+      }
+    if (!failures.isEmpty()) throw failures.getFirst();
   }
 
   /**

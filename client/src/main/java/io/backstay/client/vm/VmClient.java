@@ -4,9 +4,9 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.client.connection.ClientConnection;
 import io.backstay.client.connection.PartialResult;
 import io.backstay.client.run.RunAwaiter;
+import io.backstay.client.status.ContinuousBackupStatus;
 import io.backstay.client.status.StatusClient;
 import io.backstay.client.status.StatusReport;
-import io.backstay.client.status.VmCapture;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
@@ -89,7 +89,7 @@ public final class VmClient {
       List<DiskSummary> disks,
       List<VmInfo.OmittedDevice> omissions,
       Optional<VmInfo.BootRehearsalResult> drill,
-      Optional<VmCapture> continuous,
+      Optional<ContinuousBackupStatus> continuous,
       Optional<Long> ageSeconds) {}
 
   /** The VMs of all hosts, and those that exist only as backups. */
@@ -125,7 +125,7 @@ public final class VmClient {
         .max(Comparator.comparing(StatusReport.NewestPoint::time));
   }
 
-  private static Optional<VmCapture> capture(
+  private static Optional<ContinuousBackupStatus> capture(
       VmVolumes vm, Map<String, StatusReport.Volume> reports) {
     return Optional.ofNullable(reports.get(vm.definition().volume()))
         .flatMap(StatusReport.Volume::capture);

@@ -511,6 +511,7 @@ public final class ArchiveService implements RoleService {
         Optional.of(
             new Reply.ArchiveVolumeInfo(
                 pointCommands.newest(volume),
+                pointCommands.lastBackupOfContinuousVm(volume),
                 pointCommands.chainInfo(volume),
                 pointCommands.storedBytes(volume),
                 pointCommands.space(volume),

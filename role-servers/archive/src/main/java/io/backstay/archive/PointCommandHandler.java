@@ -3,6 +3,7 @@ package io.backstay.archive;
 import io.backstay.archive.diffs.DiffList;
 import io.backstay.archive.diffs.UnreadableDiff;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
+import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.images.ImageUsage;
 import io.backstay.archive.images.PartialImage;
 import io.backstay.archive.images.SharedSpace;
@@ -29,6 +30,7 @@ import io.backstay.wire.VolumeSpaceUsage;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -38,6 +40,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -254,6 +257,27 @@ final class PointCommandHandler {
 
   private ImageUsage imageUsage(ArchiveVolumeMetadata volume) {
     return diffStores.imageStore().usage(store, volume);
+  }
+
+  /** See {@link Reply.ArchiveVolumeInfo#lastBackup}. */
+  Optional<Instant> lastBackupOfContinuousVm(ArchiveVolumeMetadata volume) {
+    if (newest(volume)
+        .filter(point -> point.proof() == Point.ConsistencyProof.CONTINUOUS)
+        .isEmpty()) return Optional.empty();
+    try {
+      return Stream.concat(
+              volume.images().stream().map(ImageRecord::lastFullSourceReadTime),
+              diffStores
+                  .diffStore(volume.volume())
+                  .all()
+                  .hashBackupDiffs()
+                  .lastOfEachSpan()
+                  .map(diff -> diff.end().time()))
+          .max(Comparator.naturalOrder());
+    } catch (IOException | UncheckedIOException e) {
+      logListFailure(volume, e);
+      return Optional.empty();
+    }
   }
 
   /** Lists what can be undeleted: the volume, or its deleted points, newest first. */

@@ -3,6 +3,8 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.archive.diffs.DiffStore;
+import io.backstay.archive.images.ArchiveVolumeMetadata;
+import io.backstay.archive.images.ImageRecord;
 import io.backstay.archive.points.AgedVmDisk;
 import io.backstay.chain.BundleName;
 import io.backstay.fake.MemoryDisk;
@@ -10,13 +12,17 @@ import io.backstay.fake.RecordFixtures;
 import io.backstay.model.CaptureStatus;
 import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
+import io.backstay.model.PointBuilder;
 import io.backstay.model.RequestingRun;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
+import io.backstay.operation.VolumeMetadataStore;
+import io.backstay.platform.DeviceProvider;
 import io.backstay.platform.Env;
+import io.backstay.platform.SourceIdentity;
 import io.backstay.roles.InMemoryGroup.Server;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
@@ -237,28 +243,87 @@ class CapturedPointsIT {
   }
 
   private List<ReportedProblem.Kind> problems() throws Exception {
+    return diskInfo().problems().stream().map(ReportedProblem::kind).toList();
+  }
+
+  private Reply.VolumeInfo diskInfo() throws Exception {
     return ((Reply.Volumes)
             primary.service.handle(InMemoryGroup.WORKER, new Command.ListVolumes(DISK)))
-        .volumes().getFirst().problems().stream().map(ReportedProblem::kind).toList();
+        .volumes()
+        .getFirst();
+  }
+
+  @Test
+  void theNewestBackupIsReportedAndSurvivesRetention() throws Exception {
+    switchOn();
+    makePoints(2, primary);
+
+    keepLastTwo(primary, DISK);
+
+    Instant backup =
+        points(primary, DISK).stream()
+            .map(Point::time)
+            .filter(backups::containsKey)
+            .toList()
+            .getLast();
+    assertThat(diskInfo().archive().orElseThrow().lastBackup()).contains(backup);
+    assertThat(backup).isAfter(points(primary, DISK).getFirst().time());
+  }
+
+  @Test
+  void suspectedRansomwareOnOneDiskSuspendsTheRetentionOfTheWholeVm() throws Exception {
+    switchOn();
+    makePoints(3, primary);
+    for (VolumeRecord record : List.copyOf(records.values()))
+      update(
+          record.withSource(
+              record.device(),
+              new SourceIdentity(DeviceProvider.DISK_OF_VM + "web:" + record.volume(), "")),
+          primary);
+    primary.kill();
+    var store =
+        new VolumeMetadataStore<>(
+            primary.disk.directory("/state"),
+            ArchiveVolumeMetadata.class,
+            ArchiveVolumeMetadata::empty);
+    store.loadAll();
+    ImageRecord image = store.get(DISK).images().getFirst();
+    var rewritten =
+        new ImageRecord(
+            image.serial(),
+            image.id(),
+            image.operation(),
+            PointBuilder.builder(image.point()).storedBytes(1L << 30).build(),
+            image.base(),
+            Optional.empty(),
+            Optional.of(Instant.EPOCH),
+            Optional.empty());
+    store.update(DISK, volume -> volume.withImages(List.of(rewritten)));
+    primary.start();
+
+    keepLastTwo(primary, DEFINITION);
+
+    assertThat(continuousTimes(primary, DEFINITION)).hasSize(5);
   }
 
   @Test
   void retentionMergesBundledPointsAndBackupsAlike() throws Exception {
-    becomesContinuousAndBack(20);
+    becomesContinuousAndBack(20, 300);
   }
 
   @Test
   @Tag("age")
   @Timeout(value = 20, unit = TimeUnit.MINUTES)
   void aVmWithTenThousandBackupsBecomesContinuousAndBack() throws Exception {
-    becomesContinuousAndBack(10_000);
+    becomesContinuousAndBack(10_000, 17_280); // a day of continuous points
   }
 
-  private void becomesContinuousAndBack(int scheduledPoints) throws Exception {
+  private void becomesContinuousAndBack(int scheduledPoints, int continuousPoints)
+      throws Exception {
     primary.kill();
     AgedVmDisk aged = new AgedVmDisk(primary.disk.directory("/state"), DISK);
     aged.addBackups(scheduledPoints);
-    aged.addContinuousPoints(300);
+    aged.addContinuousPoints(continuousPoints);
     primary.start();
     switchOn();
     backUpTo(primary);
@@ -274,21 +339,25 @@ class CapturedPointsIT {
       assertThat(ByteBuffer.wrap(restore(archive, generated)).getLong(FakeVm.BYTES - 512))
           .isEqualTo(generated);
 
-      var set =
-          new Work.SetRetention(
-              Optional.of(new RetentionPolicy(2, Duration.ZERO, 0, 0, 0, 0, 0, ZoneOffset.UTC)),
-              Optional.empty());
-      run(
-          archive,
-          DISK,
-          set.withGrant(
-              Optional.of(InMemoryGroup.grant("retain", DISK, set.grantTarget(), "nonce"))));
-      run(archive, DISK, new Work.Retain());
+      keepLastTwo(archive, DISK);
       archive.killAndRestart();
       // The first point of each day is kept too, and the test's clock may pass midnight.
       assertThat(points(archive, DISK)).hasSizeBetween(3, 5);
       verify(archive);
     }
+  }
+
+  private void keepLastTwo(Server archive, String volume) throws Exception {
+    var set =
+        new Work.SetRetention(
+            Optional.of(new RetentionPolicy(2, Duration.ZERO, 0, 0, 0, 0, 0, ZoneOffset.UTC)),
+            Optional.empty());
+    run(
+        archive,
+        volume,
+        set.withGrant(
+            Optional.of(InMemoryGroup.grant("retain", volume, set.grantTarget(), "nonce"))));
+    run(archive, volume, new Work.Retain());
   }
 
   private void makePoints(int count, Server... archives) throws Exception {

@@ -99,7 +99,7 @@ final class FakeVm implements VmHost, ChangeCapture {
     if (since.size() < TARGETS.size())
       return new Blocked(CaptureStatus.State.NEEDS_COMPARISON, "not tracked");
     if (Collections.min(since.values()) == writes) return new Unchanged(Set.copyOf(TARGETS));
-    return new Changed(BLOCK_BYTES, consumer -> consumer.accept(cut(since)));
+    return new Changed(Set.copyOf(TARGETS), BLOCK_BYTES, consumer -> consumer.accept(cut(since)));
   }
 
   private static boolean isOfCycle(ChangeStamp stamp) {

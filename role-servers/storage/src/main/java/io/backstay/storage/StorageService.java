@@ -238,7 +238,7 @@ public final class StorageService implements RoleService {
     return switch (command) {
       case Command.ForVolumeServers operation -> operations.handle(operation);
       case Command.ListVolumes list -> volumes(list);
-      case VmCommand.ListCaptures _ -> continuous.status();
+      case VmCommand.ListCaptures list -> continuous.status(list.recheck());
       case VmCommand vm -> vms.handle(vm);
       case Command.ExamineDevice examine -> examineDevice(examine);
       case Command.ExamineRestoreTarget target -> targets.examineTarget(target);

@@ -294,6 +294,11 @@ public final class Libvirt {
    */
   Path vmDirectory(String uuid) throws IOException {
     String key = sendQmp(uuid, KEY_FILE).getFirst().asText();
+    // A guest that has taken over its QEMU must not direct our files elsewhere.
+    if (!key.matches(
+        "/[^\\x00]*/domain-%s-[^/\\x00]*/master-key\\.aes"
+            .formatted(Pattern.quote(virsh("domid", uuid).strip()))))
+      throw new IOException("QEMU named a file outside the VM's directory as its key: " + key);
     return Path.of(key).getParent();
   }
 

@@ -44,9 +44,11 @@ final class QemuChangeCapture implements ChangeCapture {
 
   private Map<String, Baseline> baselines = Map.of();
 
-  // What has happened since these baselines.
+  /** Why cycles were discarded since these baselines. */
   private final List<String> failures = new ArrayList<>();
-  private boolean hasRun;
+
+  /** The last baselines after which the VM has run, or may have run unobserved. */
+  private Optional<Map<String, Baseline>> outdated = Optional.empty();
 
   QemuChangeCapture(
       String uuid,
@@ -75,15 +77,19 @@ final class QemuChangeCapture implements ChangeCapture {
     if (!current.equals(baselines)) {
       baselines = current;
       failures.clear();
-      hasRun = false;
     }
+    if (outdated.isEmpty()) outdated = Optional.of(current);
     if (settings.get().selectionFor(uuid).filter(selection -> !selection.included()).isPresent()) {
       close();
-      return new Blocked(State.INACTIVE, "an operator has excluded the VM");
+      outdated = Optional.of(current);
+      return new Blocked(State.EXCLUDED, "an operator has excluded the VM");
     }
     try (var _ = cuts.lock(uuid)) {
       Optional<String> pause = cuts.pauseReason(uuid);
-      if (pause.isPresent()) return new Blocked(State.DELAYED, pause.get());
+      if (pause.isPresent()) {
+        outdated = Optional.of(current);
+        return new Blocked(State.DELAYED, pause.get());
+      }
       if (cuts.hasOpenCut(uuid)) return new Blocked(State.BACKING_UP, "a backup is running");
       Optional<VmDescription> described = libvirt.describe(uuid);
       // A backup finds the VM if it has migrated or was defined again.
@@ -93,17 +99,19 @@ final class QemuChangeCapture implements ChangeCapture {
       Set<String> targets =
           new TreeSet<>(vm.disks().stream().map(VirtualMachine.Disk::target).toList());
       targets.removeAll(settings.get().excludedParts(uuid));
-      return vm.isRunning() ? probeRunning(described.get(), targets) : probeStopped(targets);
+      return vm.isRunning()
+          ? probeRunning(described.get(), targets)
+          : probeStopped(cuts.fingerprint(described.get()), targets);
     }
   }
 
-  private Probe probeStopped(Set<String> targets) {
+  private Probe probeStopped(StoppedVmFingerprint fingerprint, Set<String> targets) {
     boolean isBackedUp =
-        !hasRun
+        (fingerprint.isComplete() || !outdated.equals(Optional.of(baselines)))
             && targets.stream()
                 .allMatch(target ->
                     baselines.containsKey(target)
-                        && VmCut.isOfStoppedVm(baselines.get(target).stamp()));
+                        && VmCut.matches(baselines.get(target).stamp(), fingerprint));
     return isBackedUp
         ? new Blocked(State.INACTIVE, "the VM is off")
         : new Blocked(
@@ -112,7 +120,7 @@ final class QemuChangeCapture implements ChangeCapture {
 
   private Probe probeRunning(VmDescription described, Set<String> targets)
       throws IOException, InterruptedException {
-    hasRun = true;
+    outdated = Optional.of(baselines);
     if (mayHaveLeftovers) removeLeftovers();
     requireSupported(described, targets);
     if (libvirt.hasJob(uuid))
@@ -167,11 +175,12 @@ final class QemuChangeCapture implements ChangeCapture {
   }
 
   private Probe plan(VmConfigSource config, List<TrackedDisk> disks) throws IOException {
+    Set<String> targets =
+        Stream.concat(disks.stream().map(TrackedDisk::target), Stream.of(VmDisk.DEFINITION))
+            .collect(Collectors.toSet());
     long bytes = disks.stream().mapToLong(TrackedDisk::changedBytes).sum();
     if (bytes == 0 && config.stamp().equals(baselines.get(VmDisk.DEFINITION).stamp()))
-      return new Unchanged(
-          Stream.concat(disks.stream().map(TrackedDisk::target), Stream.of(VmDisk.DEFINITION))
-              .collect(Collectors.toSet()));
+      return new Unchanged(targets);
     if (failures.size() >= FAILURES_MAX)
       return new Blocked(
           State.NEEDS_BACKUP,
@@ -184,7 +193,8 @@ final class QemuChangeCapture implements ChangeCapture {
           State.NEEDS_BACKUP,
           "%d MiB of changes do not fit into the %d MiB of scratch space in %s"
               .formatted(bytes >> 20, limit >> 20, directory));
-    return new Changed(bytes, consumer -> capture(config, plans.get(), directory, consumer));
+    return new Changed(
+        targets, bytes, consumer -> capture(config, plans.get(), directory, consumer));
   }
 
   /** Two concurrent cycles leave at least half of the free space to the guests. */

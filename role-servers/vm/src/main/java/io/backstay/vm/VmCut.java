@@ -29,9 +29,6 @@ final class VmCut {
   /** Prefix of a cut's change stamp, followed by the cut's id. */
   private static final String STAMP = "VM ";
 
-  /** Marks the id of a cut that was taken while the VM was off. */
-  private static final String STOPPED = "off-";
-
   private final FrozenDisk.FreezeInfo freezeInfo;
   private final Set<String> disks;
   private final FrozenDiskSet frozen;
@@ -70,16 +67,17 @@ final class VmCut {
       Set<String> expected)
       throws IOException {
     VirtualMachine vm = described.vm();
-    String id = (vm.isRunning() ? "" : STOPPED) + "%016x".formatted(env.random().nextLong());
+    Set<String> excluded = settings.get().excludedParts(vm.uuid());
+    String id = "%016x".formatted(env.random().nextLong());
+    if (!vm.isRunning())
+      id += StoppedVmFingerprint.read(libvirt, files, described, excluded).hash();
     List<String> disks = targets.stream().filter(target -> vm.disk(target).isPresent()).toList();
     // Read just before the disks are captured, so that a failure leaves nothing to undo.
     Optional<VmConfigBundle> definition = Optional.empty();
-    if (targets.contains(VmDisk.DEFINITION)) {
-      Set<String> excluded = settings.get().excludedParts(vm.uuid());
+    if (targets.contains(VmDisk.DEFINITION))
       definition =
           Optional.of(
               new VmConfigSource(described, libvirt.stateDirectories(), excluded, expected).read());
-    }
     FrozenDiskSet frozen =
         vm.isRunning() && !disks.isEmpty()
             ? RunningVmDisks.freeze(libvirt, settings, owner, vm, disks, id, env)
@@ -100,8 +98,9 @@ final class VmCut {
         .map(text -> text.substring(STAMP.length()));
   }
 
-  static boolean isOfStoppedVm(ChangeStamp stamp) {
-    return idOf(stamp).filter(id -> id.startsWith(STOPPED)).isPresent();
+  /** Whether the cut was taken while the VM was off and had this fingerprint. */
+  static boolean matches(ChangeStamp stamp, StoppedVmFingerprint fingerprint) {
+    return idOf(stamp).filter(id -> id.endsWith(fingerprint.hash())).isPresent();
   }
 
   boolean hasDisk(String target) {

@@ -68,6 +68,11 @@ final class VmCutRegistry {
     return locks.computeIfAbsent(uuid, _ -> new CloseableLock()).acquire();
   }
 
+  StoppedVmFingerprint fingerprint(VmDescription described) {
+    return StoppedVmFingerprint.read(
+        libvirt, files, described, settings.get().excludedParts(described.vm().uuid()));
+  }
+
   boolean hasOpenCut(String uuid) {
     return open.containsKey(uuid);
   }

@@ -154,13 +154,20 @@ final class VmRestorePlanner {
         context
             .self()
             .servers()
-            .query(volumes.storageServer(), new VmCommand.ListCaptures(), Reply.Captures.class)
+            .query(
+                volumes.storageServer(),
+                new VmCommand.ListCaptures(Optional.of(volumes.prefix())),
+                Reply.Captures.class)
             .vms()
             .get(volumes.prefix());
     if (status != null && status.state() == CaptureStatus.State.INACTIVE) return;
     throw ErrorCode.WRONG_STATE
         .exception("the VM's last writes are not backed up yet")
         .attempted("move %s to the host of %s".formatted(volumes.prefix(), request.storage()))
+        .found(
+            Optional.ofNullable(status)
+                .flatMap(CaptureStatus::reason)
+                .orElse("it was running a moment ago"))
         .next(
             "wait until 'backstay vm list' shows it as inactive, or accept an earlier moment with --at");
   }

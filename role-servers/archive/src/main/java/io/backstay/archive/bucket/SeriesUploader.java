@@ -12,6 +12,7 @@ import io.backstay.model.Point;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.WorkResult;
 import java.io.IOException;
+import java.time.Instant;
 import java.time.LocalDate;
 import java.time.YearMonth;
 import java.time.ZoneId;
@@ -125,7 +126,7 @@ final class SeriesUploader {
    */
   private Point newestToUpload(long fromGid) throws IOException {
     List<Point> points = local.pointsFrom(fromGid);
-    LocalDate today = day(points.getLast());
+    LocalDate today = day(points.getLast().unchangedUntil());
     return points.reversed().stream()
         .filter(point ->
             point.proof() != Point.ConsistencyProof.CONTINUOUS || !day(point).equals(today))
@@ -203,9 +204,13 @@ final class SeriesUploader {
   }
 
   private LocalDate day(Point point) {
+    return day(point.time());
+  }
+
+  private LocalDate day(Instant time) {
     ZoneId zone =
         writer.series().state().effectivePolicy().map(RetentionPolicy::zone).orElse(ZoneOffset.UTC);
-    return LocalDate.ofInstant(point.time(), zone);
+    return LocalDate.ofInstant(time, zone);
   }
 
   private YearMonth month(Point point) {

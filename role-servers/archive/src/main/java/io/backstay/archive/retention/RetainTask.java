@@ -119,6 +119,8 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
     List<Function<Point, Optional<String>>> others = new ArrayList<>();
     for (FormerPolicy formerPolicy : former) others.add(formerPolicy.keepReasons(seen, held));
     for (ArchiveVolumeMetadata disk : VmDiskRetentionAligner.siblingDisks(volume, store.all())) {
+      if (points.findRansomwareAlert(disk).isPresent())
+        others.add(_ -> Optional.of("retention is suspended for " + disk.volume()));
       Optional<RetentionPolicy> retentionPolicy = disk.retention().or(() -> policy);
       List<RetentionPolicy> all = new ArrayList<>(retentionPolicy.stream().toList());
       formerPolicies(disk).forEach(formerPolicy -> formerPolicy.policy().ifPresent(all::add));

@@ -54,6 +54,7 @@ public final class RetentionEvaluator {
 
   private final Set<Long> firstOfDays = new HashSet<>();
   private Optional<Point> newest = Optional.empty();
+  private Optional<Point> lastBackup = Optional.empty();
   private long firstOfLast = Long.MAX_VALUE;
 
   /** The latest hours, days or other periods that have points, with one point representing each. */
@@ -91,6 +92,9 @@ public final class RetentionEvaluator {
             .toList();
     if (points.isEmpty()) return;
     read(points);
+    // Merged into a continuous point, a VM's backup would no longer count for its schedule, or as a
+    // repair.
+    if (!lastBackup.equals(newest)) lastBackup.ifPresent(point -> keep(point, "the newest backup"));
     if (policy.last() > 0)
       firstOfLast = points.get(Math.max(0, points.size() - policy.last())).gid();
     // Keep each day's first point, so that a burst of new cuts after a mistake cannot displace all
@@ -113,6 +117,7 @@ public final class RetentionEvaluator {
       }
       ofQuarter = representative(ofQuarter, point);
       if (point.label().isPresent()) labelled.add(point);
+      if (point.proof() != Point.ConsistencyProof.CONTINUOUS) lastBackup = Optional.of(point);
       newest = Optional.of(point);
     }
     endsQuarter(ofQuarter);
@@ -122,7 +127,10 @@ public final class RetentionEvaluator {
     for (Periods tier : periods) tier.add(point, RetentionEvaluator::representative);
   }
 
-  /** The later point, except that a VM's backup wins because it can be application-consistent. */
+  /**
+   * Chooses the point to keep for a period: the later one, unless that would replace a VM's backup,
+   * which may be application-consistent, with a continuous point.
+   */
   private static Point representative(Point earlier, Point later) {
     return later.proof() == Point.ConsistencyProof.CONTINUOUS
             && earlier.proof() != Point.ConsistencyProof.CONTINUOUS

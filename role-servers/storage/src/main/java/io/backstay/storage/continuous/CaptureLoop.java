@@ -57,7 +57,7 @@ final class CaptureLoop {
   private final Supplier<Map<String, CapturedVolume>> sources;
   private final ChangeCapture capture;
   private final CaptureSpool spool;
-  private final HostBudget host;
+  private final SharedCaptureResources host;
   private final TimeBudget guest;
   private final PeriodicTask task;
   private final Map<Route, SpoolSender> senders = new ConcurrentHashMap<>();
@@ -70,8 +70,12 @@ final class CaptureLoop {
       blockedBy(State.DELAYED, "continuous backup is starting");
   private volatile Optional<Instant> capturedUntil = Optional.empty();
   private volatile boolean isStopped;
-  private Duration lastCost = Duration.ZERO;
-  private long dueNanos;
+
+  /** What the last successful probe covered, which omits detached and excluded disks. */
+  private volatile Set<String> activeTargets = Set.of(VmDisk.DEFINITION);
+
+  private volatile Duration lastCost = Duration.ZERO;
+  private volatile long dueNanos;
 
   /**
    * @param sources the VM's current volumes, by target
@@ -82,7 +86,7 @@ final class CaptureLoop {
       Supplier<Map<String, CapturedVolume>> sources,
       ChangeCapture capture,
       CaptureSpool spool,
-      HostBudget host) {
+      SharedCaptureResources host) {
     this.context = context;
     this.prefix = prefix;
     this.sources = sources;
@@ -108,11 +112,7 @@ final class CaptureLoop {
     lastCost = Duration.ZERO;
     dueNanos = context.env().nanoTime() + POLL_INTERVAL.toNanos();
     Optional<ChangeCapture.Blocked> before = blocked;
-    try (var _ = lock.acquire()) {
-      if (!isStopped) blocked = makePoint(refresh());
-    } catch (IOException e) {
-      blocked = blockedBy(State.DELAYED, String.valueOf(e.getMessage()));
-    }
+    attempt();
     lastCost = Collections.min(List.of(lastCost, ROUND_COST_MAX));
     host.cpu().spend(lastCost.minus(estimate));
     if (!blocked.equals(before))
@@ -124,6 +124,22 @@ final class CaptureLoop {
               .orElse("capturing continuous points"));
   }
 
+  private void attempt() throws InterruptedException {
+    try (var _ = lock.acquire()) {
+      if (!isStopped) blocked = makePoint(refresh());
+    } catch (IOException e) {
+      blocked = blockedBy(State.DELAYED, String.valueOf(e.getMessage()));
+    } catch (RuntimeException e) {
+      blocked = blockedBy(State.DELAYED, "internal error: " + e);
+      throw e;
+    }
+  }
+
+  /** The VM may have run since the last round. */
+  void recheckIfInactive() throws InterruptedException {
+    if (status().state() == State.INACTIVE) attempt();
+  }
+
   /** Returns what has prevented the point, if anything. An unchanged VM needs no new point. */
   private Optional<ChangeCapture.Blocked> makePoint(Map<String, CapturedVolume> volumes)
       throws IOException, InterruptedException {
@@ -132,7 +148,7 @@ final class CaptureLoop {
             .flatMap(definition -> definition.record().captureInterval());
     if (interval.isEmpty()) {
       capture.close();
-      return blockedBy(State.DELAYED, "continuous backup was switched off");
+      return blockedBy(State.EXCLUDED, "continuous backup was switched off");
     }
     if (!backingUp.isEmpty()) return backupIsRunning();
     long began = context.env().nanoTime();
@@ -145,14 +161,16 @@ final class CaptureLoop {
         return Optional.of(reason);
       }
       case ChangeCapture.Unchanged(Set<String> targets) -> {
+        activeTargets = targets;
         targets.forEach(target -> spool.markUnchanged(volumes.get(target).name(), probed));
       }
       case ChangeCapture.Changed changed -> {
-        if (volumes.values().stream().anyMatch(this::isOutOfGids))
+        activeTargets = changed.targets();
+        if (changed.targets().stream().map(volumes::get).anyMatch(this::isOutOfGids))
           return blockedBy(
               State.NEEDS_BACKUP, "the gids that the last backup reserved are used up");
-        if (!spool.hasRoomFor(changed.bytes())) release(volumes, 0);
-        if (!spool.hasRoomFor(changed.bytes()))
+        // A backup that cannot reach the primary archive fails over to another one.
+        if (!makeRoom(changed.bytes(), volumes))
           return blockedBy(
               isPrimaryFailing(volumes) ? State.NEEDS_BACKUP : State.DELAYED,
               "the spool in %s is full".formatted(spool.directory().description()));
@@ -162,6 +180,13 @@ final class CaptureLoop {
     capturedUntil = Optional.of(probed);
     senders.values().forEach(SpoolSender::wake);
     return Optional.empty();
+  }
+
+  /** If necessary, drops the diffs that only replicas still need. Returns whether there is room. */
+  private boolean makeRoom(long bytes, Map<String, CapturedVolume> volumes) throws IOException {
+    if (spool.hasRoomFor(bytes)) return true;
+    release(volumes, 0);
+    return spool.hasRoomFor(bytes);
   }
 
   private void runCycle(ChangeCapture.Cycle cycle, Map<String, CapturedVolume> volumes)
@@ -242,7 +267,6 @@ final class CaptureLoop {
     return baselines;
   }
 
-  /** If so, a backup is requested, because a waiting backup makes another archive the primary. */
   private boolean isPrimaryFailing(Map<String, CapturedVolume> volumes) {
     return volumes.values().stream().anyMatch(volume -> problemAtPrimary(volume).isPresent());
   }
@@ -294,6 +318,10 @@ final class CaptureLoop {
         now.map(ChangeCapture.Blocked::state).orElse(State.CAPTURING),
         now.map(ChangeCapture.Blocked::reason),
         senders.values().stream().flatMap(sender -> sender.problem().stream()).toList());
+  }
+
+  boolean expectsPoints(String target) {
+    return activeTargets.contains(target) && status().state().expectsPoints();
   }
 
   /** All writes before this time have reached the spool. */

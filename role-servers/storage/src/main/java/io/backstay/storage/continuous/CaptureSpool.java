@@ -145,7 +145,7 @@ final class CaptureSpool {
       throws IOException {
     Map<String, Head> next = new TreeMap<>(heads);
     Map<SpoolFile, Long> written = new HashMap<>();
-    // A write that reported an error may still have committed the gids that are about to be reused.
+    // A failed write of the heads may have reached the disk. Undo it before reusing its gids.
     if (isCommitInDoubt) headsFile.writeDurably(new Heads(heads));
     for (Map.Entry<String, ChangeCapture.DiskChanges> disk : moment.disks().entrySet()) {
       VolumeRecord record = volumes.get(disk.getKey()).record();

@@ -45,9 +45,10 @@ public interface ChangeCapture extends AutoCloseable {
   record Blocked(CaptureStatus.State state, String reason) implements Probe {}
 
   /**
+   * @param targets the disks that the cycle captures
    * @param bytes approximate size of the changes
    */
-  record Changed(long bytes, Cycle cycle) implements Probe {}
+  record Changed(Set<String> targets, long bytes, Cycle cycle) implements Probe {}
 
   /** Captures the changes that a probe has found, and any later ones. */
   interface Cycle {

@@ -47,7 +47,7 @@ public final class ContinuousBackupService {
   private final CloseableLock lock = new CloseableLock();
   private final PeriodicTask task;
   private volatile Map<String, VmVolumes> vms = Map.of();
-  private Optional<HostBudget> budget = Optional.empty();
+  private Optional<SharedCaptureResources> resources = Optional.empty();
 
   /**
    * @param records the server's volumes
@@ -79,7 +79,7 @@ public final class ContinuousBackupService {
     task.stopAndWait();
     loops.values().forEach(CaptureLoop::stop);
     loops.values().forEach(CaptureLoop::close);
-    budget.ifPresent(host -> host.archives().values().forEach(ArchiveChannels::closeIdle));
+    resources.ifPresent(host -> host.archives().values().forEach(ArchiveChannels::closeIdle));
   }
 
   private void reconcileAll() throws IOException {
@@ -122,9 +122,14 @@ public final class ContinuousBackupService {
     CaptureSpool spool = new CaptureSpool(all.child(vm.prefix()));
     all.sync();
     context.directory().sync();
-    if (budget.isEmpty()) budget = Optional.of(HostBudget.of(context));
+    if (resources.isEmpty()) resources = Optional.of(SharedCaptureResources.of(context));
     return new CaptureLoop(
-        context, vm.prefix(), () -> sourcesOf(vm), captures.apply(vm.uuid()), spool, budget.get());
+        context,
+        vm.prefix(),
+        () -> sourcesOf(vm),
+        captures.apply(vm.uuid()),
+        spool,
+        resources.get());
   }
 
   private Map<String, CapturedVolume> sourcesOf(VmKey vm) {
@@ -168,7 +173,12 @@ public final class ContinuousBackupService {
         : new Handover(true, loop.suspendForBackup(disk.get().target(), archive, operation));
   }
 
-  public Reply.Captures status() {
+  /**
+   * @param recheck the prefix of a VM that is probed again first, if it was inactive
+   */
+  public Reply.Captures status(Optional<String> recheck) throws InterruptedException {
+    for (Map.Entry<VmKey, CaptureLoop> loop : loops.entrySet())
+      if (recheck.equals(Optional.of(loop.getKey().prefix()))) loop.getValue().recheckIfInactive();
     Map<String, CaptureStatus> all = new TreeMap<>();
     loops.forEach((vm, loop) -> all.put(vm.prefix(), loop.status()));
     return new Reply.Captures(all);
@@ -186,7 +196,12 @@ public final class ContinuousBackupService {
             .description("time up to which the VM's writes have been captured")
             .baseUnit("seconds")
             .register(registry);
+    MultiGauge expected =
+        MultiGauge.builder("backstay.vm.continuous")
+            .description("1 while the volume of a VM should receive continuous points")
+            .register(registry);
     return () -> {
+      expected.register(expectationRows(), true);
       spools.register(rows(loop -> Optional.of(loop.spoolBytes())), true);
       times.register(rows(loop -> loop.capturedUntil().map(Instant::getEpochSecond)), true);
     };
@@ -198,6 +213,17 @@ public final class ContinuousBackupService {
         value
             .apply(loop)
             .ifPresent(number -> rows.add(MultiGauge.Row.of(Tags.of("vm", vm.prefix()), number))));
+    return rows;
+  }
+
+  private List<MultiGauge.Row<?>> expectationRows() {
+    List<MultiGauge.Row<?>> rows = new ArrayList<>();
+    loops.forEach((vm, loop) ->
+        sourcesOf(vm)
+            .forEach((target, volume) ->
+                rows.add(
+                    MultiGauge.Row.of(
+                        Tags.of("volume", volume.name()), loop.expectsPoints(target) ? 1 : 0))));
     return rows;
   }
 }

@@ -14,13 +14,13 @@ import java.util.concurrent.Semaphore;
  * @param cycles limits the concurrent cycles, and with them the scratch space
  * @param buffers one for each concurrent cycle
  */
-record HostBudget(
+record SharedCaptureResources(
     TimeBudget cpu, Semaphore cycles, BufferPool buffers, Map<String, ArchiveChannels> archives) {
   private static final double CPU_SHARE = 0.1;
   private static final int CYCLES_MAX = 2;
 
-  static HostBudget of(ServerContext context) {
-    return new HostBudget(
+  static SharedCaptureResources of(ServerContext context) {
+    return new SharedCaptureResources(
         new TimeBudget(context.env(), CPU_SHARE * Runtime.getRuntime().availableProcessors()),
         new Semaphore(CYCLES_MAX, true),
         context.newBufferPool(CYCLES_MAX, SpoolFile.MEMORY_BYTES),

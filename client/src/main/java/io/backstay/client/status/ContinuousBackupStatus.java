@@ -12,7 +12,7 @@ import java.util.Optional;
  * @param intervalSeconds the configured time between points
  * @param status empty if the storage server has not reported it
  */
-public record VmCapture(long intervalSeconds, Optional<CaptureStatus> status) {
+public record ContinuousBackupStatus(long intervalSeconds, Optional<CaptureStatus> status) {
   private static final long GRACE_SECONDS = 60;
 
   /**
@@ -20,11 +20,11 @@ public record VmCapture(long intervalSeconds, Optional<CaptureStatus> status) {
    *
    * @param replies by storage server
    */
-  static Optional<VmCapture> of(VmVolumes vm, Map<String, Reply.Captures> replies) {
+  static Optional<ContinuousBackupStatus> of(VmVolumes vm, Map<String, Reply.Captures> replies) {
     return vm.definition()
         .captureInterval()
         .map(interval ->
-            new VmCapture(
+            new ContinuousBackupStatus(
                 interval.toSeconds(),
                 Optional.ofNullable(replies.get(vm.storageServer()))
                     .map(reply -> reply.vms().get(vm.prefix()))));
@@ -34,16 +34,15 @@ public record VmCapture(long intervalSeconds, Optional<CaptureStatus> status) {
    * @param ageSeconds of the newest state that an archive can restore
    */
   StatusReport.ProtectionLevel protection(long ageSeconds) {
+    if (isLate(ageSeconds)) return StatusReport.ProtectionLevel.INTERRUPTED;
     if (status.isEmpty()) return StatusReport.ProtectionLevel.UNKNOWN;
-    if (status.get().state() == CaptureStatus.State.INACTIVE)
-      return StatusReport.ProtectionLevel.FULL_BACKUPS;
-    return isLate(ageSeconds)
-        ? StatusReport.ProtectionLevel.INTERRUPTED
-        : StatusReport.ProtectionLevel.CONTINUOUS;
+    return status.get().state().expectsPoints()
+        ? StatusReport.ProtectionLevel.CONTINUOUS
+        : StatusReport.ProtectionLevel.FULL_BACKUPS;
   }
 
   boolean isLate(long ageSeconds) {
     return ageSeconds > intervalSeconds + GRACE_SECONDS
-        && status.filter(known -> known.state() == CaptureStatus.State.INACTIVE).isEmpty();
+        && status.map(known -> known.state().expectsPoints()).orElse(true);
   }
 }

@@ -1,7 +1,7 @@
 package io.backstay.cli.command;
 
 /** The value of an option that takes "yes" or "no". */
-public enum Answer {
+public enum YesNo {
   YES,
   NO
 }
