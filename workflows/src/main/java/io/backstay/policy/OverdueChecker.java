@@ -168,7 +168,7 @@ public record OverdueChecker(
       // Continuous points must not hide that a VM's application-consistent backups have stopped.
       Optional<Instant> lastBackup =
           volumeInfo
-              .filter(_ -> !isReplica)
+              .filter(_ -> !isReplica && !verifies)
               .flatMap(Reply.VolumeInfo::archive)
               .flatMap(Reply.ArchiveVolumeInfo::lastBackup);
       Optional<Instant> newest =
@@ -183,7 +183,8 @@ public record OverdueChecker(
             new OverdueItem(
                 schedule.name(),
                 due,
-                text(schedule, archive, newest, due),
+                (lastBackup.isPresent() ? "apart from continuous points, " : "")
+                    + text(schedule, archive, newest, due),
                 schedule.run(),
                 archive));
     }

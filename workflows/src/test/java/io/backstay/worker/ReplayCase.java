@@ -200,6 +200,8 @@ record ReplayCase(String name, List<Scenario> scenarios, Driver play) {
         isInProgress(group.status(started))
             && group.servers.journal().stream().anyMatch(call -> call.endsWith(" StartOperation")));
     group.cancel(scenario.input().workflowId());
+    // An activity that ends any earlier hangs the test server (temporalio/sdk-java issue 2391).
+    group.until(() -> group.hasSeenCancel(scenario.input().workflowId()));
     group.servers.resumeOperations();
     group.await(started);
   }

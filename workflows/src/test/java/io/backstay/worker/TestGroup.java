@@ -401,9 +401,11 @@ final class TestGroup implements AutoCloseable {
     }
   }
 
-  private boolean hasSeenCancel(String workflowId) {
+  /** A workflow task that was already running when the request arrived has not seen it. */
+  boolean hasSeenCancel(String workflowId) {
     return client().fetchHistory(workflowId).getEvents().stream()
         .dropWhile(event -> event.getEventType() != EVENT_TYPE_WORKFLOW_EXECUTION_CANCEL_REQUESTED)
+        .dropWhile(event -> !event.hasWorkflowTaskStartedEventAttributes())
         .anyMatch(event -> event.getEventType() == EVENT_TYPE_WORKFLOW_TASK_COMPLETED);
   }
 

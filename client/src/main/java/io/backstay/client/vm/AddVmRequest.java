@@ -134,17 +134,10 @@ public record AddVmRequest(
     Result result = buildResult(after, storages, selection, warnings);
     result.warnings().forEach(warn);
     List<GroupVmInventory.HostedVm> added = new ArrayList<>(addedVms(after, result));
-    if (wanted.isPresent())
-      new ScheduleClient(connection)
-          .ensurePolicy(
-              continuous.isPresent()
-                  ? continuous.get().withDefaultRetention(wanted.get())
-                  : wanted.get());
-    else if (continuous.isPresent() && !continuous.get().addDefaultPolicy(name, selection))
-      for (GroupVmInventory.HostedVm hostedVm : added)
-        continuous
-            .get()
-            .addDefaultPolicy(hostedVm.vm().prefix(), Names.VM + hostedVm.vm().prefix());
+    if (continuous.isPresent() && wanted.isPresent())
+      wanted = Optional.of(continuous.get().withDefaultRetention(wanted.get()));
+    if (wanted.isPresent()) new ScheduleClient(connection).ensurePolicy(wanted.get());
+    else if (continuous.isPresent()) continuous.get().addDefaultPolicies(name, selection, added);
     if (result.volumes().isEmpty()) return result;
 
     RunClient runs = new RunClient(connection);

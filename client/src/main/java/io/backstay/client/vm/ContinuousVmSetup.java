@@ -69,8 +69,15 @@ record ContinuousVmSetup(ClientConnection connection, RunAwaiter awaiter, String
         : policy;
   }
 
-  /** Adds the default policy if the selected VMs are all new, and returns whether it did. */
-  boolean addDefaultPolicy(String name, String selection)
+  /** Adds one policy if all selected VMs are new, and otherwise one for each new VM. */
+  void addDefaultPolicies(String name, String selection, List<GroupVmInventory.HostedVm> vms)
+      throws BackstayException, IOException, InterruptedException {
+    if (addPolicyIfNew(name, selection)) return;
+    for (GroupVmInventory.HostedVm vm : vms)
+      addPolicyIfNew(vm.vm().prefix(), Names.VM + vm.vm().prefix());
+  }
+
+  private boolean addPolicyIfNew(String name, String selection)
       throws BackstayException, IOException, InterruptedException {
     if (!isNew(selection)) return false;
     new ScheduleClient(connection)

@@ -92,8 +92,7 @@ public final class RetentionEvaluator {
             .toList();
     if (points.isEmpty()) return;
     read(points);
-    // Merged into a continuous point, a VM's backup would no longer count for its schedule, or as a
-    // repair.
+    // Once merged into a continuous point, it would not count for its schedule or as a repair.
     if (!lastBackup.equals(newest)) lastBackup.ifPresent(point -> keep(point, "the newest backup"));
     if (policy.last() > 0)
       firstOfLast = points.get(Math.max(0, points.size() - policy.last())).gid();

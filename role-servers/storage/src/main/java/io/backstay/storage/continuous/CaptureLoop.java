@@ -9,6 +9,7 @@ import io.backstay.operation.RunningOperation;
 import io.backstay.platform.BufferPool;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.PeriodicTask;
+import io.backstay.platform.WakeSignal;
 import io.backstay.server.ServerContext;
 import io.backstay.wire.PlainVolumeCutFactory;
 import java.io.IOException;
@@ -60,6 +61,7 @@ final class CaptureLoop {
   private final SharedCaptureResources host;
   private final TimeBudget guest;
   private final PeriodicTask task;
+  private final WakeSignal backupStarted;
   private final Map<Route, SpoolSender> senders = new ConcurrentHashMap<>();
 
   /** Held during a round, and while a backup waits for the spool to be delivered. */
@@ -93,6 +95,7 @@ final class CaptureLoop {
     this.capture = capture;
     this.spool = spool;
     this.host = host;
+    this.backupStarted = context.env().newSignal();
     this.guest = new TimeBudget(context.env(), GUEST_SHARE);
     this.dueNanos = context.env().nanoTime();
     this.task =
@@ -106,9 +109,10 @@ final class CaptureLoop {
 
   private void round() throws InterruptedException {
     Duration estimate = lastCost;
-    context
-        .env()
-        .sleep(Collections.max(List.of(host.cpu().spend(estimate), guest.spend(Duration.ZERO))));
+    Duration delay =
+        Collections.max(List.of(host.cpu().spend(estimate), guest.spend(Duration.ZERO)));
+    // The first point after a backup skips the queue, because it shows that the gap is closed.
+    backupStarted.await(status().state() == State.BACKING_UP ? Duration.ZERO : delay);
     lastCost = Duration.ZERO;
     dueNanos = context.env().nanoTime() + POLL_INTERVAL.toNanos();
     Optional<ChangeCapture.Blocked> before = blocked;
@@ -291,6 +295,7 @@ final class CaptureLoop {
         awaitDelivery(volume, archive, head.get().cut().gid(), operation);
       backingUp.add(volume.name());
       blocked = backupIsRunning();
+      backupStarted.signal();
       task.wake();
       return head.map(newest ->
           new CapturedVolume.StampedPoint(newest.cut().gid(), newest.cut().time(), newest.stamp()));
