@@ -32,6 +32,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -256,18 +257,13 @@ class CapturedPointsIT {
   @Test
   void theNewestBackupIsReportedAndSurvivesRetention() throws Exception {
     switchOn();
-    makePoints(2, primary);
+    backUpTo(primary); // The previous backup is held for the replica.
+    makePoints(3, primary);
 
     keepLastTwo(primary, DISK);
 
-    Instant backup =
-        points(primary, DISK).stream()
-            .map(Point::time)
-            .filter(backups::containsKey)
-            .toList()
-            .getLast();
-    assertThat(diskInfo().archive().orElseThrow().lastBackup()).contains(backup);
-    assertThat(backup).isAfter(points(primary, DISK).getFirst().time());
+    assertThat(diskInfo().archive().orElseThrow().lastBackup())
+        .contains(Collections.max(backups.keySet()));
   }
 
   @Test
