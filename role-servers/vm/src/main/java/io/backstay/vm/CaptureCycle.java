@@ -3,6 +3,7 @@ package io.backstay.vm;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.device.PathHandle;
 import io.backstay.platform.Env;
+import io.backstay.platform.ExponentialBackoff;
 import io.backstay.storage.continuous.ChangeCapture;
 import io.backstay.vm.Libvirt.QemuCommand;
 import java.io.Closeable;
@@ -35,12 +36,8 @@ import java.util.stream.Collectors;
  * are checked against what the jobs report.
  */
 final class CaptureCycle implements Closeable {
-  private static final Duration POLL_INTERVAL = Duration.ofMillis(10);
-
-  /** The check takes longer than most jobs, so only slow jobs are worth it. */
-  private static final int POLLS_PER_PREEMPTION_CHECK = 20;
-
-  private static final Duration CLEANUP_RETRY_DELAY = Duration.ofMillis(100);
+  private static final Duration POLL_INTERVAL_MIN = Duration.ofMillis(2);
+  private static final Duration POLL_INTERVAL_MAX = Duration.ofMillis(100);
   private static final Duration COPY_TIMEOUT = Duration.ofMinutes(1);
   private static final int CLEANUP_POLLS_MAX = 100;
 
@@ -160,15 +157,16 @@ final class CaptureCycle implements Closeable {
       throws IOException, InterruptedException {
     long deadline = context.env().nanoTime() + COPY_TIMEOUT.toNanos();
     send(commands);
-    for (int poll = 1; ; poll++) {
+    for (Duration delay = POLL_INTERVAL_MIN;
+        ;
+        delay = ExponentialBackoff.nextDelay(delay, POLL_INTERVAL_MAX)) {
       QemuJobs jobs = QemuJobs.parse(send(List.of(QemuCommand.JOBS)).getFirst());
       if (disks.stream().map(job).allMatch(jobs::hasEnded)) return jobs;
-      if (poll % POLLS_PER_PREEMPTION_CHECK == 0 && mustGiveWay(jobs))
-        throw new PreemptedException();
+      if (mustGiveWay(jobs)) throw new PreemptedException();
       if (context.env().nanoTime() - deadline > 0)
         throw new IOException(
             "QEMU did not copy the changes within %d s".formatted(COPY_TIMEOUT.toSeconds()));
-      context.env().sleep(POLL_INTERVAL);
+      context.env().sleep(delay);
     }
   }
 
@@ -221,7 +219,7 @@ final class CaptureCycle implements Closeable {
         context.libvirt().sendQmp(context.uuid(), commands);
       } catch (IOException e) {
         failure = e; // A job may be ending, or a guard may be cleaning up too.
-        context.env().sleep(CLEANUP_RETRY_DELAY);
+        context.env().sleep(POLL_INTERVAL_MAX);
       }
     }
     throw failure;
