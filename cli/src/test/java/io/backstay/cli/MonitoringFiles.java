@@ -34,6 +34,9 @@ final class MonitoringFiles {
   /** Exists only for an attached volume. {@code AttachIT} checks its name and labels. */
   private static final String ATTACHED = "backstay_device_ready{volume=\"\"} 1\n";
 
+  /** Exists only for a continuous VM. {@code ContinuousVmIT} checks its name and labels. */
+  private static final String CONTINUOUS = "backstay_vm_continuous{group=\"\",volume=\"\"} 1\n";
+
   private static final Pattern METRIC = Pattern.compile("\\b((?:backstay|process|jvm)_\\w+)");
   private static final Pattern MATCHER = Pattern.compile("(\\w+)(?:=~?|!~|!=)\"");
 
@@ -50,7 +53,10 @@ final class MonitoringFiles {
   static void assertExposedBy(String scraped) throws IOException {
     Map<String, Set<String>> exposed = new HashMap<>();
     for (String line :
-        (scraped + ofPool() + ATTACHED + LATE).lines().filter(row -> !row.startsWith("#")).toList())
+        (scraped + ofPool() + ATTACHED + CONTINUOUS + LATE)
+            .lines()
+            .filter(row -> !row.startsWith("#"))
+            .toList())
       exposed
           .computeIfAbsent(line.split("[{ ]", 2)[0], _ -> new HashSet<>(Set.of("job", "instance")))
           .addAll(find(MATCHER, line).toList());

@@ -69,6 +69,14 @@ class ContinuousVmIT {
         .containsOnly("CONTINUOUS");
     assertThat(group.backstay("policy", "list").json().findValuesAsText("keep"))
         .containsExactly("48 hours, 14 days");
+    Await.until(
+        "the metric that the alert rules use",
+        () ->
+            group
+                .metrics("s0")
+                .lines()
+                .anyMatch(line ->
+                    line.matches("backstay_vm_continuous\\{group=.*volume=\"web-vda\".*\\} 1.0")));
 
     group.backstay("vm", "pause", "web").successJson("vm-pause");
     assertThat(vm.hasCycleNodes()).isFalse();
