@@ -9,12 +9,18 @@ import io.backstay.cli.harness.CliResult;
 import io.backstay.cli.harness.ScratchGroup;
 import io.backstay.fake.Prerequisites;
 import io.backstay.fake.SchemaValidator;
+import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.host.supervisor.GroupController;
 import io.backstay.host.supervisor.ProcessIdentity;
 import io.backstay.model.BackstayException;
+import io.backstay.model.ServerRecord;
 import io.backstay.platform.Env;
 import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -262,5 +268,21 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
     runChecked(
         "bucket", "add", name, bucket.toString(), "--passphrase-file", passphrase.toString());
     return passphrase;
+  }
+
+  /** The metrics of all servers, in the text format of Prometheus. */
+  public String metrics() {
+    try (HttpClient http = HttpClient.newHttpClient()) {
+      StringBuilder all = new StringBuilder();
+      for (ServerRecord server : GroupConfigFile.read(layout()).servers()) {
+        URI uri = URI.create("http://" + server.metricsAddress() + "/metrics");
+        all.append(
+            http.send(HttpRequest.newBuilder(uri).build(), HttpResponse.BodyHandlers.ofString())
+                .body());
+      }
+      return all.toString();
+    } catch (IOException | InterruptedException e) {
+      throw new AssertionError(e);
+    }
   }
 }

@@ -12,7 +12,6 @@ import io.backstay.fake.SchemaValidator;
 import io.backstay.gateway.api.ApiRoutes;
 import io.backstay.gateway.http.Route;
 import io.backstay.host.group.GroupConfigFile;
-import io.backstay.model.ServerRecord;
 import io.backstay.nbd.NbdClient;
 import io.backstay.nbd.RawClient;
 import io.backstay.wire.Cbor;
@@ -175,21 +174,6 @@ class ServingCommandsIT {
     return "backstay_nbd_%s\\{.*%s.*volume=\"vol2\".*\\} %s".formatted(name, tag, value);
   }
 
-  /** The metrics of all servers. */
-  private String metrics() {
-    try {
-      StringBuilder all = new StringBuilder();
-      for (ServerRecord server : GroupConfigFile.read(group.layout()).servers())
-        all.append(
-            get(
-                HttpRequest.newBuilder(
-                    URI.create("http://" + server.metricsAddress() + "/metrics"))));
-      return all.toString();
-    } catch (IOException e) {
-      throw new AssertionError(e);
-    }
-  }
-
   private static String get(HttpRequest.Builder request) {
     try (HttpClient http = HttpClient.newHttpClient()) {
       return http.send(request.build(), HttpResponse.BodyHandlers.ofString()).body();
@@ -213,8 +197,8 @@ class ServingCommandsIT {
     group.addDirectoryBucket("usb", directory);
     group.runChecked("replicate", "seen", "--to", "usb");
     for (String metric : List.of("proven_age_seconds", "bucket_damaged_points"))
-      Await.until(metric, () -> metrics().contains("backstay_%s{".formatted(metric)));
-    MonitoringFiles.assertExposedBy(metrics());
+      Await.until(metric, () -> group.metrics().contains("backstay_%s{".formatted(metric)));
+    MonitoringFiles.assertExposedBy(group.metrics());
 
     String token =
         group
@@ -286,7 +270,7 @@ class ServingCommandsIT {
       assertThat(volume("vol2").path("sizeBytes").asLong()).isEqualTo(48 * MIB);
       before.writeAndWait(16 * MIB - 4096, bytes);
       before.writeAndWait(48 * MIB - 8192, bytes);
-      assertThat(metrics().lines())
+      assertThat(group.metrics().lines())
           .anyMatch(line -> line.matches(metric("requests_seconds_count", "kind=\"write\"", "2")))
           .anyMatch(line -> line.matches(metric("requests_seconds_bucket", "le=", "2")))
           .anyMatch(line -> line.matches(metric("transferred_bytes_total", "write", "16384.0")))

@@ -73,7 +73,8 @@ class ContinuousVmIT {
         "the metric that the alert rules use",
         () ->
             group
-                .metrics("s0")
+                .processes()
+                .metrics()
                 .lines()
                 .anyMatch(line ->
                     line.matches("backstay_vm_continuous\\{group=.*volume=\"web-vda\".*\\} 1.0")));
@@ -241,6 +242,12 @@ class ContinuousVmIT {
       group.backstay("replicate", volume, "--to", "offsite").successJson("replicate");
     }
     String time = group.newestPoint("web-vda", "offsite").path("time").asText();
+    assertThat(
+            group
+                .backstay("point", "list", "web-vdb", "--archive", "offsite")
+                .json()
+                .findValuesAsText("time"))
+        .contains(time);
 
     for (String volume : volumes)
       group
@@ -281,6 +288,7 @@ class ContinuousVmIT {
                 .at("/0/continuous/status/state")
                 .asText()
                 .equals("INACTIVE"));
+    group.backstay("vm", "list").successJson("vm-list");
     assertThat(
             Arrays.mismatch(
                 group.read("web-vdb", group.points("web-vdb").lastEntry().getValue()),

@@ -6,19 +6,13 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
 import io.backstay.fake.Await;
 import io.backstay.host.LocalGroup;
-import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.ProcessLauncher;
-import io.backstay.model.ServerRecord;
 import io.backstay.nbd.NbdBlockDevice;
 import io.backstay.nbd.NbdClient;
 import io.backstay.nbd.NbdConnector;
 import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
-import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -162,22 +156,6 @@ final class VmGroup implements AutoCloseable {
             vm.lastConsistentWrite(
                 read("web-vda", first.get(time)), read("web-vdb", second.get(time))));
     return writes;
-  }
-
-  /** A server's metrics, in the text format of Prometheus. */
-  String metrics(String name) {
-    try (HttpClient http = HttpClient.newHttpClient()) {
-      ServerRecord server =
-          GroupConfigFile.read(group.layout()).servers().stream()
-              .filter(candidate -> candidate.name().equals(name))
-              .findFirst()
-              .orElseThrow();
-      URI uri = URI.create("http://" + server.metricsAddress() + "/metrics");
-      return http.send(HttpRequest.newBuilder(uri).build(), HttpResponse.BodyHandlers.ofString())
-          .body();
-    } catch (IOException | InterruptedException e) {
-      throw new AssertionError(e);
-    }
   }
 
   LiveGroup processes() {

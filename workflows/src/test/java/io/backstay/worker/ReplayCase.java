@@ -200,7 +200,8 @@ record ReplayCase(String name, List<Scenario> scenarios, Driver play) {
         isInProgress(group.status(started))
             && group.servers.journal().stream().anyMatch(call -> call.endsWith(" StartOperation")));
     group.cancel(scenario.input().workflowId());
-    // An activity that ends any earlier hangs the test server (temporalio/sdk-java issue 2391).
+    // Temporal's test server hangs if an activity completes while the workflow is cancelling it
+    // (temporalio/sdk-java issue 2391), so keep the operations paused until that is over.
     group.until(() -> group.hasSeenCancel(scenario.input().workflowId()));
     group.servers.resumeOperations();
     group.await(started);

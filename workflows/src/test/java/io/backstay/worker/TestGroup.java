@@ -401,7 +401,9 @@ final class TestGroup implements AutoCloseable {
     }
   }
 
-  /** A workflow task that was already running when the request arrived has not seen it. */
+  /**
+   * Whether the workflow has processed its cancellation, in a task that started after the request.
+   */
   boolean hasSeenCancel(String workflowId) {
     return client().fetchHistory(workflowId).getEvents().stream()
         .dropWhile(event -> event.getEventType() != EVENT_TYPE_WORKFLOW_EXECUTION_CANCEL_REQUESTED)

@@ -207,7 +207,8 @@ public record AddVmRequest(
       ClientConnection connection, RunAwaiter runAwaiter, Result added, String archive)
       throws BackstayException, IOException, InterruptedException {
     RunClient runs = new RunClient(connection);
-    // Wait for the replications that the backup has started; the batch fails if one is running.
+    // A backup starts replicating to existing copies by itself. Wait for that first, because
+    // replicating all volumes fails if one of them is already being replicated.
     for (VolumeRecord record : connection.serverRpc().fetchCatalog().volumes().values())
       if (added.volumes().contains(record.volume()) && record.replicas().contains(archive))
         runAwaiter.follow(runs.start(ReplicateWorkflow.Input.fromPrimary(record, archive)));

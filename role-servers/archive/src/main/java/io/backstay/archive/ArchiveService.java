@@ -497,6 +497,7 @@ public final class ArchiveService implements RoleService {
     exports
         .flatMap(served -> served.findProblemForVolume(volume.volume()))
         .ifPresent(problems::add);
+    Optional<Point> newest = pointCommands.newest(volume);
     return new Reply.VolumeInfo(
         volume.volume(),
         volume.record().map(VolumeRecord::kind).orElse(VolumeKind.PLAIN),
@@ -510,8 +511,10 @@ public final class ArchiveService implements RoleService {
         Optional.empty(),
         Optional.of(
             new Reply.ArchiveVolumeInfo(
-                pointCommands.newest(volume),
-                pointCommands.lastBackupOfContinuousVm(volume),
+                newest,
+                newest
+                    .filter(point -> point.proof() == Point.ConsistencyProof.CONTINUOUS)
+                    .flatMap(_ -> pointCommands.lastBackupTime(volume)),
                 pointCommands.chainInfo(volume),
                 pointCommands.storedBytes(volume),
                 pointCommands.space(volume),

@@ -259,20 +259,12 @@ final class PointCommandHandler {
     return diffStores.imageStore().usage(store, volume);
   }
 
-  /** See {@link Reply.ArchiveVolumeInfo#lastBackup}. */
-  Optional<Instant> lastBackupOfContinuousVm(ArchiveVolumeMetadata volume) {
-    if (newest(volume)
-        .filter(point -> point.proof() == Point.ConsistencyProof.CONTINUOUS)
-        .isEmpty()) return Optional.empty();
+  /** The time of the volume's newest full or hash backup; empty if it is unknown. */
+  Optional<Instant> lastBackupTime(ArchiveVolumeMetadata volume) {
     try {
       return Stream.concat(
               volume.images().stream().map(ImageRecord::lastFullSourceReadTime),
-              diffStores
-                  .diffStore(volume.volume())
-                  .all()
-                  .hashBackupDiffs()
-                  .lastOfEachSpan()
-                  .map(diff -> diff.end().time()))
+              diffStores.diffStore(volume.volume()).all().lastHashBackupTime().stream())
           .max(Comparator.naturalOrder());
     } catch (IOException | UncheckedIOException e) {
       logListFailure(volume, e);

@@ -294,7 +294,7 @@ public final class Libvirt {
    */
   Path vmDirectory(String uuid) throws IOException {
     String key = sendQmp(uuid, KEY_FILE).getFirst().asText();
-    // A guest that has taken over its QEMU must not direct our files elsewhere.
+    // We create files in this directory as root, and a compromised QEMU could report any path.
     if (!key.matches(
         "/[^\\x00]*/domain-%s-[^/\\x00]*/master-key\\.aes"
             .formatted(Pattern.quote(virsh("domid", uuid).strip()))))

@@ -44,10 +44,13 @@ final class QemuChangeCapture implements ChangeCapture {
 
   private Map<String, Baseline> baselines = Map.of();
 
-  /** Why cycles were discarded since these baselines. */
+  /** The error of each failed capture since the last restore point. */
   private final List<String> failures = new ArrayList<>();
 
-  /** The last baselines after which the VM has run, or may have run unobserved. */
+  /**
+   * The restore points that may lack writes, because the VM has run since, or was not being
+   * monitored. Needed only for disks whose changes a {@link StoppedVmFingerprint} cannot detect.
+   */
   private Optional<Map<String, Baseline>> outdated = Optional.empty();
 
   QemuChangeCapture(

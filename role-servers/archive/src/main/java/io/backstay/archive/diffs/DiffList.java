@@ -3,6 +3,7 @@ package io.backstay.archive.diffs;
 import io.backstay.chain.Diff;
 import io.backstay.chain.DiffChain;
 import io.backstay.chain.Snap;
+import java.time.Instant;
 import java.util.AbstractList;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -138,6 +139,14 @@ public final class DiffList extends AbstractList<StoredDiff> {
   /** The diffs that come from hash backups. */
   public DiffList hashBackupDiffs() {
     return filterSpansByFirstDiff(StoredDiff::isHashBackup);
+  }
+
+  /** The time of the newest hash backup; empty if there is none. */
+  public Optional<Instant> lastHashBackupTime() {
+    return hashBackupDiffs()
+        .lastOfEachSpan()
+        .map(diff -> diff.end().time())
+        .max(Comparator.naturalOrder());
   }
 
   /** The diffs that apply to exactly one point: hash backups, and the captured changes of VMs. */

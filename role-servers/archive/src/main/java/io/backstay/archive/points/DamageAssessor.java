@@ -1,6 +1,5 @@
 package io.backstay.archive.points;
 
-import io.backstay.archive.diffs.StoredDiff;
 import io.backstay.archive.diffs.UnreadableDiff;
 import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.images.VerificationResults;
@@ -153,10 +152,9 @@ public final class DamageAssessor {
           || diffStores
               .diffStore(volume.volume())
               .all()
-              .hashBackupDiffs()
-              .lastOfEachSpan()
-              .map(StoredDiff::end)
-              .anyMatch(end -> end.time().isAfter(report.changed()));
+              .lastHashBackupTime()
+              .filter(report.changed()::isBefore)
+              .isPresent();
     } catch (IOException e) {
       return false;
     }

@@ -92,7 +92,8 @@ public final class RetentionEvaluator {
             .toList();
     if (points.isEmpty()) return;
     read(points);
-    // Once merged into a continuous point, it would not count for its schedule or as a repair.
+    // Keep a continuous VM's newest backup. It is the only evidence that the backup schedule has
+    // run, and that earlier damage was repaired.
     if (!lastBackup.equals(newest)) lastBackup.ifPresent(point -> keep(point, "the newest backup"));
     if (policy.last() > 0)
       firstOfLast = points.get(Math.max(0, points.size() - policy.last())).gid();

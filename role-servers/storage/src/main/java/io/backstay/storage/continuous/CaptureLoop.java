@@ -111,7 +111,8 @@ final class CaptureLoop {
     Duration estimate = lastCost;
     Duration delay =
         Collections.max(List.of(host.cpu().spend(estimate), guest.spend(Duration.ZERO)));
-    // The first point after a backup skips the queue, because it shows that the gap is closed.
+    // The first point after a backup does not wait for the time budgets. On a busy host that takes
+    // minutes, and 'vm add' waits for this point to confirm that continuous backup works.
     backupStarted.await(status().state() == State.BACKING_UP ? Duration.ZERO : delay);
     lastCost = Duration.ZERO;
     dueNanos = context.env().nanoTime() + POLL_INTERVAL.toNanos();
@@ -139,7 +140,7 @@ final class CaptureLoop {
     }
   }
 
-  /** The VM may have run since the last round. */
+  /** Checks a stopped VM again, because it may have run since its status was last updated. */
   void recheckIfInactive() throws InterruptedException {
     if (status().state() == State.INACTIVE) attempt();
   }
@@ -173,7 +174,7 @@ final class CaptureLoop {
         if (changed.targets().stream().map(volumes::get).anyMatch(this::isOutOfGids))
           return blockedBy(
               State.NEEDS_BACKUP, "the gids that the last backup reserved are used up");
-        // A backup that cannot reach the primary archive fails over to another one.
+        // If the primary archive is failing, request a backup, which can fail over to another one.
         if (!makeRoom(changed.bytes(), volumes))
           return blockedBy(
               isPrimaryFailing(volumes) ? State.NEEDS_BACKUP : State.DELAYED,

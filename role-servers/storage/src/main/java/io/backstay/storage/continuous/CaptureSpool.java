@@ -145,7 +145,8 @@ final class CaptureSpool {
       throws IOException {
     Map<String, Head> next = new TreeMap<>(heads);
     Map<SpoolFile, Long> written = new HashMap<>();
-    // A failed write of the heads may have reached the disk. Undo it before reusing its gids.
+    // The last commit reported an error, but may have reached the disk. Roll it back before
+    // overwriting the diff files that it refers to.
     if (isCommitInDoubt) headsFile.writeDurably(new Heads(heads));
     for (Map.Entry<String, ChangeCapture.DiskChanges> disk : moment.disks().entrySet()) {
       VolumeRecord record = volumes.get(disk.getKey()).record();
