@@ -62,6 +62,12 @@ tests:
     input_series:
       - {series: 'backstay_vm_continuous{group="g",server="s0",volume="web-vda"}', values: 1 stale}
       - {series: 'backstay_vm_continuous{group="g",server="s0",volume="off-vda"}', values: 1 0x30}
+      - {series: 'backstay_vm_continuous{group="g",server="s0",volume="moved-vda"}', values: 1 stale}
+      - {series: 'backstay_vm_continuous{group="g",server="s1",volume="moved-vda"}', values: _ 1 0x30}
+      - {series: 'backstay_vm_continuous{group="g",instance="s2",volume="retired-vda"}', values: 1 stale}
+      - {series: 'up{instance="s2"}', values: 1x30}
+      - {series: 'backstay_restorable_age_seconds{group="g",server="a0",volume="moved-vda"}', values: 0+60x30}
+      - {series: 'backstay_restorable_age_seconds{group="g",server="a0",volume="retired-vda"}', values: 0+60x30}
       - {series: 'backstay_restorable_age_seconds{group="g",server="a0",volume="web-vda"}', values: 0+60x30}
       - {series: 'backstay_restorable_age_seconds{group="g",server="a0",volume="off-vda"}', values: 0+60x30}
     promql_expr_test:

@@ -4,13 +4,16 @@ groups:
   - name: backstay-volumes
     rules:
       # The limits are those of "backstay check". A volume counts as continuous for a day after its storage
-      # server last said so, because that server may be the one that failed.
+      # server last said so, because that server may be the one that failed. For a VM, that ends as soon as
+      # the server is back, or another one has taken over.
       - alert: BackstayContinuousBackupLate
         expr: |
           min by (group, volume) (backstay_restorable_age_seconds{volume!~".*~.*"}) > 900
           and on (group, volume)
           (max_over_time(backstay_log_protected[1d]) == 1 or backstay_log_discarded == 1
-            or last_over_time(backstay_vm_continuous[1d]) == 1)
+            or backstay_vm_continuous == 1
+            or (last_over_time(backstay_vm_continuous[1d]) == 1
+              unless on (job, instance) up == 1 unless on (group, volume) backstay_vm_continuous))
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -22,7 +25,9 @@ groups:
           min by (group, volume) (backstay_restorable_age_seconds{volume!~".*~.*"}) > 3600
           and on (group, volume)
           (max_over_time(backstay_log_protected[1d]) == 1 or backstay_log_discarded == 1
-            or last_over_time(backstay_vm_continuous[1d]) == 1)
+            or backstay_vm_continuous == 1
+            or (last_over_time(backstay_vm_continuous[1d]) == 1
+              unless on (job, instance) up == 1 unless on (group, volume) backstay_vm_continuous))
         for: 2m
         labels: {severity: critical}
         annotations:

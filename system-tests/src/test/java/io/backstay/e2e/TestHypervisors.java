@@ -8,7 +8,7 @@ import java.util.stream.Stream;
 /**
  * Sets up the hosts h1 and h2 with Debian's libvirt, as a group that is installed from the package.
  */
-final class TestHypervisors {
+public final class TestHypervisors {
   static final String PACKAGES =
       "libvirt-daemon-system libvirt-clients qemu-system-x86 qemu-utils ovmf swtpm swtpm-tools guestfish libguestfs-xfs linux-image-cloud-amd64 7zip nbdfuse nbdkit fuse3 curl jq";
   static final String INSTALL = "apt-get install --yes --no-install-recommends /backstay.deb";
@@ -45,7 +45,7 @@ final class TestHypervisors {
   }
 
   /** Returns the directory with the guest's files. */
-  static Path buildGuest(String... options) throws Exception {
+  public static Path buildGuest(String... options) throws Exception {
     Path guest = Path.of(System.getProperty("user.home"), ".cache/backstay/guest");
     Path script =
         Path.of(System.getProperty("backstay.root", ".."), "system-tests/rigs/guest").toRealPath();

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.device.ProgramRunner;
+import io.backstay.e2e.TestHypervisors;
 import io.backstay.fake.Prerequisites;
 import io.backstay.model.VmDisk;
 import io.backstay.platform.BlockDevice;
@@ -53,10 +54,7 @@ class GuestAgentIT {
   void start(@TempDir Path given) throws Exception {
     directory = given;
     Prerequisites.requirePrograms("apt-get", "cpio", "mkfs.ext4", "e2fsck");
-    Path guest = Path.of(System.getProperty("user.home"), ".cache/backstay/guest");
-    Path script = Path.of(System.getProperty("backstay.root", ".."), "system-tests/rigs/guest");
-    assertTrue(
-        tools.succeeds(script.toRealPath().toString(), guest.toString()), "no Linux for a guest");
+    Path guest = TestHypervisors.buildGuest();
     host = TestVm.start(Files.createDirectory(directory.resolve("vm")));
     host.switchOff();
     tools.run("mkfs.ext4", "-q", image().toString(), "64M");

@@ -34,8 +34,9 @@ public record ContinuousBackupStatus(long intervalSeconds, Optional<CaptureStatu
    * @param ageSeconds of the newest state that an archive can restore
    */
   StatusReport.ProtectionLevel protection(long ageSeconds) {
-    if (isLate(ageSeconds)) return StatusReport.ProtectionLevel.INTERRUPTED;
+    // Without the storage server, an old point may only mean that the VM is off.
     if (status.isEmpty()) return StatusReport.ProtectionLevel.UNKNOWN;
+    if (isLate(ageSeconds)) return StatusReport.ProtectionLevel.INTERRUPTED;
     return status.get().state().expectsPoints()
         ? StatusReport.ProtectionLevel.CONTINUOUS
         : StatusReport.ProtectionLevel.FULL_BACKUPS;

@@ -35,7 +35,7 @@ import java.util.stream.Collectors;
  * derived from that identity and the group's history. A replaced archive, or a group that was
  * restarted from a copy, therefore begins new series and never touches the old ones.
  */
-final class AttachedBucket {
+final class AttachedBucket implements SeriesMetadataStore.Bucket {
   private static final String STATE_FILE = "bucket";
   private static final String MEDIUM = "medium";
   private static final String SERIES = "series-";
@@ -87,7 +87,7 @@ final class AttachedBucket {
     if (earlier.isEmpty()) files.write(STATE_FILE, state);
     this.medium = files.read(MEDIUM, String.class).orElse("");
     for (String name : files.names(SERIES))
-      SeriesMetadataStore.open(files.child(name), () -> medium, env)
+      SeriesMetadataStore.open(files.child(name), this, env)
           .ifPresent(store -> series.put(store.name().id(), store));
   }
 
@@ -183,6 +183,18 @@ final class AttachedBucket {
     return Optional.ofNullable(series.get(nameOf(volume).id()));
   }
 
+  @Override
+  public String medium() {
+    return medium;
+  }
+
+  @Override
+  public List<SeriesMetadataStore> siblingsOf(String volume) {
+    return group.siblingsOf(volume).stream()
+        .flatMap(sibling -> findSeries(sibling).stream())
+        .toList();
+  }
+
   /** Like {@link #findSeries}, but begins the series if necessary. */
   SeriesMetadataStore findOrCreateSeries(VolumeRecord volume) throws IOException {
     SeriesName name = nameOf(volume);
@@ -192,8 +204,7 @@ final class AttachedBucket {
             SeriesState.initial(
                 name, volume.volume(), volume.createdVersion().orElse(0L), settings().history());
         series.put(
-            name.id(),
-            SeriesMetadataStore.open(files.child(SERIES + name.id()), first, () -> medium, env));
+            name.id(), SeriesMetadataStore.open(files.child(SERIES + name.id()), first, this, env));
       }
       return series.get(name.id());
     }

@@ -247,9 +247,7 @@ final class BucketMonitor {
           new SeriesObjectMaintainer(writer, attached.bucket(), locks, memory, stoppableTransfer());
       objects.inspect(sampleFraction());
       if (isCurrent(record, writer.series().state()))
-        objects.renewLocks(
-            new SeriesRetention(writer.uploads(), writer.series().state(), env.now())
-                .retainedIds());
+        objects.renewLocks(writer.retention(env.now()).retainedIds());
       objects.deleteDiscarded();
     }
   }

@@ -1,7 +1,9 @@
 package io.backstay.archive.bucket;
 
+import io.backstay.archive.images.ArchiveVolumeMetadata;
 import io.backstay.archive.points.ArchiveContext;
 import io.backstay.archive.points.RansomwareAlert;
+import io.backstay.archive.retention.VmDiskRetentionAligner;
 import io.backstay.bucket.BucketCapabilityProbe;
 import io.backstay.bucket.BucketEncryptionKey;
 import io.backstay.bucket.BucketException;
@@ -17,6 +19,7 @@ import io.backstay.model.BucketSettings;
 import io.backstay.model.Bytes;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
+import io.backstay.model.Names;
 import io.backstay.model.Point;
 import io.backstay.model.PointBuilder;
 import io.backstay.model.PointRemovalDecision;
@@ -58,6 +61,9 @@ public final class BucketRegistry {
     Optional<String> groupHistoryId();
 
     KitAndCatalogUploader.SourceFile kitFile();
+
+    /** The other volumes of this volume's VM. */
+    List<VolumeRecord> siblingsOf(String volume);
 
     Optional<KitAndCatalogUploader.SourceFile> catalogCopyFile()
         throws IOException, InterruptedException;
@@ -263,15 +269,27 @@ public final class BucketRegistry {
             : plan.shared().map(shared -> known.withSharedPolicy(shared, now)).orElse(known);
     if (state.effectivePolicy().isEmpty())
       return new Reply.RemovalDecisionList(PointRemovalPreview.NONE);
-    Optional<RansomwareAlert> rewrite =
-        archive.points().findRansomwareAlert(archive.store().get(plan.volume()));
+    Optional<RansomwareAlert> rewrite = findRansomwareAlert(plan.volume());
     List<PointRemovalDecision> all =
-        new SeriesRetention(series.get().readUploads(), state, now).decisions();
+        series.get().retention(series.get().readUploads(), state, now).decisions();
     return Reply.RemovalDecisionList.from(
         plan.fromGid(),
         rewrite
             .map(found -> all.stream().map(found::overrideDecisionToRetain).toList())
             .orElse(all));
+  }
+
+  /** An alert for any volume of a VM suspends the retention of all its volumes. */
+  Optional<RansomwareAlert> findRansomwareAlert(String volume) throws IOException {
+    Optional<RansomwareAlert> alert =
+        archive.points().findRansomwareAlert(archive.store().get(volume));
+    for (ArchiveVolumeMetadata disk : siblingDisks(volume))
+      if (alert.isEmpty()) alert = archive.points().findRansomwareAlert(disk);
+    return alert;
+  }
+
+  private List<ArchiveVolumeMetadata> siblingDisks(String volume) {
+    return VmDiskRetentionAligner.siblingDisks(archive.store().get(volume), archive.store().all());
   }
 
   private final class LocalArchiveServices implements ArchiveServices {
@@ -289,6 +307,14 @@ public final class BucketRegistry {
     public KitAndCatalogUploader.SourceFile kitFile() {
       BucketCommand.ConfigureBuckets use = configured.orElseThrow();
       return new KitAndCatalogUploader.SourceFile(use.kitDigest(), use.kit()::toArray);
+    }
+
+    @Override
+    public List<VolumeRecord> siblingsOf(String volume) {
+      return siblingDisks(volume).stream()
+          .filter(disk -> !Names.isQuarantined(disk.volume()))
+          .flatMap(disk -> disk.record().stream())
+          .toList();
     }
 
     private Optional<CatalogCopy> stored() {

@@ -242,7 +242,7 @@ public final class BucketTaskRunner implements OperationTask<ArchiveVolumeMetada
       operation.setStep("removing expired points from " + work.bucket(), 0);
       int before = writer.uploads().bestPerPoint().size();
       // After a suspicious rewrite, the old points may be the only good ones.
-      if (archive.points().findRansomwareAlert(archive.store().get(volume)).isEmpty())
+      if (buckets.findRansomwareAlert(volume).isEmpty())
         new SeriesObjectMaintainer(
                 writer, bucket.bucket(), locks, buckets.pieceBufferPool(), operation)
             .applyRetention(context().env().now());

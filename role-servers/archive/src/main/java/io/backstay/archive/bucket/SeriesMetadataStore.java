@@ -11,13 +11,15 @@ import io.backstay.wire.BucketInfo;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Semaphore;
-import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
 /**
@@ -49,25 +51,33 @@ final class SeriesMetadataStore {
     static final Summary NONE = new Summary(0, Optional.empty(), 0, 0, Optional.empty());
   }
 
+  /** What a series needs to know about its bucket. */
+  interface Bucket {
+    /** The medium that was last seen at the bucket's address. */
+    String medium();
+
+    /** The series of the other volumes of this volume's VM. */
+    List<SeriesMetadataStore> siblingsOf(String volume);
+  }
+
   private final StateFileStore files;
   private final Env env;
   private final Semaphore writePermit = new Semaphore(1);
   private final CloseableLock changeLock = new CloseableLock();
   private final Queue<UploadRecord.Damage> suspects = new ConcurrentLinkedQueue<>();
   private volatile SeriesState state;
-  private final Supplier<String> medium;
+  private final Bucket bucket;
   private final Map<String, Summary> summaries = new ConcurrentHashMap<>();
 
   /** Why the last attempt to upload failed. Forgotten in a restart, after which it is retried. */
   volatile Optional<ErrorInfo> error = Optional.empty();
 
-  private SeriesMetadataStore(
-      StateFileStore files, SeriesState state, Supplier<String> medium, Env env)
+  private SeriesMetadataStore(StateFileStore files, SeriesState state, Bucket bucket, Env env)
       throws IOException {
     this.files = files;
     this.state = state;
     this.env = env;
-    this.medium = medium;
+    this.bucket = bucket;
     for (String name : files.names(MEDIUM))
       files
           .child(name)
@@ -75,24 +85,19 @@ final class SeriesMetadataStore {
           .ifPresent(summary -> summaries.put(name.substring(MEDIUM.length()), summary));
   }
 
-  /**
-   * Opens the series in this directory, or begins it with the given state.
-   *
-   * @param medium the medium that was last seen at the bucket's address
-   */
-  static SeriesMetadataStore open(
-      StateFileStore files, SeriesState first, Supplier<String> medium, Env env)
+  /** Opens the series in this directory, or begins it with the given state. */
+  static SeriesMetadataStore open(StateFileStore files, SeriesState first, Bucket bucket, Env env)
       throws IOException {
     if (files.read(STATE, SeriesState.class).isEmpty()) files.write(STATE, first);
-    return open(files, medium, env).orElseThrow();
+    return open(files, bucket, env).orElseThrow();
   }
 
-  static Optional<SeriesMetadataStore> open(StateFileStore files, Supplier<String> medium, Env env)
+  static Optional<SeriesMetadataStore> open(StateFileStore files, Bucket bucket, Env env)
       throws IOException {
     Optional<SeriesState> state = files.read(STATE, SeriesState.class);
     return state.isEmpty()
         ? Optional.empty()
-        : Optional.of(new SeriesMetadataStore(files, state.get(), medium, env));
+        : Optional.of(new SeriesMetadataStore(files, state.get(), bucket, env));
   }
 
   SeriesState state() {
@@ -104,7 +109,7 @@ final class SeriesMetadataStore {
   }
 
   Summary summary() {
-    return summaries.getOrDefault(medium.get(), Summary.NONE);
+    return summaries.getOrDefault(bucket.medium(), Summary.NONE);
   }
 
   void updateState(UnaryOperator<SeriesState> change) throws IOException {
@@ -117,7 +122,16 @@ final class SeriesMetadataStore {
 
   /** The uploads as they are now, for reading only. This does not wait for a turn. */
   UploadGraph readUploads() throws IOException {
-    return uploadsIn(files.child(MEDIUM + medium.get()));
+    return uploadsIn(files.child(MEDIUM + bucket.medium()));
+  }
+
+  /** Evaluates retention, aligned with the other volumes of the same VM. */
+  SeriesRetention retention(UploadGraph uploads, SeriesState assumed, Instant now)
+      throws IOException {
+    List<SeriesRetention.Sibling> siblings = new ArrayList<>();
+    for (SeriesMetadataStore sibling : bucket.siblingsOf(state.volume()))
+      siblings.add(new SeriesRetention.Sibling(sibling.readUploads(), sibling.state));
+    return new SeriesRetention(uploads, assumed, siblings, now);
   }
 
   private static UploadGraph uploadsIn(StateFileStore notes) throws IOException {
@@ -146,7 +160,7 @@ final class SeriesMetadataStore {
   Optional<Writer> tryOpenWriter() throws IOException {
     if (!writePermit.tryAcquire()) return Optional.empty();
     try {
-      return Optional.of(new Writer(medium.get()));
+      return Optional.of(new Writer(bucket.medium()));
     } catch (IOException | RuntimeException e) {
       writePermit.release();
       throw e;
@@ -176,6 +190,10 @@ final class SeriesMetadataStore {
 
     UploadGraph uploads() {
       return uploads;
+    }
+
+    SeriesRetention retention(Instant now) throws IOException {
+      return series().retention(uploads, state, now);
     }
 
     /** The upload with its references to pieces, which {@link #uploads} omits. */
@@ -214,7 +232,7 @@ final class SeriesMetadataStore {
     public void close() throws IOException {
       try {
         for (UploadRecord.Damage damage; (damage = suspects.poll()) != null; ) recordDamage(damage);
-        Summary next = new SeriesRetention(uploads, state, env.now()).summary();
+        Summary next = retention(env.now()).summary();
         if (!next.equals(summaries.get(medium))) uploadFiles.write(SUMMARY, next);
         summaries.put(medium, next);
       } finally {

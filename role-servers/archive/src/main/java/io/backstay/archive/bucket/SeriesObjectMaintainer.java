@@ -274,9 +274,7 @@ final class SeriesObjectMaintainer {
           .found("it lacks " + Names.formatFirstFew(found.unlisted()))
           .next(
               "try again; a lost record has been uploaded again. For details: backstay bucket status");
-    Set<String> needed =
-        new HashSet<>(
-            new SeriesRetention(writer.uploads(), writer.series().state(), now).retainedIds());
+    Set<String> needed = new HashSet<>(writer.retention(now).retainedIds());
     for (ObjectRef unknownRecord : found.unknownRecords())
       baseOf(unknownRecord).ifPresent(needed::add);
     // A diff goes before its base, so that no record is ever left without its data.

@@ -2,6 +2,7 @@ package io.backstay.archive.bucket;
 
 import io.backstay.archive.images.RetentionPolicyHistory;
 import io.backstay.archive.retention.RetentionEvaluator;
+import io.backstay.archive.retention.VmDiskRetentionAligner;
 import io.backstay.model.Point;
 import io.backstay.model.PointBuilder;
 import io.backstay.model.PointRemovalDecision;
@@ -14,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -36,7 +38,10 @@ final class SeriesRetention {
 
   private final Set<String> retainedIds;
 
-  SeriesRetention(UploadGraph uploads, SeriesState state, Instant now) {
+  /** The series of another volume of the same VM. */
+  record Sibling(UploadGraph uploads, SeriesState state) {}
+
+  SeriesRetention(UploadGraph uploads, SeriesState state, List<Sibling> siblings, Instant now) {
     this.uploads = uploads;
     this.now = now;
     this.best = uploads.bestPerPoint();
@@ -44,6 +49,9 @@ final class SeriesRetention {
     keep(state.effectivePolicy(), reason -> reason);
     for (RetentionPolicyHistory.ReplacedPolicy former : state.policies().policiesInGracePeriod(now))
       keep(former.policy(), _ -> List.of("the previous policy, until " + former.until()));
+    state
+        .effectivePolicy()
+        .ifPresent(policy -> siblings.forEach(sibling -> alignWith(sibling, policy)));
     this.retainedIds =
         uploads.withBases(
             Stream.concat(
@@ -71,6 +79,32 @@ final class SeriesRetention {
         if (decision.isRetained())
           reasons.putIfAbsent(decision.gid(), explain.apply(decision.reasons()));
     }
+  }
+
+  /**
+   * Keeps the moments that the sibling keeps, so that the VM can be restored as a whole.
+   *
+   * @param fallback stands in until a retention run has given the sibling a policy
+   */
+  private void alignWith(Sibling sibling, RetentionPolicy fallback) {
+    SeriesState state =
+        sibling.state.effectivePolicy().isPresent()
+            ? sibling.state
+            : sibling.state.withSharedPolicy(fallback, now);
+    var other = new SeriesRetention(sibling.uploads, state, List.of(), now);
+    Function<Point, Optional<String>> keepReason =
+        VmDiskRetentionAligner.keepReasons(
+            state.volume(),
+            other.best.stream()
+                .map(UploadRecord::point)
+                .map(point ->
+                    PointRemovalDecision.of(
+                        point, other.reasons.getOrDefault(point.gid(), List.of())))
+                .toList());
+    for (UploadRecord upload : best)
+      keepReason
+          .apply(upload.point())
+          .ifPresent(reason -> reasons.putIfAbsent(upload.point().gid(), List.of(reason)));
   }
 
   private List<UploadRecord> intact() {

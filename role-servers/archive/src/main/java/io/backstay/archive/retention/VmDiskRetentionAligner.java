@@ -15,10 +15,11 @@ import java.util.stream.StreamSupport;
  * Ensures that a VM's backup moment is kept for all of its disks or for none. Otherwise, each disk
  * could have points although the VM as a whole could not be restored.
  */
-final class VmDiskRetentionAligner {
+public final class VmDiskRetentionAligner {
   private VmDiskRetentionAligner() {}
 
-  static List<ArchiveVolumeMetadata> siblingDisks(
+  /** The other volumes of the same VM; empty if the volume does not belong to a VM. */
+  public static List<ArchiveVolumeMetadata> siblingDisks(
       ArchiveVolumeMetadata volume, List<ArchiveVolumeMetadata> all) {
     Optional<String> vm = vm(volume);
     if (vm.isEmpty()) return List.of();
@@ -38,7 +39,7 @@ final class VmDiskRetentionAligner {
    * @param other name of the other disk's volume
    * @param decisions the decision for each of that volume's points
    */
-  static Function<Point, Optional<String>> keepReasons(
+  public static Function<Point, Optional<String>> keepReasons(
       String other, Iterable<PointRemovalDecision> decisions) {
     // Eight bytes for each retained point: 1 MB for a week of continuous backup.
     long[] retained =

@@ -19,12 +19,14 @@ import io.backstay.model.Bytes;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
+import io.backstay.model.VolumeRecordBuilder;
 import io.backstay.platform.BlockDevice;
 import io.backstay.platform.BufferPool;
 import io.backstay.platform.Env;
 import io.backstay.transfer.TransferListener;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -56,6 +58,7 @@ final class ModelArchive implements BucketRegistry.ArchiveServices {
   private final Env env;
   PieceUploader.Limits limits = SMALL;
   AttachedBucket attached;
+  private final List<VolumeRecord> siblings = new ArrayList<>();
 
   ModelArchive(
       ObjectStore openObjectStore,
@@ -109,6 +112,19 @@ final class ModelArchive implements BucketRegistry.ArchiveServices {
     return Optional.empty();
   }
 
+  @Override
+  public List<VolumeRecord> siblingsOf(String name) {
+    return name.equals(VOLUME.volume()) ? siblings : List.of(VOLUME);
+  }
+
+  /** Uploads another volume of the same VM. */
+  void uploadSibling(ModelVolume source)
+      throws BackstayException, IOException, InterruptedException {
+    siblings.add(VolumeRecordBuilder.builder(VOLUME).volume("vol1").build());
+    withObjectStore(
+        attached.findOrCreateSeries(siblings.getLast()), objects -> upload(objects, source));
+  }
+
   SeriesMetadataStore series() throws IOException {
     return attached.findOrCreateSeries(VOLUME);
   }
@@ -125,8 +141,13 @@ final class ModelArchive implements BucketRegistry.ArchiveServices {
   /** Opens the series, as each operation and the daily check do. */
   void withObjectStore(StoreAction storeAction)
       throws BackstayException, IOException, InterruptedException {
+    withObjectStore(series(), storeAction);
+  }
+
+  private void withObjectStore(SeriesMetadataStore series, StoreAction storeAction)
+      throws BackstayException, IOException, InterruptedException {
     ObjectLockPolicy locks = attached.beginWriting();
-    try (SeriesMetadataStore.Writer writer = series().tryOpenWriter().orElseThrow()) {
+    try (SeriesMetadataStore.Writer writer = series.tryOpenWriter().orElseThrow()) {
       attached.uploadKitAndCatalog(locks);
       storeAction.run(
           new SeriesObjectMaintainer(
@@ -140,10 +161,15 @@ final class ModelArchive implements BucketRegistry.ArchiveServices {
 
   void upload(SeriesObjectMaintainer objects)
       throws BackstayException, IOException, InterruptedException {
+    upload(objects, volume);
+  }
+
+  private void upload(SeriesObjectMaintainer objects, ModelVolume source)
+      throws BackstayException, IOException, InterruptedException {
     var pieces =
         new PieceUploader(
             objects.bucket(), MEMORY, limits, objects.locks(), TransferListener.NONE, 0);
-    new SeriesUploader(objects.writer(), objects, volume, pieces, (_, _) -> {}, "a0").run(false);
+    new SeriesUploader(objects.writer(), objects, source, pieces, (_, _) -> {}, "a0").run(false);
   }
 
   void applyRetention() throws BackstayException, IOException, InterruptedException {
@@ -159,7 +185,7 @@ final class ModelArchive implements BucketRegistry.ArchiveServices {
   }
 
   Set<String> retainedIds() throws IOException {
-    return new SeriesRetention(series().readUploads(), series().state(), env.now()).retainedIds();
+    return series().retention(series().readUploads(), series().state(), env.now()).retainedIds();
   }
 
   /** This archive's points, as a reader without any local state finds them. */

@@ -151,6 +151,27 @@ class SeriesMetadataStoreIT {
   }
 
   @Test
+  void aVmStaysRestorableIfOneDiskMissedTheLastBackupOfAMonth() throws Exception {
+    begin(Duration.ZERO);
+    archive.setRetention(keeping(1, 12));
+    var otherDisk = new ModelVolume(RANGES, 1024, 0);
+    otherDisk.cut(time.now(), true);
+    for (int day = 1; day <= 45; day++) {
+      next(Duration.ofDays(1));
+      if (day != 30) otherDisk.cut(time.now(), true);
+    }
+    archive.uploadSibling(otherDisk);
+
+    time.sleep(Duration.ofDays(10));
+    archive.applyRetention();
+
+    assertThat(archive.listPoints())
+        .as("30 and 31 January")
+        .extracting(point -> point.point().gid())
+        .contains(29L, 30L);
+  }
+
+  @Test
   void aMonthlyPointOutlivesTheOtherPointsOfItsMonth() throws Exception {
     begin(Duration.ZERO);
     archive.setRetention(keeping(1, 12));
