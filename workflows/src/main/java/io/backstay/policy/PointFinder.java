@@ -33,7 +33,16 @@ public final class PointFinder {
 
   /** The default limit on the gap between a point and the requested time. */
   public static Duration defaultMaxGap(VolumeRecord record) {
-    return record.log().map(log -> log.cutInterval().multipliedBy(2)).orElse(MAX_GAP);
+    return record
+        .log()
+        .map(WriteLogConfig::cutInterval)
+        // A VM's shorter intervals stretch on a busy host.
+        .or(() ->
+            record
+                .captureInterval()
+                .filter(interval -> interval.toSeconds() > WriteLogConfig.CUT_SECONDS))
+        .map(interval -> interval.multipliedBy(2))
+        .orElse(MAX_GAP);
   }
 
   /** The requested point. */

@@ -233,4 +233,23 @@ class PointFinderTest {
     assertThat(error(List.of(point(2, 10, null, true)), new Query.ByLabel("x")).found())
         .isEqualTo("no labelled points");
   }
+
+  @Test
+  void theDefaultGapOfAVmGrowsWithItsCutInterval() {
+    var definition =
+        VolumeRecord.builder()
+            .version(1)
+            .volume("web-definition")
+            .kind(VolumeKind.PLAIN)
+            .sizeBytes(512)
+            .device("/dev/x")
+            .storage("s0")
+            .archives(List.of("a0"))
+            .primary("a0");
+
+    assertThat(PointFinder.defaultMaxGap(definition.captureSeconds(Optional.of(30)).build()))
+        .hasSeconds(60);
+    assertThat(PointFinder.defaultMaxGap(definition.captureSeconds(Optional.of(2)).build()))
+        .hasSeconds(10);
+  }
 }

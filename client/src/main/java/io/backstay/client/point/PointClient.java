@@ -8,6 +8,8 @@ import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
 import io.backstay.model.Role;
 import io.backstay.model.Timeline;
+import io.backstay.model.VmDisk;
+import io.backstay.model.VmVolumes;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
@@ -80,7 +82,16 @@ public final class PointClient {
   public Timeline timeline(
       String volume, Optional<Instant> from, Optional<Instant> to, int steps, String archive)
       throws BackstayException, IOException, InterruptedException {
-    Duration maxGap = PointFinder.defaultMaxGap(VolumeLookup.require(servers, volume));
+    VolumeRecord record = VolumeLookup.require(servers, volume);
+    // Only the record of a VM's definition has the VM's cut interval.
+    if (VmDisk.parsePseudoPath(record.device()).isPresent())
+      record =
+          servers
+              .fetchCatalog()
+              .volumes()
+              .getOrDefault(
+                  VmVolumes.volumeName(VmVolumes.prefixOf(volume), VmDisk.DEFINITION), record);
+    Duration maxGap = PointFinder.defaultMaxGap(record);
     Command sum = new Command.SummarizePoints(volume, from, to, steps, maxGap);
     return servers
         .query(browseReachableArchive(volume, archive).archive(), sum, Reply.PointTimeline.class)
