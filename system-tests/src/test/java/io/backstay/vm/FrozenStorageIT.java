@@ -33,7 +33,10 @@ class FrozenStorageIT {
     try (TestVm vm = TestVm.start(Files.createDirectory(directory.resolve("vm")));
         VmGroup group = VmGroup.up(directory, vm)) {
       group.runForked("vm", "add", "web");
-      group.runForked("backup", "full", "web-vdb", "--rate-limit", "512KiB/s", "--detach");
+      // The backup must outlast the steps below. On a busy host, the first command in this
+      // process can take half a minute, so it runs beforehand.
+      group.backstay("status");
+      group.runForked("backup", "full", "web-vdb", "--rate-limit", "128KiB/s", "--detach");
       Await.until("a connection", () -> !queuedBytes(SEND_QUEUE).isEmpty());
       Await.until(
           "the first data",
