@@ -69,9 +69,7 @@ class YearOfUploadsIT {
           archive.upload(objects);
           time.sleep(Duration.ofDays(1).dividedBy(UPLOADS_A_DAY));
         }
-        objects.renewLocks(
-            new SeriesRetention(objects.writer().uploads(), archive.series().state(), time.now())
-                .retainedIds());
+        objects.renewLocks(objects.writer().retention(time.now()).retainedIds());
         objects.applyRetention(time.now());
       });
       Set<Long> kept = new HashSet<>();
