@@ -49,9 +49,7 @@ final class SeriesRetention {
     keep(state.effectivePolicy(), reason -> reason);
     for (RetentionPolicyHistory.ReplacedPolicy former : state.policies().policiesInGracePeriod(now))
       keep(former.policy(), _ -> List.of("the previous policy, until " + former.until()));
-    state
-        .effectivePolicy()
-        .ifPresent(policy -> siblings.forEach(sibling -> alignWith(sibling, policy)));
+    state.effectivePolicy().ifPresent(policy -> alignWith(siblings, policy));
     this.retainedIds =
         uploads.withBases(
             Stream.concat(
@@ -82,29 +80,41 @@ final class SeriesRetention {
   }
 
   /**
-   * Keeps the moments that the sibling keeps, so that the VM can be restored as a whole.
+   * Keeps the moments that a sibling keeps, so that the VM can be restored as a whole.
    *
-   * @param fallback stands in until a retention run has given the sibling a policy
+   * @param policy this series' policy, which also stands in until a retention run has given a
+   *     sibling one
    */
-  private void alignWith(Sibling sibling, RetentionPolicy fallback) {
-    SeriesState state =
-        sibling.state.effectivePolicy().isPresent()
-            ? sibling.state
-            : sibling.state.withSharedPolicy(fallback, now);
-    var other = new SeriesRetention(sibling.uploads, state, List.of(), now);
-    Function<Point, Optional<String>> keepReason =
-        VmDiskRetentionAligner.keepReasons(
-            state.volume(),
-            other.best.stream()
-                .map(UploadRecord::point)
-                .map(point ->
-                    PointRemovalDecision.of(
-                        point, other.reasons.getOrDefault(point.gid(), List.of())))
-                .toList());
-    for (UploadRecord upload : best)
+  private void alignWith(List<Sibling> siblings, RetentionPolicy policy) {
+    List<List<Point>> siblingPoints = new ArrayList<>();
+    for (Sibling sibling : siblings) {
+      SeriesState state =
+          sibling.state.effectivePolicy().isPresent()
+              ? sibling.state
+              : sibling.state.withSharedPolicy(policy, now);
+      var other = new SeriesRetention(sibling.uploads, state, List.of(), now);
+      siblingPoints.add(other.points());
+      addReasons(VmDiskRetentionAligner.keepReasons(state.volume(), other.policyDecisions()));
+    }
+    addReasons(VmDiskRetentionAligner.completeMomentReasons(policy, points(), siblingPoints));
+  }
+
+  private List<Point> points() {
+    return best.stream().map(UploadRecord::point).toList();
+  }
+
+  /** Unlike {@link #decisions}, this ignores locks and the bases of later points. */
+  private List<PointRemovalDecision> policyDecisions() {
+    return points().stream()
+        .map(point -> PointRemovalDecision.of(point, reasons.getOrDefault(point.gid(), List.of())))
+        .toList();
+  }
+
+  private void addReasons(Function<Point, Optional<String>> keepReason) {
+    for (Point point : points())
       keepReason
-          .apply(upload.point())
-          .ifPresent(reason -> reasons.putIfAbsent(upload.point().gid(), List.of(reason)));
+          .apply(point)
+          .ifPresent(reason -> reasons.putIfAbsent(point.gid(), List.of(reason)));
   }
 
   private List<UploadRecord> intact() {

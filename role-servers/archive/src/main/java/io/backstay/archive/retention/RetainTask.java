@@ -118,7 +118,9 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
         policy.map(retentionPolicy -> new RetentionEvaluator(retentionPolicy, seen, held));
     List<Function<Point, Optional<String>>> others = new ArrayList<>();
     for (FormerPolicy formerPolicy : former) others.add(formerPolicy.keepReasons(seen, held));
+    List<List<Point>> siblingPoints = new ArrayList<>();
     for (ArchiveVolumeMetadata disk : VmDiskRetentionAligner.siblingDisks(volume, store.all())) {
+      siblingPoints.add(points.restorablePoints(disk).points());
       if (points.findRansomwareAlert(disk).isPresent())
         others.add(_ -> Optional.of("retention is suspended for " + disk.volume()));
       Optional<RetentionPolicy> retentionPolicy = disk.retention().or(() -> policy);
@@ -129,8 +131,10 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
             VmDiskRetentionAligner.keepReasons(
                 disk.volume(),
                 RetentionEvaluator.decide(
-                    candidate, points.restorablePoints(disk).points(), validator.heldGids(disk))));
+                    candidate, siblingPoints.getLast(), validator.heldGids(disk))));
     }
+    if (policy.isPresent())
+      others.add(VmDiskRetentionAligner.completeMomentReasons(policy.get(), seen, siblingPoints));
     return point -> {
       // Policies ignore points that an operator deleted. Such points are removed when their grace
       // period

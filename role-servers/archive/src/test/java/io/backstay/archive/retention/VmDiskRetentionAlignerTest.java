@@ -62,6 +62,21 @@ class VmDiskRetentionAlignerTest {
     assertThat(staying(second, first)).containsExactly(0L, 20L);
   }
 
+  @Test
+  void theLastCompleteMomentIsRetainedIfTwoDisksMissedDifferentBackups() {
+    List<Point> first = points(0, 10, 20, 30);
+    List<Point> second = points(0, 10, 20, 40);
+    List<Point> attachedLater = points(40);
+
+    var reasons =
+        VmDiskRetentionAligner.completeMomentReasons(HOURLY, first, List.of(second, attachedLater));
+
+    assertThat(first)
+        .filteredOn(point -> reasons.apply(point).isPresent())
+        .extracting(Point::gid)
+        .containsExactly(0L, 20L);
+  }
+
   private static ArchiveVolumeMetadata volume(String name, String identity) {
     VolumeRecord record =
         VolumeRecord.builder()
