@@ -36,7 +36,7 @@ public final class PointFinder {
     return record
         .log()
         .map(WriteLogConfig::cutInterval)
-        // A VM's shorter intervals stretch on a busy host.
+        // A busy host delays a VM's points, so a short interval does not lower the limit.
         .or(() ->
             record
                 .captureInterval()

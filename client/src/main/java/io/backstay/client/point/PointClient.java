@@ -83,7 +83,7 @@ public final class PointClient {
       String volume, Optional<Instant> from, Optional<Instant> to, int steps, String archive)
       throws BackstayException, IOException, InterruptedException {
     VolumeRecord record = VolumeLookup.require(servers, volume);
-    // Only the record of a VM's definition has the VM's cut interval.
+    // A VM's cut interval is stored with its definition volume, not with its disks.
     if (VmDisk.parsePseudoPath(record.device()).isPresent())
       record =
           servers

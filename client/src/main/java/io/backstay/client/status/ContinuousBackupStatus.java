@@ -34,7 +34,7 @@ public record ContinuousBackupStatus(long intervalSeconds, Optional<CaptureStatu
    * @param ageSeconds of the newest state that an archive can restore
    */
   StatusReport.ProtectionLevel protection(long ageSeconds) {
-    // Without the storage server, an old point may only mean that the VM is off.
+    // Only the storage server can tell whether the points are late or the VM is just off.
     if (status.isEmpty()) return StatusReport.ProtectionLevel.UNKNOWN;
     if (isLate(ageSeconds)) return StatusReport.ProtectionLevel.INTERRUPTED;
     return status.get().state().expectsPoints()

@@ -279,7 +279,7 @@ public final class BucketRegistry {
             .orElse(all));
   }
 
-  /** An alert for any volume of a VM suspends the retention of all its volumes. */
+  /** A ransomware alert for one volume of a VM suspends the retention of all its volumes. */
   Optional<RansomwareAlert> findRansomwareAlert(String volume) throws IOException {
     Optional<RansomwareAlert> alert =
         archive.points().findRansomwareAlert(archive.store().get(volume));

@@ -51,7 +51,7 @@ final class SeriesMetadataStore {
     static final Summary NONE = new Summary(0, Optional.empty(), 0, 0, Optional.empty());
   }
 
-  /** What a series needs to know about its bucket. */
+  /** The bucket that contains the series. */
   interface Bucket {
     /** The medium that was last seen at the bucket's address. */
     String medium();
@@ -232,11 +232,21 @@ final class SeriesMetadataStore {
     public void close() throws IOException {
       try {
         for (UploadRecord.Damage damage; (damage = suspects.poll()) != null; ) recordDamage(damage);
-        Summary next = retention(env.now()).summary();
+        Summary next = summarise();
         if (!next.equals(summaries.get(medium))) uploadFiles.write(SUMMARY, next);
         summaries.put(medium, next);
       } finally {
         writePermit.release();
+      }
+    }
+
+    private Summary summarise() {
+      try {
+        return retention(env.now()).summary();
+      } catch (IOException unreadableSibling) {
+        // The summary deletes nothing, so this must not fail an upload. Retention reports the
+        // error.
+        return new SeriesRetention(uploads, state, List.of(), env.now()).summary();
       }
     }
   }

@@ -49,7 +49,7 @@ final class SeriesRetention {
     keep(state.effectivePolicy(), reason -> reason);
     for (RetentionPolicyHistory.ReplacedPolicy former : state.policies().policiesInGracePeriod(now))
       keep(former.policy(), _ -> List.of("the previous policy, until " + former.until()));
-    state.effectivePolicy().ifPresent(policy -> alignWith(siblings, policy));
+    state.effectivePolicy().ifPresent(policy -> alignWith(siblings, policy, state.policies()));
     this.retainedIds =
         uploads.withBases(
             Stream.concat(
@@ -85,7 +85,8 @@ final class SeriesRetention {
    * @param policy this series' policy, which also stands in until a retention run has given a
    *     sibling one
    */
-  private void alignWith(List<Sibling> siblings, RetentionPolicy policy) {
+  private void alignWith(
+      List<Sibling> siblings, RetentionPolicy policy, RetentionPolicyHistory history) {
     List<List<Point>> siblingPoints = new ArrayList<>();
     for (Sibling sibling : siblings) {
       SeriesState state =
@@ -93,10 +94,19 @@ final class SeriesRetention {
               ? sibling.state
               : sibling.state.withSharedPolicy(policy, now);
       var other = new SeriesRetention(sibling.uploads, state, List.of(), now);
-      siblingPoints.add(other.points());
+      siblingPoints.add(other.intactPoints());
       addReasons(VmDiskRetentionAligner.keepReasons(state.volume(), other.policyDecisions()));
     }
-    addReasons(VmDiskRetentionAligner.completeMomentReasons(policy, points(), siblingPoints));
+    Stream.concat(
+            Stream.of(policy),
+            history.policiesInGracePeriod(now).stream().flatMap(former -> former.policy().stream()))
+        .forEach(each ->
+            addReasons(
+                VmDiskRetentionAligner.completeMomentReasons(each, intactPoints(), siblingPoints)));
+  }
+
+  private List<Point> intactPoints() {
+    return intact().stream().map(UploadRecord::point).toList();
   }
 
   private List<Point> points() {

@@ -35,6 +35,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.LongPredicate;
+import java.util.stream.Stream;
 
 /**
  * Removes the points of a volume that its policy does not keep. Points between two kept points are
@@ -133,12 +134,13 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
                 RetentionEvaluator.decide(
                     candidate, siblingPoints.getLast(), validator.heldGids(disk))));
     }
-    if (policy.isPresent())
-      others.add(VmDiskRetentionAligner.completeMomentReasons(policy.get(), seen, siblingPoints));
+    Stream.concat(Stream.of(policy), former.stream().map(FormerPolicy::policy))
+        .flatMap(Optional::stream)
+        .forEach(each ->
+            others.add(VmDiskRetentionAligner.completeMomentReasons(each, seen, siblingPoints)));
     return point -> {
       // Policies ignore points that an operator deleted. Such points are removed when their grace
-      // period
-      // expires.
+      // period expires.
       if (volume.deletedPoints().containsKey(point.gid()))
         return PointRemovalDecision.of(point, held.test(point.gid()) ? DELETED : List.of());
       if (retention.isEmpty()) return PointRemovalDecision.of(point, NO_POLICY);

@@ -7,12 +7,14 @@ import io.backstay.model.RetentionPolicy;
 import io.backstay.model.VolumeRecord;
 import io.backstay.platform.SourceIdentity;
 import java.util.AbstractList;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
-import java.util.function.Predicate;
-import java.util.stream.IntStream;
 import java.util.stream.StreamSupport;
 
 /**
@@ -59,43 +61,67 @@ public final class VmDiskRetentionAligner {
 
   /**
    * Returns a function that gives a reason to keep the points that the policy chooses among the
-   * moments that all volumes have. If different disks missed a period's last two backups, no
+   * moments that several volumes share. If different disks missed a period's last two backups, no
    * volume's own choice would restore the VM.
    *
+   * <p>A missed backup cannot be told from a detached disk here. The policy is therefore applied
+   * once for each combination of volumes that occurs, to the moments that all of them have.
+   *
    * @param points the volume's points, oldest first
-   * @param siblings the points of each other volume. A volume is not needed before its first point
+   * @param siblings the points of each other volume
    */
   public static Function<Point, Optional<String>> completeMomentReasons(
       RetentionPolicy policy, List<Point> points, List<List<Point>> siblings) {
     if (siblings.isEmpty()) return _ -> Optional.empty();
+    Map<BitSet, BitSet> indexesBySiblings = groupBySiblings(points, siblings);
+    List<Function<Point, Optional<String>>> reasons = new ArrayList<>();
+    for (BitSet required : indexesBySiblings.keySet()) {
+      BitSet shared = new BitSet();
+      indexesBySiblings.forEach((present, indexes) -> {
+        if (required.stream().allMatch(present::get)) shared.or(indexes);
+      });
+      // The volume's own evaluation covers the list of all points.
+      if (shared.cardinality() < points.size())
+        reasons.add(
+            keepReasons(
+                "the whole VM",
+                RetentionEvaluator.decide(policy, select(points, shared), _ -> false)));
+    }
+    return point -> reasons.stream().flatMap(reason -> reason.apply(point).stream()).findFirst();
+  }
+
+  /** Maps each set of siblings to the indexes of the points that exactly these siblings share. */
+  private static Map<BitSet, BitSet> groupBySiblings(
+      List<Point> points, List<List<Point>> siblings) {
     List<long[]> siblingTimes =
         siblings.stream()
-            .filter(sibling -> !sibling.isEmpty())
             .map(sibling ->
                 sibling.stream().mapToLong(point -> point.time().toEpochMilli()).sorted().toArray())
             .toList();
-    Predicate<Point> isComplete =
-        point -> {
-          long time = point.time().toEpochMilli();
-          return siblingTimes.stream()
-              .allMatch(times -> time < times[0] || Arrays.binarySearch(times, time) >= 0);
-        };
-    if (points.stream().allMatch(isComplete)) return _ -> Optional.empty();
-    // A view, because a week of continuous points is too large to copy.
-    int[] indexes =
-        IntStream.range(0, points.size()).filter(i -> isComplete.test(points.get(i))).toArray();
-    List<Point> complete =
-        new AbstractList<>() {
-          @Override
-          public Point get(int i) {
-            return points.get(indexes[i]);
-          }
+    Map<BitSet, BitSet> groups = new HashMap<>();
+    int index = 0;
+    for (Point point : points) {
+      BitSet present = new BitSet();
+      for (int i = 0; i < siblingTimes.size(); i++)
+        present.set(i, Arrays.binarySearch(siblingTimes.get(i), point.time().toEpochMilli()) >= 0);
+      groups.computeIfAbsent(present, _ -> new BitSet()).set(index++);
+    }
+    return groups;
+  }
 
-          @Override
-          public int size() {
-            return indexes.length;
-          }
-        };
-    return keepReasons("the whole VM", RetentionEvaluator.decide(policy, complete, _ -> false));
+  /** Does not copy the points, which would take too much memory for a week of continuous backup. */
+  private static List<Point> select(List<Point> points, BitSet selected) {
+    int[] indexes = selected.stream().toArray();
+    return new AbstractList<>() {
+      @Override
+      public Point get(int i) {
+        return points.get(indexes[i]);
+      }
+
+      @Override
+      public int size() {
+        return indexes.length;
+      }
+    };
   }
 }

@@ -77,6 +77,21 @@ class VmDiskRetentionAlignerTest {
         .containsExactly(0L, 20L);
   }
 
+  @Test
+  void aDetachedDiskIsNotRequiredForACompleteMoment() {
+    List<Point> first = points(0, 70, 80, 90, 130);
+    List<Point> second = points(0, 70, 80, 100, 130);
+    for (List<Point> detached : List.of(points(0), points(0, 130))) {
+      var reasons =
+          VmDiskRetentionAligner.completeMomentReasons(HOURLY, first, List.of(second, detached));
+
+      assertThat(first)
+          .filteredOn(point -> reasons.apply(point).isPresent())
+          .extracting(Point::gid)
+          .containsExactly(0L, 80L, 130L);
+    }
+  }
+
   private static ArchiveVolumeMetadata volume(String name, String identity) {
     VolumeRecord record =
         VolumeRecord.builder()
