@@ -192,6 +192,11 @@ public record VolumeRecord(
                 .formatted(volume));
   }
 
+  /** False for a retired volume, and for a VM's volume, whose source only a backup can read. */
+  public boolean hasDevice() {
+    return retired.isEmpty() && VmDisk.parsePseudoPath(device).isEmpty();
+  }
+
   /** Whether new writes reach this archive through the log. */
   public boolean streamsLogToArchive(String archive) {
     return log.isPresent() && retired.isEmpty() && archives.contains(archive);

@@ -52,7 +52,10 @@ public record CopyConditions(
             && RemedySelector.choose(this, archive).kind() == RemedyKind.REPLICATE
             && (conditionOf(archive).hasPoints()
                 || RemedySelector.choose(this, findings.getFirst()).kind() != RemedyKind.RESTORE);
-    if (isFirst && findings.remove(archive)) findings.addFirst(archive);
+    // The first backup must go to the primary archive, from which the others get it.
+    boolean isNew =
+        findings.stream().allMatch(copy -> conditionOf(copy) == CopyCondition.INCOMPLETE);
+    if ((isFirst || isNew) && findings.remove(archive)) findings.addFirst(archive);
     return findings;
   }
 

@@ -84,8 +84,8 @@ public interface RecoverWorkflow {
   /**
    * @param steps completed steps in order; empty if nothing was wrong
    * @param lost describes what these steps could not recover
-   * @param gid newest point that was compared with the source; null if nothing was done
-   * @param proven whether that point fully matches the source; null if nothing was done
+   * @param gid newest point that was compared with the source; null if nothing was compared
+   * @param proven whether that point fully matches the source; null if nothing was compared
    * @param left remaining problems that do not affect the protection of the volume
    */
   @JsonInclude(JsonInclude.Include.NON_NULL)

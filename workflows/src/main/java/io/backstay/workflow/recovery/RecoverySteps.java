@@ -9,6 +9,7 @@ import io.backstay.workflow.core.ChildRunner;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.core.RunSteps;
 import io.backstay.workflow.restore.RestoreSourceWorkflow;
+import io.backstay.workflow.verification.VerifyRestoreWorkflow;
 import io.backstay.workflow.verification.VerifySourceWorkflow;
 import io.temporal.failure.ApplicationFailure;
 import io.temporal.failure.TemporalFailure;
@@ -236,6 +237,15 @@ final class RecoverySteps {
    */
   RecoverWorkflow.Result verifyBackups() {
     if (completed.isEmpty()) return RecoverWorkflow.Result.of(plan, completed, List.of(), null);
+    if (!plan.record().hasDevice()) {
+      // There is no source to compare with, so the newest point is checked against its checksums.
+      ChildRunner.run(
+          steps.progressLog(),
+          input.workflowId() + "/proof",
+          new VerifyRestoreWorkflow.Input(input.volume(), null, null),
+          VerifyRestoreWorkflow.Result.class);
+      return RecoverWorkflow.Result.of(plan, completed, List.copyOf(lost), null);
+    }
     if (plan.record().kind() == VolumeKind.LOGGED)
       new AwaitPointSteps(steps)
           .snapshotAndAwaitRestorable(plan.record(), plan.provenBy(), "prove");

@@ -6,6 +6,7 @@ import io.backstay.archive.points.PointResolver;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.VerifySourceRequest;
+import io.backstay.model.VolumeRecord;
 import io.backstay.model.WorkResult;
 import io.backstay.operation.LedgerEntry;
 import io.backstay.operation.OperationHandler.Completion;
@@ -56,6 +57,11 @@ public final class VerifySourceTask
       ArchiveVolumeMetadata before, Command.StartOperation start, VerifySourceRequest work)
       throws BackstayException {
     if (before.record().isPresent()) before.record().get().requireNotRetired();
+    if (!before.record().map(VolumeRecord::hasDevice).orElse(true))
+      throw ErrorCode.UNSUPPORTED
+          .exception("a virtual machine's disk cannot be compared with its backups")
+          .attempted("compare %s with its source".formatted(start.volume()))
+          .next("to check the stored data: backstay verify " + start.volume());
     boolean isFed = !before.isLogged() || !isReplica(before);
     if (isFed) return before;
     throw ErrorCode.WRONG_STATE
