@@ -422,6 +422,10 @@ public final class PointExportRegistry {
                 Optional.ofNullable(reopening.get(entry.name()))
                     .flatMap(CrashLoopBreaker.TrackedWork::currentDelay)
                     .map(runDelay -> "it is not being served: its archive " + runDelay.reason())),
-        now.isPresent() ? endpoint.clientDescriptions(entry.name()) : List.of());
+        // The client of a temporary export is this archive's own file reader, which stays connected
+        // while it is idle.
+        now.isPresent() && !isTemporary(entry.name())
+            ? endpoint.clientDescriptions(entry.name())
+            : List.of());
   }
 }
