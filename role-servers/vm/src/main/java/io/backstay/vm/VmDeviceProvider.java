@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Files and devices of this host, and the disks of its virtual machines, which have paths such as
@@ -36,6 +37,10 @@ final class VmDeviceProvider implements DeviceProvider {
   private final VmCutRegistry cuts;
   private final LvmSnapshotter snapshots;
   private final VmInventory inventory;
+
+  /** VMs that have volumes but were not found. If one is defined again, the inventory shows it. */
+  private final Set<String> undefinedVms = ConcurrentHashMap.newKeySet();
+
   private final ApprovalCheck approvals;
 
   /** See {@link DeviceProvider#isPathApproved}. */
@@ -201,12 +206,15 @@ final class VmDeviceProvider implements DeviceProvider {
     try {
       for (VmInventory.VmEntry vmEntry : inventory.listCached())
         if (vmEntry.vm().uuid().equals(uuid)) return Optional.of(vmEntry.vm());
+      if (undefinedVms.contains(uuid)) return Optional.empty();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } catch (IOException e) {
       // The call below reports the reason.
     }
-    return libvirt.findVm(uuid);
+    Optional<VirtualMachine> found = libvirt.findVm(uuid);
+    if (found.isEmpty()) undefinedVms.add(uuid);
+    return found;
   }
 
   @Override
