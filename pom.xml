@@ -95,6 +95,7 @@
     <slf4j.version>2.0.20</slf4j.version>
     <logback.version>1.6.6</logback.version>
     <jna.version>5.18.1</jna.version>
+    <angus.version>2.0.5</angus.version>
     <picocli.version>4.7.7</picocli.version>
     <jetty.version>12.1.16</jetty.version>
     <preact.version>10.28.0</preact.version>
@@ -530,6 +531,11 @@
         <groupId>com.tngtech.archunit</groupId>
         <artifactId>archunit</artifactId>
         <version>${archunit.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.eclipse.angus</groupId>
+        <artifactId>angus-mail</artifactId>
+        <version>${angus.version}</version>
       </dependency>
       <dependency>
         <groupId>com.github.victools</groupId>

@@ -14,8 +14,9 @@ go = os.path.join(os.environ.get("GOPATH", os.path.expanduser("~/go")), "pkg/mod
 # The names that the POMs of one licence give it.
 KNOWN = [
     (r"apache.*2|^asl 2", "Apache-2.0"), (r"^mit\b|mit license|bouncy castle", "MIT"), (r"0bsd", "0BSD"),
-    (r"bsd.*3|new bsd|revised bsd", "BSD-3-Clause"), (r"bsd.*2|simplified bsd", "BSD-2-Clause"),
+    (r"bsd.*3|new bsd|revised bsd|^edl 1|eclipse distribution", "BSD-3-Clause"), (r"bsd.*2|simplified bsd", "BSD-2-Clause"),
     (r"creative commons|cc0", "CC0-1.0"), (r"epl.*2|eclipse public license.*2", "EPL-2.0"),
+    (r"^gpl2 w/ cpe", "GPL-2.0-only WITH Classpath-exception-2.0"),
     (r"epl.*1|eclipse public license.*1", "EPL-1.0"), (r"lgpl.*2\.1|lesser general public license", "LGPL-2.1-or-later"),
 ]
 

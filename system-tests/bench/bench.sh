@@ -299,8 +299,12 @@ many() {
   for ((i = logged; i < volumes; i++)); do head -c 1M /dev/urandom >"$work/source/plain$i.img"; done
   bs up >/dev/null
   started=$(bs status | jq -c '[.servers[].pid]')
-  timed "add $((volumes - logged)) plain volumes of 1 MiB" volume add --kind plain --devices "$work/source/*.img"
-  timed "add $logged logged volumes of 16 MiB" volume add "logged{1..$logged}" --size 16M
+  {
+    echo volumes:
+    for ((i = 0; i < logged; i++)); do echo "  logged$i: {size: 16M}"; done
+    for ((i = logged; i < volumes; i++)); do echo "  plain$i: {kind: plain, device: $work/source/plain$i.img}"; done
+  } >"$work/group.yaml"
+  timed "config apply of $volumes volumes" config apply "$work/group.yaml"
   for uri in $(bs volume list | jq -r '.[].nbdUri // empty'); do jobs+=(--name=x "--uri=$uri"); done
   fio --ioengine=nbd --thread --size=16M --rw=randwrite --bs=4k --rate_iops=5 --time_based --runtime=1d "${jobs[@]}" >/dev/null &
   writer=$!
@@ -309,6 +313,7 @@ many() {
     until $launcher schedule list $at -o json | jq -e '.[0].outcome // \"running\" | . != \"running\"'; do sleep 10; done
     $launcher schedule list $at -o json | jq -e '.[0].outcome | debug == \"completed\"'"
   for i in status "status -o json" doctor check; do contender "backstay $i" "$launcher $i $at" true; done
+  contender "backstay config diff" "$launcher config diff $work/group.yaml $at" true
   settle() { :; } # These commands are measured as people use them, with a warm cache.
   race "$volumes volumes, $logged of them being written"
   bs status | jq -r '[.volumes[] | select(.kind == "logged") | .ageSeconds] | "the newest point of a logged volume is at most \(max) s old"'

@@ -9,6 +9,12 @@ import { progress, runLink, runState } from './runs.js';
 
 /** Returns button(id, label, action, gid), and the outcome of the last click to show beside it. */
 export function useActions(volume) {
+  const { button, outcome } = useRunButtons(volumePath(volume, '/runs'));
+  return { button: (id, label, action, gid) => button(id, label, { action, gid }), outcome };
+}
+
+/** Like useActions, but each button(id, label, body) posts its body to this path. */
+export function useRunButtons(path) {
   const [last, setLast] = useState({});
   const [ended, setEnded] = useState(null);
   const { started, error, isStarting } = last;
@@ -17,24 +23,24 @@ export function useActions(volume) {
   if (reply.isCurrent && reply.data?.ended) setEnded(reply.data);
   const run = isFollowed ? reply.isCurrent && reply.data : ended;
 
-  async function start(action, gid) {
+  async function start(body) {
     setLast({ isStarting: true });
     try {
-      const response = await send('POST', volumePath(volume, '/runs'), { body: { action, gid } });
+      const response = await send('POST', path, { body });
       setLast({ started: await response.json() });
     } catch (cause) {
       setLast({ error: cause });
     }
   }
 
-  const button = (selector, label, action, gid) =>
+  const button = (selector, label, body) =>
     el(
       `button${selector}`,
       {
         disabled: !may('run'),
         'aria-disabled': isStarting,
         title: may('run') ? undefined : 'Your token does not allow you to start runs',
-        onClick: () => isStarting || start(action, gid),
+        onClick: () => isStarting || start(body),
       },
       label,
     );

@@ -36,6 +36,8 @@ const PAGES = {
     list: lazy('./runs.js', 'Runs'),
     detail: lazy('./runs.js', 'Run'),
   },
+  schedules: { title: 'Schedules', icon: 'plan', list: lazy('./schedules.js', 'Schedules') },
+  space: { title: 'Space', icon: 'pie', list: lazy('./space.js', 'Space') },
   refused: { title: 'Download', list: lazy('./download.js', 'Refused') },
 };
 

@@ -59,6 +59,7 @@ const KINDS = {
   'node-behind': ['Catalog node S is behind'],
   'node-diverged': ['Catalog node S differs from the leader'],
   'node-unreachable': ['Catalog node S does not answer'],
+  'notify-failing': ['Notifications to S fail'],
   'notify-missing': ['The host of S cannot send notifications'],
   'point-missing': ['V has no restore point'],
   'point-outdated': ['The newest point of V is old', 'Late'],

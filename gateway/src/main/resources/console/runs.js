@@ -1,10 +1,10 @@
-// Runs with their progress, schedules and policies.
+// Runs with their progress.
 
 import { h } from '/vendor/preact.js';
 import { useState } from '/vendor/hooks.js';
-import { coversAll, now, useQuery } from './api.js';
+import { now, useQuery } from './api.js';
 import { el, joined } from './dom.js';
-import { SECOND, bytes, capital, count, duration, full, millis, minute, names } from './format.js';
+import { SECOND, bytes, capital, duration, full, millis, minute, names } from './format.js';
 import { isStale } from './live.js';
 import {
   card,
@@ -164,7 +164,6 @@ export function Runs({ parameters: { volume } }) {
             )),
     ),
     h(Ended, { ended, pending: pending(all) }),
-    !volume && h(Schedules),
   ];
 }
 
@@ -218,93 +217,6 @@ function Ended({ ended, pending }) {
         el('button.quiet', { onClick: () => setLimit(limit + 4 * PAGE_SIZE) }, 'Show more'),
       ),
   );
-}
-
-function Schedules() {
-  const schedules = useQuery('/schedules', { every: 6 * POLL_INTERVAL });
-  const policies = useQuery(coversAll() ? '/policies' : null, { every: 6 * POLL_INTERVAL }).data ?? [];
-  return [
-    policies.length > 0 &&
-      card(
-        'policies',
-        'Policies',
-        null,
-        table(
-          [
-            ['Policy'],
-            ['Volumes', 'long'],
-            ['Backups', 'long'],
-            ['Keeps', 'w long'],
-            ['Copies to', 'w'],
-          ],
-          policies.map(policy => ({
-            key: policy.policy,
-            cells: [
-              el('b', policy.policy),
-              names(policy.covers, 5) || `none match ${policy.volumes}`,
-              policy.when,
-              policy.keep ?? 'all points',
-              joined(policy.copies),
-            ],
-          })),
-        ),
-      ),
-    card(
-      'schedules',
-      'Schedules',
-      null,
-      schedules.error
-        ? failure(schedules.error)
-        : !schedules.data
-          ? loading()
-          : schedules.data.length === 0
-            ? el(
-                'div.form.narrow',
-                el('p.note', 'There are no schedules. This backs up all volumes every hour:'),
-                command(commandLine('policy', 'add', 'hourly', '--volumes', '*', '--every', '1h')),
-              )
-            : table(
-                [
-                  ['Schedule'],
-                  ['Runs', 'w'],
-                  ['Volumes', 'w long'],
-                  ['When', 'w long'],
-                  ['Last run'],
-                  ['Next', 'r'],
-                ],
-                schedules.data.map(scheduleRow),
-              ),
-    ),
-  ];
-}
-
-function scheduleRow(schedule) {
-  const { outcome } = schedule;
-  const isFine = outcome === 'completed';
-  const last = !outcome
-    ? el('span.unknown', schedule.last ? 'Unknown' : 'None yet')
-    : outcome === 'running'
-      ? state('busy', 'Running')
-      : el(
-          'span',
-          { class: isFine ? 'ok' : outcome.startsWith('completed') ? 'warn' : 'bad' },
-          `${outcome.startsWith('completed') ? 'Done' : 'Failed'}, ${minute(schedule.last, now())}`,
-        );
-  const reason = joined([
-    !isFine && outcome !== 'running' && outcome,
-    schedule.missed > 0 && `${count(schedule.missed, 'run')} missed`,
-  ]).join('');
-  return {
-    key: schedule.schedule,
-    cells: [
-      el('b', schedule.schedule),
-      schedule.run,
-      names(schedule.volumes.split(','), 5),
-      schedule.when,
-      [last, reason && el('p.reason', { title: reason }, reason)],
-      schedule.paused ? el('span.warn', 'Paused') : schedule.next ? minute(schedule.next, now()) : 'unknown',
-    ],
-  };
 }
 
 export function Run({ name, parameters: { runId } }) {

@@ -8,11 +8,9 @@ has_replied() { (($(grep -c "$1" replies || true) >= $2)); }
 
 all() {
   start_group
-  local port config=$BACKSTAY_DIR/configs/s0.json options
+  local port options
   port=$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
-  jq ".nbdListen = \"127.0.0.1:$port\"" "$config" >s0.json
-  cat s0.json >"$config"
-  backstay server restart s0
+  backstay server set s0 --nbd-listen "127.0.0.1:$port"
   backstay volume add "$volume" --size 16M
   backstay backup full "$volume"
   backstay snapshot take "$volume" --label empty

@@ -5,6 +5,7 @@ import io.backstay.cli.bucket.BucketCommands;
 import io.backstay.cli.catalog.CatalogCommands;
 import io.backstay.cli.command.AuditedInvocation;
 import io.backstay.cli.command.CliContext;
+import io.backstay.cli.config.ConfigCommands;
 import io.backstay.cli.console.WebConsoleCommand;
 import io.backstay.cli.demo.DemoCommand;
 import io.backstay.cli.doctor.DoctorCommand;
@@ -112,7 +113,7 @@ public final class Backstay implements Callable<Integer> {
       "up down host catalog join* group* status*+ console* check*+ doctor*+ recover* repair* volume*"
           + " vm* backup*+ snapshot+ point* restore+ file* export* verify+ disk* object* apply*+"
           + " replicate synchronize replica retention merge*+ kick* notify kit bucket schedule"
-          + " policy run+ temporal tool dqlite server* manual drill demo";
+          + " policy config* run+ temporal tool dqlite server* manual drill demo";
 
   private static final List<String> COMMAND_NAMES =
       List.of(COMMANDS.replaceAll("[*+]", "").split(" "));
@@ -293,6 +294,7 @@ public final class Backstay implements Callable<Integer> {
       case "retention" -> RetentionCommands.createCommandLine(cliContext);
       case "merge" -> new MergeCommand().bindContext(cliContext);
       case "kick" -> new KickCommand().bindContext(cliContext);
+      case "config" -> ConfigCommands.createCommandLine(cliContext);
       case "notify" -> NotifyCommands.createCommandLine(cliContext);
       case "kit" -> KitCommands.createCommandLine(cliContext);
       case "bucket" -> BucketCommands.createCommandLine(cliContext);

@@ -58,7 +58,7 @@ class ModuleTableIT {
               "host",
               "native core nbd pool bucket catalog storage vm activities workflows client",
               TEMPORAL
-                  + "io.micrometer org.bouncycastle javax.crypto javax.net.ssl javax.security"),
+                  + "io.micrometer org.bouncycastle javax.crypto javax.net.ssl javax.security jakarta.mail org.yaml.snakeyaml.error"),
           row(
               "cli",
               "native dqlite core diff nbd bucket catalog storage proxy archive vm activities workflows client gateway host",

@@ -559,7 +559,8 @@ class GatewayIT {
             List.of(),
             "/",
             List.of(),
-            List.of());
+            List.of(),
+            Map.of());
     HostReport report = new HostReport(node, directory, false, info, Map.of());
     return group
         .gateway("g0")

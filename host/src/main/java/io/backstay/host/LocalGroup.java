@@ -19,6 +19,8 @@ import io.backstay.host.group.GroupStartOptions;
 import io.backstay.host.group.LostDirectoryCheck;
 import io.backstay.host.group.OperatorCredentials;
 import io.backstay.host.group.ProcessLauncher;
+import io.backstay.host.group.ServerSettings;
+import io.backstay.host.group.ServerSettingsStore;
 import io.backstay.host.join.CatalogCopyFetcher;
 import io.backstay.host.kit.KitSourceFile;
 import io.backstay.host.supervisor.CatalogLossHandler;
@@ -271,6 +273,30 @@ public final class LocalGroup implements Closeable {
           .next("to see the group's servers: backstay status");
     client(file).servers().requireUnused(server);
     return controller.removeServer(server, servers, onProgress);
+  }
+
+  /**
+   * Changes the settings of a server on this host, and restarts it if necessary. If it does not
+   * start, the change is rolled back.
+   *
+   * @return all its settings
+   */
+  public ServerSettings configureServer(
+      String server, ServerSettings change, Consumer<String> onProgress)
+      throws BackstayException, IOException, InterruptedException {
+    ServerSettingsStore store = new ServerSettingsStore(layout);
+    ServerSettings before = store.read(server);
+    controller.storeServerSettings(server, change, onProgress);
+    if (store.needsRestart(server) && !isStopped(readGroupFile()))
+      try {
+        controller.restartServers(List.of(server), connection(), onProgress);
+      } catch (BackstayException e) {
+        controller.storeServerSettings(server, before, onProgress);
+        onProgress.accept("the previous settings of %s were restored".formatted(server));
+        throw e;
+      }
+    store.markRestarted(server);
+    return store.read(server);
   }
 
   /** Checks whether a Temporal server meets this group's requirements. Changes nothing. */

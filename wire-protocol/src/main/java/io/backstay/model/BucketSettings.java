@@ -39,6 +39,13 @@ public record BucketSettings(
   public BucketSettings {
     Names.requireValid("bucket", name);
     archives = List.copyOf(archives);
+    requireValidLock(address, lock);
+  }
+
+  /**
+   * @throws IllegalArgumentException if the bucket cannot have this lock
+   */
+  public static void requireValidLock(BucketAddress address, Duration lock) {
     if (lock.isNegative() || lock.compareTo(LOCK_MAX) > 0)
       throw new IllegalArgumentException(
           "a lock can last at most %d days".formatted(LOCK_MAX.toDays()));

@@ -172,4 +172,28 @@ public record ScheduleRecord(
         concurrency,
         repairAfter);
   }
+
+  /**
+   * This schedule as the successor of a stored one. Runs count as missed only if they were due
+   * under the new settings.
+   */
+  public ScheduleRecord replacing(ScheduleRecord stored) {
+    boolean isSameJob =
+        run.equals(stored.run)
+            && when.equals(stored.when)
+            && volumes.equals(stored.volumes)
+            && with.equals(stored.with);
+    return new ScheduleRecord(
+        name,
+        stored.version,
+        volumes,
+        run,
+        with,
+        when,
+        stored.paused,
+        isSameJob ? stored.since : since,
+        policy,
+        concurrency,
+        repairAfter);
+  }
 }

@@ -25,7 +25,14 @@ public record VmInfo(
     List<String> stateFiles,
     List<OmittedDevice> omissions,
     Optional<ScratchShortage> scratch,
-    Optional<BootRehearsalResult> rehearsal) {
+    Optional<BootRehearsalResult> rehearsal,
+    Options options) {
+
+  /** What operators have set for this VM alone; see {@link VmCommand.IncludeVm}. */
+  public record Options(
+      List<String> excluded, Optional<String> scratch, Optional<Long> scratchBytesMax) {
+    public static final Options NONE = new Options(List.of(), Optional.empty(), Optional.empty());
+  }
 
   /** What operators have decided about the VM on this host. */
   public enum BackupInclusion {

@@ -372,14 +372,27 @@ public sealed interface Work {
    * policy removes points without further approval.
    *
    * @param policy empty to keep everything
+   * @param keepAlert true to leave a ransomware alert in force; null to acknowledge it
    */
-  record SetRetention(Optional<RetentionPolicy> policy, Optional<SignedContent> grant)
+  record SetRetention(
+      Optional<RetentionPolicy> policy,
+      Optional<SignedContent> grant,
+      @JsonInclude(JsonInclude.Include.NON_NULL) Boolean keepAlert)
       implements ArchiveWork {
+    public SetRetention(Optional<RetentionPolicy> policy, Optional<SignedContent> grant) {
+      this(policy, grant, null);
+    }
+
+    public boolean acknowledgesAlert() {
+      return !Boolean.TRUE.equals(keepAlert);
+    }
+
     /**
      * The target in the {@link Grant}. It names the policy, so the grant covers no other policy.
      */
     public String grantTarget() {
-      return policy.map(RetentionPolicy::toString).orElse("all");
+      return policy.map(RetentionPolicy::toString).orElse("all")
+          + (acknowledgesAlert() ? "" : ", keep alert");
     }
 
     /** True, because the policy will remove points. */
@@ -395,7 +408,7 @@ public sealed interface Work {
 
     @Override
     public Work withGrant(Optional<SignedContent> given) {
-      return new SetRetention(policy, given);
+      return new SetRetention(policy, given, keepAlert);
     }
   }
 

@@ -686,6 +686,17 @@ public sealed interface Command {
   record ShowSchedules() implements ForConsole {}
 
   /**
+   * Run a backup or verification schedule now, for the holder of a token. The worker verifies the
+   * token.
+   */
+  record RunSchedule(SignedContent token, String schedule) implements ForConsole {
+    public RunSchedule {
+      Objects.requireNonNull(token, "token");
+      Names.requireValid("schedule", schedule);
+    }
+  }
+
+  /**
    * Start a run for the holder of a token. The worker verifies the token.
    *
    * @param gid the point to verify or restore; empty for the newest

@@ -54,6 +54,7 @@ public sealed interface Reply {
    * @param rehearsals the last restore drill on this host of each VM, wherever that VM runs, by the
    *     prefix of its volumes
    * @param standbyChecks the last check of this host as the standby of each VM, by the same prefix
+   * @param includesNewVms whether VMs are backed up as soon as they are defined
    */
   record Vms(
       List<VmInfo> vms,
@@ -62,7 +63,8 @@ public sealed interface Reply {
       boolean hasLibvirt,
       List<LaunchedVmRestore> launched,
       Map<String, VmInfo.BootRehearsalResult> rehearsals,
-      Map<String, VmInfo.StandbyCheck> standbyChecks)
+      Map<String, VmInfo.StandbyCheck> standbyChecks,
+      boolean includesNewVms)
       implements Reply {
 
     /**
@@ -83,7 +85,14 @@ public sealed interface Reply {
     public static Vms unavailable(
         String error, boolean hasLibvirt, List<LaunchedVmRestore> launched) {
       return new Vms(
-          List.of(), List.of(), Optional.of(error), hasLibvirt, launched, Map.of(), Map.of());
+          List.of(),
+          List.of(),
+          Optional.of(error),
+          hasLibvirt,
+          launched,
+          Map.of(),
+          Map.of(),
+          false);
     }
 
     public Optional<VmInfo> find(String uuid) {

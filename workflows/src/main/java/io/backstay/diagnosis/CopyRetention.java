@@ -6,7 +6,7 @@ import io.backstay.model.VolumeRecord;
 import io.backstay.policy.Plan;
 import io.backstay.policy.RetentionScheduleResolver;
 import io.backstay.wire.Reply;
-import io.backstay.workflow.retention.SharedRetentionLookup;
+import io.backstay.wire.SharedRetentionLookup;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;

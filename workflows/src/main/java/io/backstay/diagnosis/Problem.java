@@ -46,6 +46,8 @@ public record Problem(
     VOTERS_NOT_SPREAD(false),
     /** A host that may become the active one cannot send notifications. */
     NOTIFY_MISSING(false),
+    /** The last notification to a target could not be delivered. */
+    NOTIFY_FAILING(false),
     /** The catalog has several nodes, but only the first host has an operator's key. */
     KEYS_NOT_SPREAD(false),
     /** The server's data has diverged from the group, for example in a rehearsal. */

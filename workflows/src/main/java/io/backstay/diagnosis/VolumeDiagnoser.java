@@ -14,6 +14,7 @@ import io.backstay.wire.AttachmentStatus;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import io.backstay.wire.ScrubInfo;
+import io.backstay.wire.SharedRetentionLookup;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.backup.HashBackupWorkflow;
 import io.backstay.workflow.backup.SnapshotWorkflow;
@@ -23,7 +24,6 @@ import io.backstay.workflow.replication.ReplicateWorkflow;
 import io.backstay.workflow.replication.SynchronizeWorkflow;
 import io.backstay.workflow.restore.RestoreDrillWorkflow;
 import io.backstay.workflow.retention.SetRetentionWorkflow;
-import io.backstay.workflow.retention.SharedRetentionLookup;
 import io.backstay.workflow.verification.VerifyRestoreWorkflow;
 import io.backstay.workflow.verification.VerifySourceWorkflow;
 import io.backstay.workflow.volume.ResizeWorkflow;
@@ -525,8 +525,7 @@ public final class VolumeDiagnoser {
                 "the retention policy for %s does not cover the copy on %s, so old points are never removed from that copy"
                     .formatted(volumeRecord.volume(), archive),
                 Remedy.manual(
-                        "remove the policy and add it again, or set a separate policy for"
-                            + " this copy",
+                        "extend the policy to this archive with 'backstay policy set', or set a separate policy for this copy",
                         new RemedyStep.StartWorkflow(
                             new SetRetentionWorkflow.Input(
                                 volumeRecord.volume(), archive, shared.get())))

@@ -18,6 +18,7 @@ import io.backstay.wire.CatalogView;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
+import io.backstay.wire.SharedRetentionLookup;
 import io.backstay.wire.VmCommand;
 import io.backstay.workflow.RunType;
 import io.backstay.workflow.backup.FullBackupWorkflow;
@@ -26,7 +27,6 @@ import io.backstay.workflow.batch.ForEachVolumePlanActivities;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import io.backstay.workflow.core.RunInput;
 import io.backstay.workflow.core.RunPayloads;
-import io.backstay.workflow.retention.SharedRetentionLookup;
 import io.backstay.workflow.vm.VmVolumeChangeRuns;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -45,8 +45,7 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
       Set.of(FullBackupWorkflow.TYPE, HashBackupWorkflow.TYPE);
 
   /** The runs that leave out detached disks and excluded VMs. */
-  private static final Set<String> READING_VMS =
-      Set.of("FullBackup", "HashBackup", "VmDrill", "VerifySource");
+  private static final Set<String> READING_VMS = Set.of("FullBackup", "HashBackup", "VmDrill");
 
   /** The runs that leave out retired volumes. */
   private static final Set<String> NEEDING_SOURCE =
@@ -122,13 +121,14 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
     });
   }
 
-  /** The volumes that a run skips, because it would need a source that they no longer have. */
+  /** The volumes that a run skips, because it would need a source that it cannot read. */
   private static Set<String> sourceless(CatalogView view, VmVolumeReconciler vms, String run) {
     Set<String> volumes = new HashSet<>();
     if (READING_VMS.contains(run)) volumes.addAll(vms.volumesNeedingNoBackup());
     if (NEEDING_SOURCE.contains(run))
       for (VolumeRecord record : view.volumes().values())
-        if (record.retired().isPresent()) volumes.add(record.volume());
+        if (record.retired().isPresent() || run.equals("VerifySource") && !record.hasDevice())
+          volumes.add(record.volume());
     return volumes;
   }
 

@@ -118,13 +118,16 @@ public record IneffectiveSchedule(
 
   /** A description of the remedy. */
   public String advice() {
-    String name = schedule.name();
+    String command =
+        schedule
+            .policy()
+            .map("backstay policy set "::concat)
+            .orElse("backstay schedule set " + schedule.name());
     return switch (reason) {
-      case NO_VOLUME_MATCHES ->
-          "remove schedule %s and add it again with the correct names".formatted(name);
+      case NO_VOLUME_MATCHES -> "correct the names with '%s'".formatted(command);
       case UNKNOWN_ARCHIVE, ONLY_COPY, NO_COPY ->
-          "remove schedule %s and add it again with a different archive".formatted(name);
-      case NEEDS_LOG -> "remove schedule %s and add it again with --run backup".formatted(name);
+          "choose a different archive with '%s'".formatted(command);
+      case NEEDS_LOG -> "make backups instead: %s --run backup".formatted(command);
     };
   }
 }

@@ -13,8 +13,10 @@ import io.backstay.wire.Reply;
 import io.backstay.wire.ServerRpc;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 
 /** Accesses a group's schedules in the catalog, which is the authoritative source. */
 public final class CatalogScheduleStore {
@@ -66,16 +68,23 @@ public final class CatalogScheduleStore {
   public OverdueChecker loadOverdueChecker()
       throws BackstayException, IOException, InterruptedException {
     List<ScheduleRecord> schedules = all();
+    return new OverdueChecker(
+        schedules,
+        OverdueChecker.needsVerificationResults(schedules) ? loadVerificationTimes() : Map.of());
+  }
+
+  /** When each copy at a reachable archive was last verified. */
+  public Map<OverdueChecker.CopyKey, Instant> loadVerificationTimes()
+      throws IOException, InterruptedException {
     List<OperationReport> reports = new ArrayList<>();
-    if (OverdueChecker.needsVerificationResults(schedules))
-      for (ServerRecord archive : serverRpc.fetchCatalog().servers(Role.ARCHIVE))
-        try {
-          if (serverRpc.call(archive.name(), new Command.ListOperations(Filter.LAST_PROOFS))
-              instanceof Reply.Operations operations) reports.addAll(operations.reports());
-        } catch (UnreachableException e) {
-          // The archive is unreachable, so its verifications are unknown.
-        }
-    return new OverdueChecker(schedules, OverdueChecker.verified(reports));
+    for (ServerRecord archive : serverRpc.fetchCatalog().servers(Role.ARCHIVE))
+      try {
+        if (serverRpc.call(archive.name(), new Command.ListOperations(Filter.LAST_PROOFS))
+            instanceof Reply.Operations operations) reports.addAll(operations.reports());
+      } catch (UnreachableException e) {
+        // The archive is unreachable, so its verifications are unknown.
+      }
+    return OverdueChecker.verified(reports);
   }
 
   private <T extends Reply> T call(Command command, Class<T> expected)

@@ -28,7 +28,8 @@ class VmVolumeReconcilerTest {
   private static final String UUID = "be1293b6-bb1d-4feb-912d-2115ec49db1e";
   private static final String OTHER = "00000000-bb1d-4feb-912d-2115ec49db1e";
   private static final Reply.Vms EMPTY =
-      new Reply.Vms(List.of(), List.of(), Optional.empty(), true, List.of(), Map.of(), Map.of());
+      new Reply.Vms(
+          List.of(), List.of(), Optional.empty(), true, List.of(), Map.of(), Map.of(), false);
 
   private final Map<String, VolumeRecord> volumes =
       new TreeMap<>(Map.of("web-definition", record("definition"), "web-vda", record("vda")));
@@ -89,9 +90,10 @@ class VmVolumeReconcilerTest {
             List.of(),
             List.of(),
             Optional.empty(),
-            Optional.empty());
+            Optional.empty(),
+            VmInfo.Options.NONE);
     return new Reply.Vms(
-        List.of(vm), List.of(), Optional.empty(), true, List.of(), Map.of(), Map.of());
+        List.of(vm), List.of(), Optional.empty(), true, List.of(), Map.of(), Map.of(), false);
   }
 
   private List<String> changes(Map<String, Reply.Vms> replies) {

@@ -31,7 +31,7 @@ class WorkflowCodeTest {
    */
   private static final Pattern ALLOWED =
       Pattern.compile(
-          "io\\.backstay\\.(model|policy|workflow)\\..*|io\\.backstay\\.wire\\.Reply"
+          "io\\.backstay\\.(model|policy|workflow)\\..*|io\\.backstay\\.wire\\.(Reply|GrantCodec)"
               + "|io\\.backstay\\.platform\\.ExponentialBackoff"
               + "|io\\.backstay\\.activity\\.(\\w+Activities(\\.\\w+)?|ApplicationFailures|ProgressUpdate)"
               + "|io\\.temporal\\.((workflow|failure)\\..*|client\\.WorkflowExecutionAlreadyStarted)"

@@ -12,8 +12,6 @@ import io.backstay.host.bucket.BucketAdmin;
 import io.backstay.model.BackstayException;
 import io.backstay.model.BucketAddress;
 import io.backstay.model.BucketCredentials;
-import io.backstay.wire.BucketInfo;
-import io.backstay.workflow.core.DurationParser;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -120,26 +118,16 @@ public final class BucketCommands {
     @Override
     public Integer call() throws Exception {
       BucketAddress address = store.parseAddress(url);
-      Optional<Duration> locked = Optional.ofNullable(lock).map(Add::parseLock);
+      Optional<Duration> locked = Optional.ofNullable(lock).map(BucketAdmin::parseLock);
       BucketAdmin setup = cliContext.localGroup().bucketAdmin();
       Optional<BucketCredentials> credentials = store.credentials(cliContext, address);
-      if (credentials.flatMap(BucketCredentials::sessionToken).isPresent())
-        throw new IllegalArgumentException(
-            "temporary credentials would expire; the archives need an access key without a session token");
+
       var addRequest = new BucketAdmin.AddRequest(name, address, credentials, locked, archives);
       return awaitKitUpload(
           setup.addOrUpdate(
               addRequest, passphrase.unlockOrCreateKitKey(cliContext, "add the bucket " + name)),
           "backstay replicate VOLUME --to %1$s, or: backstay policy add --copy %1$s"
               .formatted(name));
-    }
-
-    /** Locks are extended once a day, so a shorter one would lapse in between. */
-    private static Duration parseLock(String text) {
-      if (text.equals("off")) return Duration.ZERO;
-      Duration lock = DurationParser.parse(text);
-      if (lock.compareTo(BucketInfo.CHECK_INTERVAL.multipliedBy(2)) >= 0) return lock;
-      throw new IllegalArgumentException("--lock %s: a lock must last at least 2d".formatted(text));
     }
   }
 

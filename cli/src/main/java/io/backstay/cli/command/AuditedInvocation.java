@@ -86,7 +86,8 @@ public final class AuditedInvocation {
     boolean isRehearsal = words.getFirst().equals("drill") && REHEARSALS.contains(second);
     return !READ_ONLY_COMMANDS.contains(words.getFirst())
         && !READ_ONLY_SUBCOMMANDS.contains(second)
-        && !isRehearsal;
+        && !isRehearsal
+        && !(words.getFirst().equals("config") && !second.equals("apply"));
   }
 
   private void log(Instant startedAt, int exit) {

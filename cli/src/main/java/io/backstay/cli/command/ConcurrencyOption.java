@@ -1,7 +1,7 @@
 package io.backstay.cli.command;
 
+import io.backstay.client.schedule.ScheduleSpec;
 import io.backstay.policy.PerServerRunLimiter;
-import io.backstay.workflow.batch.ForEachVolumeWorkflow;
 import java.util.Optional;
 import picocli.CommandLine.Option;
 
@@ -20,10 +20,7 @@ public final class ConcurrencyOption {
 
   /** Empty if the option was not given. */
   public Optional<Integer> limit() {
-    if (limit != null && (limit < 1 || limit > ForEachVolumeWorkflow.Input.CONCURRENCY_MAX))
-      throw new IllegalArgumentException(
-          "--at-once must be between 1 and %d; got %d"
-              .formatted(ForEachVolumeWorkflow.Input.CONCURRENCY_MAX, limit));
+    ScheduleSpec.requireValidConcurrency(limit);
     return Optional.ofNullable(limit);
   }
 }

@@ -91,4 +91,20 @@ public final class ConfirmationPrompt {
     requireTypedName(
         cliContext, "These clients will lose access to their disks. Type 'yes' to continue: ", YES);
   }
+
+  /**
+   * @param changes one line for each change of retention or of a lock
+   */
+  public void confirmRetention(String changes) throws BackstayException, IOException {
+    if (!cliContext.isInteractive())
+      throw ErrorCode.GRANT_REQUIRED
+          .exception("retention and locks need confirmation; no setting was changed")
+          .found(changes)
+          .next("add --yes to confirm");
+    cliContext.output().printMessage(changes);
+    requireTypedName(
+        cliContext,
+        "Retention removes old restore points, and a lock cannot be lifted. Type 'yes' to continue: ",
+        YES);
+  }
 }

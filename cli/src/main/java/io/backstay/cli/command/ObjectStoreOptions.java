@@ -1,5 +1,6 @@
 package io.backstay.cli.command;
 
+import io.backstay.host.bucket.CredentialFiles;
 import io.backstay.model.BackstayException;
 import io.backstay.model.BucketAddress;
 import io.backstay.model.BucketCredentials;
@@ -9,9 +10,6 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.HashMap;
-import java.util.Locale;
-import java.util.Map;
 import java.util.Optional;
 import picocli.CommandLine.Option;
 
@@ -66,60 +64,29 @@ public final class ObjectStoreOptions {
   }
 
   private String certificates() throws IOException {
-    String pem = Files.readString(authority, StandardCharsets.ISO_8859_1);
-    if (pem.contains("-----BEGIN CERTIFICATE-----")) return pem;
-    throw new IllegalArgumentException("%s contains no PEM certificate".formatted(authority));
+    return CredentialFiles.requireCertificate(
+        authority.toString(), Files.readString(authority, StandardCharsets.ISO_8859_1));
   }
 
   /** Empty for a directory. */
   public Optional<BucketCredentials> credentials(CliContext cliContext, BucketAddress address)
       throws IOException, BackstayException {
     if (address.isDirectory()) return Optional.empty();
-    Map<String, String> given = credentials == null ? System.getenv() : lines();
-    Optional<String> access = Optional.ofNullable(given.get("AWS_ACCESS_KEY_ID"));
-    Optional<String> secret = Optional.ofNullable(given.get("AWS_SECRET_ACCESS_KEY"));
-    Console console =
-        credentials == null && secret.isEmpty() && cliContext.isInteractive()
-            ? System.console()
-            : null;
-    if (console != null) {
-      access = Optional.ofNullable(console.readLine("Access key: ")).map(String::strip);
-      secret =
-          Optional.ofNullable(console.readPassword("Secret key: "))
-              .map(String::new)
-              .map(String::strip);
-    }
-    if (access.isPresent() && secret.isPresent())
+    if (credentials != null)
       return Optional.of(
-          new BucketCredentials(
-              access.get(),
-              secret.get(),
-              Optional.ofNullable(given.get("AWS_SESSION_TOKEN"))
-                  .filter(token -> !token.isEmpty())));
+          CredentialFiles.parseCredentials(credentials.toString(), Files.readString(credentials)));
+    Optional<BucketCredentials> given = CredentialFiles.fromVariables(System.getenv());
+    if (given.isPresent()) return given;
+    Console console = cliContext.isInteractive() ? System.console() : null;
+    String access = console == null ? null : console.readLine("Access key: ");
+    char[] secret = access == null ? null : console.readPassword("Secret key: ");
+    if (secret != null)
+      return Optional.of(
+          new BucketCredentials(access.strip(), new String(secret).strip(), Optional.empty()));
     throw ErrorCode.BAD_INPUT
         .exception("no credentials were provided")
         .attempted("connect to " + address)
-        .next(
-            credentials == null
-                ? "add --credentials-file FILE, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
-                : "put the lines 'aws_access_key_id = ...' and 'aws_secret_access_key = ...' into "
-                    + credentials);
-  }
-
-  /** The file's settings, under the names of the matching environment variables. */
-  private Map<String, String> lines() throws IOException {
-    Map<String, String> values = new HashMap<>();
-    for (String line : Files.readAllLines(credentials)) {
-      String[] parts = line.split("=", 2);
-      String name = parts[0].strip().toUpperCase(Locale.ROOT);
-      if (parts.length == 2
-          && name.startsWith("AWS_")
-          && values.put(name, parts[1].strip()) != null)
-        throw new IllegalArgumentException(
-            "%s has several profiles; put the one for this bucket into a file of its own"
-                .formatted(credentials));
-    }
-    return values;
+        .next("add --credentials-file FILE, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
   }
 
   private static Optional<String> variable(String name) {

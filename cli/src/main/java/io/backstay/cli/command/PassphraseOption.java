@@ -24,6 +24,13 @@ public final class PassphraseOption {
           "File whose first line is the recovery kit's passphrase. Default: prompt for it.")
   private Path file;
 
+  /** The option as if it had been given this file. */
+  public static PassphraseOption ofFile(Path file) {
+    PassphraseOption option = new PassphraseOption();
+    option.file = file;
+    return option;
+  }
+
   /**
    * @param attempted what the passphrase is needed for
    */

@@ -3,15 +3,24 @@ package io.backstay.cli.group;
 import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.ConsoleAddressOptions;
 import io.backstay.cli.command.PoolOptions;
+import io.backstay.cli.command.YesOption;
+import io.backstay.cli.config.ConfigSession;
 import io.backstay.cli.server.RestartServerCommand;
 import io.backstay.client.status.StatusReport;
+import io.backstay.host.config.ConfigPlanner;
+import io.backstay.host.config.InitialHost;
+import io.backstay.host.config.SpecFile;
+import io.backstay.host.config.SpecReader;
 import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupStartOptions;
 import io.backstay.host.group.HostNetworkConfig;
 import io.backstay.host.kit.KitKey;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Role;
-import java.util.EnumMap;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -30,6 +39,7 @@ import picocli.CommandLine.Option;
     footer = {
       "  backstay up --dir /srv/backstay",
       "  backstay up --storages 2 --proxies 2 --archives 2",
+      "  backstay up --config backstay.yaml",
       "  backstay up --disks /mnt/d1,/mnt/d2,/mnt/d3,/mnt/d4,/mnt/d5,/mnt/d6",
       "  backstay up --console-url https://backup.example.org"
     })
@@ -88,6 +98,14 @@ public final class UpCommand extends CliCommand {
           "With --address: the IP address that the servers listen on. Default: all" + " addresses.")
   private String listen = HostNetworkConfig.WILDCARD_ADDRESS;
 
+  @Option(
+      names = "--config",
+      paramLabel = "FILE",
+      description =
+          "Take this host's servers from a file, and then apply the file as 'backstay config apply' does.")
+  private Path config;
+
+  @Mixin private YesOption yes;
   @Mixin private ConsoleAddressOptions console;
   @Mixin private PoolOptions pool;
 
@@ -131,6 +149,16 @@ public final class UpCommand extends CliCommand {
 
   @Override
   public Integer call() throws Exception {
+    if (config == null) return start(new InitialHost(address, Map.of(), labels));
+    if (address.isPresent() || !labels.isEmpty())
+      throw new IllegalArgumentException(
+          "with --config, the address and the location come from the file");
+    SpecFile file = SpecReader.read(config);
+    start(InitialHost.of(file, cliContext.localGroup()));
+    return new ConfigSession(cliContext).apply(file, ConfigPlanner.Omitted.KEEP, yes);
+  }
+
+  private int start(InitialHost host) throws BackstayException, IOException, InterruptedException {
     GroupLayout layout = cliContext.layout();
 
     long startedAt = cliContext.env().nanoTime();
@@ -140,10 +168,10 @@ public final class UpCommand extends CliCommand {
             Optional.ofNullable(temporal),
             Optional.ofNullable(namespace),
             Optional.ofNullable(ownerPid),
-            servers(),
-            labels,
+            servers(host),
+            host.labels(),
             test,
-            address,
+            host.address(),
             listen,
             console.options(),
             pool.options(),
@@ -162,6 +190,8 @@ public final class UpCommand extends CliCommand {
         && KitKey.read(layout.directory()).filter(KitKey::hasPassphrase).isEmpty())
       cliContext.printProgress(
           "an encrypted archive accepts backups only after: backstay kit write FILE");
+    // A program expects a single result, which is that of applying the file.
+    if (config != null && cliContext.output().format().isMachineReadable()) return 0;
     print(
         report,
         _ ->
@@ -193,8 +223,8 @@ public final class UpCommand extends CliCommand {
         .orElse("");
   }
 
-  private Map<Role, Integer> servers() {
-    Map<Role, Integer> servers = new EnumMap<>(Role.class);
+  private Map<Role, Integer> servers(InitialHost host) {
+    Map<Role, Integer> servers = new HashMap<>(host.servers());
     if (storages != null) servers.put(Role.STORAGE, storages);
     if (proxies != null) servers.put(Role.PROXY, proxies);
     if (archives != null) servers.put(Role.ARCHIVE, archives);

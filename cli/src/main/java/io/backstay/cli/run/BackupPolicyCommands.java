@@ -2,30 +2,27 @@ package io.backstay.cli.run;
 
 import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.CliContext;
-import io.backstay.cli.command.ConcurrencyOption;
+import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.cli.command.RetentionPrinter;
-import io.backstay.cli.terminal.DailyTimeParser;
+import io.backstay.cli.command.YesOption;
 import io.backstay.cli.terminal.Table;
 import io.backstay.client.GroupClient;
 import io.backstay.client.schedule.BackupPolicySpec;
 import io.backstay.client.schedule.BackupPolicySummary;
+import io.backstay.client.schedule.PolicySettings;
 import io.backstay.client.schedule.RetentionShorthand;
+import io.backstay.client.schedule.ScheduleClient;
 import io.backstay.model.Names;
-import io.backstay.model.RetentionPolicy;
 import io.backstay.policy.Plan;
-import io.backstay.workflow.core.DurationParser;
-import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * {@code policy add | list | remove}: sets up backups, copies and retention for many volumes with
- * one command. A policy is a set of schedules named after it.
+ * {@code policy add | set | list | remove}: sets up backups, copies and retention for many volumes
+ * with one command. A policy is a set of schedules named after it.
  */
 @Command(
     name = "policy",
@@ -43,6 +40,7 @@ public final class BackupPolicyCommands {
   public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new BackupPolicyCommands())
         .addSubcommand(new Add().bindContext(cliContext))
+        .addSubcommand(new Update().bindContext(cliContext))
         .addSubcommand(new ListAll().bindContext(cliContext))
         .addSubcommand(new Remove().bindContext(cliContext));
   }
@@ -51,7 +49,7 @@ public final class BackupPolicyCommands {
       name = "add",
       description = {
         "Add a policy for volumes selected by name or pattern. Volumes that are added later"
-            + " are covered, too.",
+            + " are covered, too. Requires --volumes and --every.",
         "A volume with no points gets a full backup first. Plain volumes then get a new point"
             + " at each interval. Logged volumes are backed up continuously, regardless of the"
             + " interval."
@@ -64,91 +62,65 @@ public final class BackupPolicyCommands {
     @Parameters(paramLabel = "NAME", description = "Name of the policy.")
     private String name;
 
-    @Option(
-        names = "--volumes",
-        required = true,
-        paramLabel = "NAMES",
-        description =
-            "Volumes, separated by commas. '*' matches any characters; vm:NAME selects a virtual machine.")
-    private String volumes;
-
-    @Option(
-        names = "--every",
-        required = true,
-        paramLabel = "TIME",
-        description = "Back up at this interval: 1h, 1d.")
-    private String every;
-
-    @Option(
-        names = "--keep",
-        paramLabel = "LIST",
-        description =
-            "How long to keep points, such as 14d,12m: one point for each of the last 14 days"
-                + " and 12 months. The units h, d, w, m and y mean hours, days, weeks, months and"
-                + " years. All points of the last 2 days are kept as well. Applies to every copy"
-                + " that has no retention policy of its own. Default: all points are kept.")
-    private String keep;
-
-    @Option(
-        names = "--copy",
-        split = ",",
-        paramLabel = "SERVER",
-        description = "Archives and buckets that receive a copy of each point.")
-    private List<String> copies = List.of();
-
-    @Option(
-        names = "--time-zone",
-        paramLabel = "ZONE",
-        description =
-            "Time zone that defines day boundaries for --keep. Default: this host's time zone.")
-    private String zone;
-
-    @Option(
-        names = "--repair",
-        description =
-            "If an archive has been down for an hour, copy its volumes to another archive automatically. Nothing is deleted.")
-    private boolean repair;
-
-    @Option(
-        names = "--repair-after",
-        paramLabel = "TIME",
-        description = "Like --repair, but after this time, such as 10m or 1d.")
-    private String repairAfter;
-
-    @Mixin private ConcurrencyOption concurrency;
+    @Mixin private BackupPolicyOptions options;
 
     @Override
     public Integer call() throws Exception {
-      Optional<RetentionPolicy> kept =
-          Optional.ofNullable(keep)
-              .map(text -> RetentionShorthand.parse(text, DailyTimeParser.parseZone(zone)));
-      Optional<Duration> delay =
-          Optional.ofNullable(repairAfter)
-              .map(DurationParser::parse)
-              .or(() -> Optional.of(BackupPolicySpec.REPAIR_AFTER_DEFAULT).filter(_ -> repair));
-      var policy =
-          new BackupPolicySpec(
-              name, volumes, DurationParser.parse(every), kept, copies, concurrency.limit(), delay);
+      BackupPolicySpec policy = options.toSettings().toSpec(name);
       GroupClient client = cliContext.client();
       ScheduleCommands.print(
           cliContext,
           client.schedules().addPolicy(policy),
           "%s, every %s, keeps %s%s%s"
               .formatted(
-                  volumes,
-                  every,
-                  kept.map(RetentionShorthand::describe).orElse("all points"),
-                  copies.isEmpty() ? "" : ", copies at " + String.join(", ", copies),
-                  delay
+                  policy.volumes(),
+                  Plan.formatDuration(policy.interval()),
+                  policy.keep().map(RetentionShorthand::describe).orElse("all points"),
+                  policy.copies().isEmpty()
+                      ? ""
+                      : ", copies at " + String.join(", ", policy.copies()),
+                  policy
+                      .repairAfter()
                       .map(after -> ", replaces lost copies after " + Plan.formatDuration(after))
                       .orElse("")));
-      if (kept.isPresent())
+      if (policy.keep().isPresent())
         RetentionPrinter.print(
             cliContext,
             client.volumes().catalogRecords().keySet().stream()
-                .filter(Names.selectorPattern(volumes).asMatchPredicate())
+                .filter(Names.selectorPattern(policy.volumes()).asMatchPredicate())
                 .sorted()
                 .toList());
+      return 0;
+    }
+  }
+
+  @Command(
+      name = "set",
+      description = {
+        "Change a policy. Settings that you do not specify are unchanged. Even without options, its retention is extended to archives that were added later.",
+        "New retention needs confirmation. If it replaces earlier retention, the points that were kept until now remain for 7 more days. Otherwise, it removes points at its first daily run."
+      },
+      footer = {
+        "  backstay policy set vms --every 30m",
+        "  backstay policy set vms --keep 30d,12m --copies a1,offsite"
+      })
+  static final class Update extends CliCommand {
+    @Parameters(paramLabel = "NAME", description = "Name of the policy.")
+    private String name;
+
+    @Mixin private BackupPolicyOptions options;
+
+    @Mixin private YesOption yes;
+
+    @Override
+    public Integer call() throws Exception {
+      PolicySettings change = options.toSettings();
+      ScheduleClient schedules = cliContext.client().schedules();
+      ScheduleClient.PolicyPreview preview = schedules.previewPolicyChange(name, change);
+      if (preview.newRetention().isPresent() && !yes.isSet())
+        new ConfirmationPrompt(cliContext)
+            .confirmRetention(name + " " + preview.newRetention().get());
+      ScheduleCommands.print(cliContext, schedules.replacePolicy(preview.policy()), "changed");
       return 0;
     }
   }

@@ -4,15 +4,18 @@ import io.backstay.cli.command.CliCommand;
 import io.backstay.cli.command.CliContext;
 import io.backstay.cli.terminal.LocalTimeFormat;
 import io.backstay.client.schedule.ScheduleClient;
+import io.backstay.client.schedule.ScheduleSettings;
+import io.backstay.client.settings.Settings;
 import io.backstay.model.BackstayException;
 import java.io.IOException;
 import java.time.Instant;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code schedule add | list | pause | resume | trigger | backfill | remove}. */
+/** {@code schedule add | set | list | pause | resume | trigger | backfill | remove}. */
 @Command(
     name = "schedule",
     description = "Start runs automatically, for one volume or many.",
@@ -26,6 +29,7 @@ public final class ScheduleCommands {
   public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new ScheduleCommands())
         .addSubcommand(new AddScheduleCommand().bindContext(cliContext))
+        .addSubcommand(new Update().bindContext(cliContext))
         .addSubcommand(new ListSchedulesCommand().bindContext(cliContext))
         .addSubcommand(new Pause().bindContext(cliContext))
         .addSubcommand(new Resume().bindContext(cliContext))
@@ -55,6 +59,27 @@ public final class ScheduleCommands {
       ScheduleClient.ChangeResult changed = change(cliContext.client().schedules());
       ScheduleCommands.print(cliContext, changed, changed.change());
       return 0;
+    }
+  }
+
+  @Command(
+      name = "set",
+      description =
+          "Change a schedule. Settings that you do not specify are unchanged; the value 'none' removes an optional one.",
+      footer = {
+        "  backstay schedule set offsite --every 30m",
+        "  backstay schedule set nightly --at 01:00 --rate-limit none"
+      })
+  static final class Update extends ScheduleChangeCommand {
+    @Mixin private ScheduleOptions options;
+
+    @Override
+    ScheduleClient.ChangeResult change(ScheduleClient schedules)
+        throws BackstayException, IOException, InterruptedException {
+      ScheduleSettings change = options.toSettings();
+      if (Settings.isEmpty(change))
+        throw new IllegalArgumentException("nothing to change: specify at least one option");
+      return schedules.update(name, change, cliContext::printProgress);
     }
   }
 

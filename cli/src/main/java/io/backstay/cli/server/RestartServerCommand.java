@@ -1,6 +1,7 @@
 package io.backstay.cli.server;
 
 import io.backstay.cli.command.CliCommand;
+import io.backstay.cli.command.CliContext;
 import io.backstay.cli.command.ConfirmationPrompt;
 import io.backstay.client.GroupClient;
 import io.backstay.client.server.NbdOutageImpact;
@@ -11,6 +12,7 @@ import io.backstay.host.group.Version;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ServerRecord;
+import java.io.IOException;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -51,13 +53,7 @@ public final class RestartServerCommand extends CliCommand {
             ? outdatedLocalServers(client.status().reportRequiringVolumeList(), file)
             : names;
     for (String name : wanted) requireLocal(file, name);
-    List<ServerRecord> records =
-        file.servers().stream().filter(server -> wanted.contains(server.name())).toList();
-    if (!yes)
-      new ConfirmationPrompt(cliContext)
-          .confirmClientDisconnect(
-              client.servers().nbdOutageImpact(records, NbdOutageImpact.OutageKind.RESTART),
-              "restart " + String.join(", ", wanted));
+    if (!yes) confirmRestart(cliContext, file, wanted);
     group.controller().restartServers(wanted, group.connection(), cliContext::printProgress);
     print(new Result(wanted, Version.fullVersion()), RestartServerCommand::text);
     return 0;
@@ -77,7 +73,21 @@ public final class RestartServerCommand extends CliCommand {
     return outdatedServers(report).stream().filter(group::hasLocalServer).toList();
   }
 
-  private static void requireLocal(GroupConfigFile file, String name) throws BackstayException {
+  /** Asks for confirmation if restarting these local servers would disconnect clients. */
+  public static void confirmRestart(CliContext cliContext, GroupConfigFile file, List<String> names)
+      throws BackstayException, IOException, InterruptedException {
+    List<ServerRecord> records =
+        file.servers().stream().filter(server -> names.contains(server.name())).toList();
+    new ConfirmationPrompt(cliContext)
+        .confirmClientDisconnect(
+            cliContext
+                .client()
+                .servers()
+                .nbdOutageImpact(records, NbdOutageImpact.OutageKind.RESTART),
+            "restart " + String.join(", ", names));
+  }
+
+  static void requireLocal(GroupConfigFile file, String name) throws BackstayException {
     if (file.hasLocalServer(name)) return;
     throw ErrorCode.UNKNOWN_SERVER
         .exception("there is no server '%s' on this host".formatted(name))

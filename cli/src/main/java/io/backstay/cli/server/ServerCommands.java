@@ -48,7 +48,7 @@ public final class ServerCommands {
   public static CommandLine createCommandLine(CliContext cliContext) {
     return new CommandLine(new ServerCommands())
         .addSubcommand(new ListServersCommand().bindContext(cliContext))
-        .addSubcommand(new SetServerLabelsCommand().bindContext(cliContext))
+        .addSubcommand(new SetServerCommand().bindContext(cliContext))
         .addSubcommand(new RestartServerCommand().bindContext(cliContext))
         .addSubcommand(new DrainServerCommand().bindContext(cliContext))
         .addSubcommand(new RemoveServerCommand().bindContext(cliContext))

@@ -26,7 +26,7 @@ public final class HelpPage extends Help {
           new Section("Everyday", "status doctor backup restore verify console check up down demo"),
           new Section("Data", "volume vm snapshot point file export apply merge"),
           new Section("Copies", "replicate synchronize replica bucket"),
-          new Section("Automation", "policy schedule retention run notify"),
+          new Section("Automation", "config policy schedule retention run notify"),
           new Section("Failures", "recover repair kick drill"),
           new Section("Servers", "host join server disk object catalog group kit temporal"),
           new Section("Tools", "tool dqlite"));

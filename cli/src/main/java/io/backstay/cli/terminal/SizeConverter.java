@@ -1,59 +1,17 @@
 package io.backstay.cli.terminal;
 
-import java.math.BigDecimal;
-import java.util.Locale;
-import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
+import io.backstay.workflow.core.SizeParser;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/**
- * Parses sizes on the command line: 10G and 10GiB are 10 x 2^30 bytes, 10GB is 10 x 10^9. A size
- * with a fraction, such as 1.3G, is rounded down to whole blocks.
- */
+/** Converts an option's value with {@link SizeParser}. */
 public final class SizeConverter implements ITypeConverter<Long> {
-  private static final Pattern SIZE = Pattern.compile("(\\d{1,18}(\\.\\d{1,9})?)\\s*([A-Za-z]*)");
-  private static final long BLOCK_BYTES = 4096;
-  private static final Map<String, Long> UNITS =
-      Map.ofEntries(
-          Map.entry("", 1L),
-          Map.entry("b", 1L),
-          Map.entry("k", 1L << 10),
-          Map.entry("kib", 1L << 10),
-          Map.entry("m", 1L << 20),
-          Map.entry("mib", 1L << 20),
-          Map.entry("g", 1L << 30),
-          Map.entry("gib", 1L << 30),
-          Map.entry("t", 1L << 40),
-          Map.entry("tib", 1L << 40),
-          Map.entry("kb", 1_000L),
-          Map.entry("mb", 1_000_000L),
-          Map.entry("gb", 1_000_000_000L),
-          Map.entry("tb", 1_000_000_000_000L));
-
   @Override
   public Long convert(String text) {
-    Matcher matcher = SIZE.matcher(text.strip());
-    Long unit = matcher.matches() ? UNITS.get(matcher.group(3).toLowerCase(Locale.ROOT)) : null;
     try {
-      long bytes = unit == null ? 0 : parseBytes(new BigDecimal(matcher.group(1)), unit);
-      if (bytes > 0) return bytes;
-    } catch (ArithmeticException e) {
-      throw invalidSizeError(text);
+      return SizeParser.parse(text);
+    } catch (IllegalArgumentException e) {
+      throw new TypeConversionException(e.getMessage());
     }
-    throw invalidSizeError(text);
-  }
-
-  private static long parseBytes(BigDecimal number, long unit) {
-    long bytes = number.multiply(BigDecimal.valueOf(unit)).toBigInteger().longValueExact();
-    boolean whole = number.stripTrailingZeros().scale() <= 0;
-    return whole || bytes < BLOCK_BYTES ? bytes : bytes - bytes % BLOCK_BYTES;
-  }
-
-  private static TypeConversionException invalidSizeError(String text) {
-    return new TypeConversionException(
-        "'%s' is not a valid size: specify a positive value, such as 10G, 1.5T, 512MiB or a number of bytes"
-            .formatted(text));
   }
 }

@@ -168,7 +168,7 @@ final class NbdClientCertificateCommand extends CliCommand {
               .nbdUri
               .map(uri -> "  nbdinfo '" + uri + "'")
               .orElse(
-                  "  %s is served only on a Unix socket: nbdListen is not set in its storage server's configuration"
+                  "  %s is served only on a Unix socket; for TCP, see --nbd-listen in 'backstay server set --help'"
                       .formatted(access.volume)));
     }
     return String.join("\n", lines);

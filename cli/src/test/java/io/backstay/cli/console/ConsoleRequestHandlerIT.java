@@ -298,7 +298,40 @@ class ConsoleRequestHandlerIT {
     return "/run?id=" + URLEncoder.encode(run.workflowId(), StandardCharsets.UTF_8);
   }
 
+  /** Rule CF7. */
+  @Test
+  void onlyBackupAndVerificationSchedulesRunAndTheTokenMustCoverThem() throws Exception {
+    schedule("prune", "*");
+    schedule("all", "*", "HashBackup");
+    schedule("own", "vol*", "VerifyRestore");
+
+    assertThat(runSchedule("*", "prune").error()).contains("only backup and verification");
+    assertThat(runSchedule("vol0", "all").error()).contains("does not cover all volumes");
+    assertThatThrownBy(() ->
+            workers.get("w0").handle(new Command.RunSchedule(signed(token("*", Right.SEE)), "all")))
+        .hasMessageContaining("right 'run'");
+    assertThat(log).isEmpty();
+
+    assertThat(runSchedule("vol0", "own").status()).isEqualTo(202);
+    assertThat(runSchedule("*", "all").status()).isEqualTo(202);
+    assertThat(runSchedule("*", "own").status()).isEqualTo(429);
+    assertThat(log).hasSize(2);
+  }
+
+  private HttpResult runSchedule(String volumes, String schedule) throws Exception {
+    return group.send(
+        "g0",
+        "POST /api/v1/schedule/runs",
+        "{\"schedule\":\"%s\"}".formatted(schedule),
+        "Content-Type: application/json",
+        "Authorization: Bearer " + token(volumes, Right.RUN).token());
+  }
+
   private void schedule(String name, String volumes) throws Exception {
+    schedule(name, volumes, "Retain");
+  }
+
+  private void schedule(String name, String volumes, String run) throws Exception {
     group.callExpectingSuccess(
         "c0",
         new Command.WriteSchedule(
@@ -306,8 +339,8 @@ class ConsoleRequestHandlerIT {
                 name,
                 0,
                 volumes,
-                "Retain",
-                Map.of("grant", SECRET),
+                run,
+                run.equals("Retain") ? Map.of("grant", SECRET) : Map.of(),
                 new Recurrence.Every(Duration.ofDays(1)),
                 false,
                 Instant.now())));

@@ -97,10 +97,19 @@ class SchemasIT {
                 .collect(Collectors.toMap(row -> row.type().getRawClass(), Row::file)));
     Map<String, ObjectNode> made = new TreeMap<>();
     for (Row row : rows) made.put(row.name(), schemas.generate(row.type(), row.title()));
+    describeAsInput(made.get("config"));
 
     for (Row row : rows)
       assertCurrent(SchemaValidator.directory().resolve(row.file()), made.get(row.name()));
     assertCurrent(OPEN_API, OpenApiGenerator.generate(ApiRoutes.ROUTES, made));
+  }
+
+  /** In a file that people write, every key is optional, but unknown keys and null are errors. */
+  private static void describeAsInput(JsonNode node) {
+    node.forEach(SchemasIT::describeAsInput);
+    if (!(node instanceof ObjectNode schema)) return;
+    if (schema.has("properties")) schema.put("additionalProperties", false).remove("required");
+    if (schema.path("type").isArray()) schema.set("type", schema.get("type").get(0));
   }
 
   private static void assertCurrent(Path file, JsonNode made) throws IOException {

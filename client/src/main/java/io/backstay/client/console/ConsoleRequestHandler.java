@@ -54,7 +54,8 @@ public final class ConsoleRequestHandler {
       case Command.ShowRun show -> cache.get(show, RUNS_TTL, () -> document(show(show)));
       case Command.ShowSchedules all ->
           cache.get(all, SCHEDULES_TTL, () -> document(new ScheduleClient(connection).list()));
-      case Command.StartRun start -> start(start);
+      case Command.StartRun run -> start(() -> document(starter.start(run)));
+      case Command.RunSchedule run -> start(() -> document(starter.start(run)));
     };
   }
 
@@ -102,11 +103,11 @@ public final class ConsoleRequestHandler {
     return meter;
   }
 
-  private Reply start(Command.StartRun start) throws BackstayException, InterruptedException {
+  private Reply start(ReplyCache.Loader starting) throws BackstayException, InterruptedException {
     try {
-      StartedRun started = starter.start(start);
+      Reply started = starting.load();
       cache.clear();
-      return document(started);
+      return started;
     } catch (IOException e) {
       throw new BackstayException(unreachable(e));
     }

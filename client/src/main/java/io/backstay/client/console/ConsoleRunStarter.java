@@ -6,6 +6,7 @@ import io.backstay.client.connection.CommandError;
 import io.backstay.client.connection.VolumeLookup;
 import io.backstay.client.point.LocatedPoint;
 import io.backstay.client.point.PointClient;
+import io.backstay.client.schedule.ScheduledRunKind;
 import io.backstay.client.volume.RequiredBackupKind;
 import io.backstay.model.AccessToken;
 import io.backstay.model.AuditEntry;
@@ -13,6 +14,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Names;
 import io.backstay.model.Reservation;
+import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ServerRecord;
 import io.backstay.model.TokenPermittedRun;
 import io.backstay.model.VolumeRecord;
@@ -21,9 +23,9 @@ import io.backstay.policy.ArchiveSelector;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
+import io.backstay.worker.CatalogScheduleStore;
 import io.backstay.worker.RunKey;
 import io.backstay.worker.RunListEntry;
-import io.backstay.worker.TemporalRunClient;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.backup.HashBackupWorkflow;
 import io.backstay.workflow.backup.SnapshotWorkflow;
@@ -98,16 +100,75 @@ public final class ConsoleRunStarter {
           "the disks of a virtual machine are always backed up together");
 
     String id = "console/%s/%s".formatted(volumes.getFirst(), request.action().externalName());
-    TemporalRunClient runs = connection.temporalRunClient();
-    Optional<RunListEntry> previous = runs.findLatestEntry(id);
-    if (previous.isPresent()) requireFinished(previous.get(), request, now);
+    Optional<RunKey> previous = requireFinished(id, attempted(request), now);
     RunInput<?> input = input(request, record, volumes, view);
-    RunKey run =
-        runs.startIfNoNewerRun(previous.map(RunListEntry::run), id, input, token.displayName())
-            .orElseThrow(() -> tooSoonError(request, id, now));
+    return start(
+        id,
+        previous,
+        input,
+        volumes.size() > 1 ? "backup of " + Names.formatFirstFew(volumes) : input.summary(),
+        token);
+  }
 
-    String summary =
-        volumes.size() > 1 ? "backup of " + Names.formatFirstFew(volumes) : input.summary();
+  /** Each schedule has one workflow id too, and therefore its own limit. */
+  StartedRun start(Command.RunSchedule request)
+      throws BackstayException, IOException, InterruptedException {
+    AccessToken token = signatureVerifier.verifyToken(request.token());
+    CatalogView view = connection.serverRpc().fetchCatalog();
+    Instant now = connection.env().now();
+    token.requireValid(view.revocations(), now);
+    token.requireCoversVolume(AccessToken.Right.RUN, now);
+    ScheduleRecord schedule =
+        new CatalogScheduleStore(connection.serverRpc()).get(request.schedule());
+    String volumes =
+        token.coversAllVolumes()
+            ? schedule.volumes()
+            : requireCoveredVolumes(token, schedule, view);
+    if (!ScheduledRunKind.isPermittedByToken(schedule.run()))
+      throw ErrorCode.NOT_AUTHORISED
+          .exception("the console can run only backup and verification schedules")
+          .next("backstay schedule trigger " + schedule.name());
+    if (schedule.paused())
+      throw ErrorCode.WRONG_STATE
+          .exception("an operator has paused this schedule")
+          .next("backstay schedule resume " + schedule.name());
+
+    String id = "console-schedule/" + schedule.name();
+    String summary = "schedule " + schedule.name();
+    var input =
+        new ForEachVolumeWorkflow.Input(
+            volumes, schedule.run(), schedule.with(), schedule.concurrency().orElse(null));
+    return start(id, requireFinished(id, "run " + summary, now), input, summary, token);
+  }
+
+  /**
+   * Returns names instead of the schedule's pattern, which could match other volumes by the time
+   * that the run starts.
+   */
+  private static String requireCoveredVolumes(
+      AccessToken token, ScheduleRecord schedule, CatalogView view) throws BackstayException {
+    List<String> volumes =
+        view.volumes().keySet().stream()
+            .filter(Names.selectorPattern(schedule.volumes()).asMatchPredicate())
+            .sorted()
+            .toList();
+    if (!volumes.isEmpty()
+        && volumes.stream()
+            .flatMap(volume -> backedUpWith(view.volumes().get(volume), view).stream())
+            .allMatch(token::coversVolume)) return String.join(",", volumes);
+    throw token.accessDeniedError(
+        "the token does not cover all volumes of this schedule", "it is for " + token.volumes());
+  }
+
+  private StartedRun start(
+      String id, Optional<RunKey> previous, RunInput<?> input, String summary, AccessToken token)
+      throws BackstayException, IOException, InterruptedException {
+    Instant now = connection.env().now();
+    RunKey run =
+        connection
+            .temporalRunClient()
+            .startIfNoNewerRun(previous, id, input, token.displayName())
+            .orElseThrow(() -> tooSoonError(summary, id, now));
     log.accept(
         new AuditEntry(
             now, token.displayName(), host, "console: " + summary, CommandError.EXIT_DETACHED));
@@ -131,12 +192,15 @@ public final class ConsoleRunStarter {
         .toList();
   }
 
-  private static void requireFinished(RunListEntry previous, Command.StartRun request, Instant now)
-      throws BackstayException {
-    String id = previous.run().workflowId();
-    if (now.isBefore(previous.started().plus(START_INTERVAL_MIN)))
-      throw tooSoonError(request, id, previous.started());
-    if (previous.ended().isEmpty()) throw alreadyRunningError(request, id);
+  /** Returns the previous run with this id, if any. */
+  private Optional<RunKey> requireFinished(String id, String attempted, Instant now)
+      throws BackstayException, IOException {
+    Optional<RunListEntry> previous = connection.temporalRunClient().findLatestEntry(id);
+    if (previous.isEmpty()) return Optional.empty();
+    Instant started = previous.get().started();
+    if (now.isBefore(started.plus(START_INTERVAL_MIN))) throw tooSoonError(attempted, id, started);
+    if (previous.get().ended().isEmpty()) throw alreadyRunningError(attempted, id);
+    return previous.map(RunListEntry::run);
   }
 
   private RunInput<?> input(
@@ -148,7 +212,7 @@ public final class ConsoleRunStarter {
         for (Reservation held : view.reservations())
           if (volumes.contains(held.volume())
               && connection.temporalRunClient().findOpen(held.workflowId()).isPresent())
-            throw alreadyRunningError(request, held.workflowId());
+            throw alreadyRunningError(attempted(request), held.workflowId());
         // Like a policy's backup: the disks are frozen together, and new disks are copied in full.
         yield volumes.size() > 1
             ? new ForEachVolumeWorkflow.Input(
@@ -240,21 +304,21 @@ public final class ConsoleRunStarter {
         null);
   }
 
-  private static BackstayException tooSoonError(Command.StartRun request, String id, Instant last) {
+  private static BackstayException tooSoonError(String attempted, String id, Instant last) {
     Instant again = last.plus(START_INTERVAL_MIN).plusSeconds(1).truncatedTo(ChronoUnit.SECONDS);
     return ErrorCode.BUSY
         .exception(
             "the console can start this action only once per volume in %d minutes"
                 .formatted(START_INTERVAL_MIN.toMinutes()))
-        .attempted(attempted(request))
+        .attempted(attempted)
         .found("%s started at %s".formatted(id, last.truncatedTo(ChronoUnit.SECONDS)))
         .next("try again at %s, or use the command line".formatted(again));
   }
 
-  private static BackstayException alreadyRunningError(Command.StartRun request, String id) {
+  private static BackstayException alreadyRunningError(String attempted, String id) {
     return ErrorCode.ALREADY_RUNNING
         .exception("another run of this volume is in progress")
-        .attempted(attempted(request))
+        .attempted(attempted)
         .found(id + " is running")
         .next("try again when it has finished");
   }

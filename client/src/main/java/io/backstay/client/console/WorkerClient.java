@@ -64,6 +64,11 @@ public final class WorkerClient {
     return Cbor.jsonMapper().readValue(query(request, "start a run"), StartedRun.class);
   }
 
+  public StartedRun runSchedule(Command.RunSchedule request)
+      throws BackstayException, IOException, InterruptedException {
+    return Cbor.jsonMapper().readValue(query(request, "run a schedule"), StartedRun.class);
+  }
+
   private byte[] query(Command command, String attempted)
       throws BackstayException, IOException, InterruptedException {
     List<String> workers = FanOutResult.serversWithRoles(connection.serverRpc(), Role.WORKER);

@@ -2,12 +2,13 @@ package io.backstay.client.schedule;
 
 import io.backstay.client.connection.ClientConnection;
 import io.backstay.model.RetentionPolicy;
-import io.backstay.model.Role;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.ScheduleRecord.Recurrence;
-import io.backstay.model.ServerRecord;
 import io.backstay.model.SharedRetention;
-import io.backstay.workflow.core.GrantCodec;
+import io.backstay.policy.BucketArchiveSelector;
+import io.backstay.policy.Plan;
+import io.backstay.wire.GrantCodec;
+import io.backstay.wire.SharedRetentionLookup;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -15,6 +16,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -43,12 +46,90 @@ public record BackupPolicySpec(
 
   public BackupPolicySpec {
     ScheduleSpec.requireMinimumInterval(interval);
-    copies = List.copyOf(copies);
+    copies = copies.stream().distinct().toList();
   }
 
-  List<ScheduleRecord> toSchedules(ClientConnection connection)
+  /**
+   * @param stored schedules whose signed retention is reused if it is this policy's
+   */
+  List<ScheduleRecord> toSchedules(ClientConnection connection, List<ScheduleRecord> stored)
       throws IOException, InterruptedException {
-    Instant now = connection.env().now();
+    String grant =
+        stored.stream()
+            .filter(this::hasSameRetention)
+            .map(part -> (String) part.with().get("grant"))
+            .findFirst()
+            .orElse("");
+    if (keep.isPresent() && grant.isEmpty())
+      grant =
+          GrantCodec.encode(
+              connection
+                  .signer()
+                  .sign(new SharedRetention(connection.groupId(), volumes, keep.get())));
+    List<String> archives =
+        BucketArchiveSelector.allArchiveNames(connection.serverRpc().fetchCatalog());
+    return toSchedules(archives, grant, connection.env().now());
+  }
+
+  /** The names of the policy's schedules in a group with these archives. */
+  public List<String> scheduleNames(List<String> archives) {
+    return toSchedules(archives, "", Instant.EPOCH).stream().map(ScheduleRecord::name).toList();
+  }
+
+  /** Whether exactly these schedules implement the policy. Pauses and signatures are ignored. */
+  public boolean isImplementedBy(List<ScheduleRecord> parts, List<String> archives) {
+    return describeNewRetention(parts, archives).isEmpty()
+        && comparable(parts).equals(comparable(toSchedules(archives, "", Instant.EPOCH)));
+  }
+
+  /**
+   * The retention that these schedules do not apply yet, for an operator to confirm; empty if there
+   * is none.
+   */
+  public Optional<String> describeNewRetention(List<ScheduleRecord> parts, List<String> archives) {
+    Set<String> unchanged =
+        parts.stream()
+            .filter(this::hasSameRetention)
+            .map(ScheduleRecord::name)
+            .collect(Collectors.toSet());
+    List<String> places =
+        toSchedules(archives, "", Instant.EPOCH).stream()
+            .filter(part ->
+                part.run().equals(ScheduledRunKind.RETAIN.workflow)
+                    && !unchanged.contains(part.name()))
+            .map(part -> part.with().getOrDefault("archive", "the primary archive").toString())
+            .toList();
+    return keep.filter(_ -> !places.isEmpty())
+        .map(policy ->
+            "removes old points of '%s' at %s; keeps %s, and all points of the last %s"
+                .formatted(
+                    volumes,
+                    String.join(", ", places),
+                    RetentionShorthand.describe(policy),
+                    Plan.formatDuration(policy.within())));
+  }
+
+  private boolean hasSameRetention(ScheduleRecord part) {
+    return SharedRetentionLookup.findInSchedule(part)
+        .filter(signed ->
+            keep.equals(Optional.of(signed.policy()))
+                && selectors(signed.volumes()).equals(selectors(volumes)))
+        .isPresent();
+  }
+
+  private static List<String> selectors(String volumes) {
+    return ScheduleSettings.selectors(List.of(volumes));
+  }
+
+  private static Map<String, List<Object>> comparable(List<ScheduleRecord> parts) {
+    return parts.stream()
+        .collect(
+            Collectors.toMap(
+                ScheduleRecord::name,
+                part -> List.of(ScheduleSettings.of(part), part.repairAfter())));
+  }
+
+  private List<ScheduleRecord> toSchedules(List<String> archives, String grant, Instant now) {
     List<ScheduleRecord> schedules = new ArrayList<>();
     Recurrence often = new Recurrence.Every(interval);
     schedules.add(
@@ -63,21 +144,13 @@ public record BackupPolicySpec(
               often,
               now));
     if (keep.isEmpty()) return schedules;
-    String grant =
-        GrantCodec.encode(
-            connection
-                .signer()
-                .sign(new SharedRetention(connection.groupId(), volumes, keep.get())));
+
     Recurrence daily = new Recurrence.Every(Duration.ofDays(1));
     schedules.add(
         schedule(
             name + "-keep", ScheduledRunKind.RETAIN.workflow, Map.of("grant", grant), daily, now));
     // Every archive needs its own schedule, because any of them may receive copies later.
-    List<String> archives =
-        connection.serverRpc().fetchCatalog().servers(Role.ARCHIVE).stream()
-            .map(ServerRecord::name)
-            .sorted()
-            .toList();
+
     Stream<String> buckets = copies.stream().filter(copy -> !archives.contains(copy));
     for (String archive :
         Stream.concat(archives.size() > 1 ? archives.stream() : Stream.empty(), buckets).toList())

@@ -4,7 +4,7 @@ import io.backstay.model.Names;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.policy.OverdueChecker;
 import io.backstay.policy.Plan;
-import io.backstay.workflow.retention.SharedRetentionLookup;
+import io.backstay.wire.SharedRetentionLookup;
 import java.util.List;
 import java.util.Optional;
 

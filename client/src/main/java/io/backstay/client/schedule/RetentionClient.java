@@ -22,10 +22,10 @@ import io.backstay.wire.BucketCommand;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ServerRpc;
+import io.backstay.wire.SharedRetentionLookup;
 import io.backstay.worker.CatalogScheduleStore;
 import io.backstay.workflow.retention.RetainWorkflow;
 import io.backstay.workflow.retention.SetRetentionWorkflow;
-import io.backstay.workflow.retention.SharedRetentionLookup;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -148,10 +148,7 @@ public final class RetentionClient {
     Optional<RemovalPreview> preview = Optional.empty();
     if (policy.isPresent()) {
       preview = Optional.of(preview(volume, at, policy.get(), listFrom));
-      // Create the schedule first, so that an interrupted call never leaves a policy without a
-      // schedule.
-      if (addSchedule(new CatalogScheduleStore(servers), record, at))
-        connection.temporalRunClient().scheduleReconciler(servers).reconcile();
+      ensureSchedule(record, at);
     }
     var run =
         runAwaiter.follow(
@@ -160,6 +157,25 @@ public final class RetentionClient {
     RetentionSurvey survey = RetentionSurvey.fetch(servers, connection.env(), List.of(record));
     return new SetPolicyResult(
         run, RetentionChangeReport.of(survey, record, at, preview, connection.env().now()));
+  }
+
+  /**
+   * Like {@link #setPolicy}, for automation: retention that a ransomware alert has suspended stays
+   * suspended.
+   */
+  public RunHandle<SetRetentionWorkflow.Result> startSettingPolicy(
+      String volume, String archive, Optional<RetentionPolicy> policy)
+      throws BackstayException, IOException, InterruptedException {
+    if (policy.isPresent()) ensureSchedule(VolumeLookup.require(servers, volume), archive);
+    return new RunClient(connection)
+        .start(new SetRetentionWorkflow.Input(volume, archive, policy.orElse(null), true));
+  }
+
+  /** The schedule comes first, so that an interrupted call never leaves a policy without one. */
+  private void ensureSchedule(VolumeRecord record, String archive)
+      throws BackstayException, IOException, InterruptedException {
+    if (addSchedule(new CatalogScheduleStore(servers), record, archive))
+      connection.temporalRunClient().scheduleReconciler(servers).reconcile();
   }
 
   private String archive(VolumeRecord record, String named)

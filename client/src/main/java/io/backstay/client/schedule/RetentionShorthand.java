@@ -6,11 +6,12 @@ import java.time.ZoneId;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /** A retention policy in its short form, such as "14d,12m". */
 public final class RetentionShorthand {
   /** Points younger than this are all kept, so a mistake can still be undone after a weekend. */
-  private static final Duration ALL_POINTS = Duration.ofDays(2);
+  static final Duration ALL_POINTS = Duration.ofDays(2);
 
   private RetentionShorthand() {}
 
@@ -18,6 +19,10 @@ public final class RetentionShorthand {
    * @throws IllegalArgumentException if the text is not in the short form
    */
   public static RetentionPolicy parse(String text, ZoneId zone) {
+    return parse(text, ALL_POINTS, zone);
+  }
+
+  static RetentionPolicy parse(String text, Duration within, ZoneId zone) {
     Map<Character, Integer> counts = new LinkedHashMap<>();
     for (String part : text.split(",", -1)) {
       String item = part.strip();
@@ -30,7 +35,7 @@ public final class RetentionShorthand {
     }
     return new RetentionPolicy(
         0,
-        ALL_POINTS,
+        within,
         counts.getOrDefault('h', 0),
         counts.getOrDefault('d', 0),
         counts.getOrDefault('w', 0),
@@ -51,5 +56,16 @@ public final class RetentionShorthand {
         .filter(count -> count.getValue() > 0)
         .map(count -> count.getValue() + " " + count.getKey())
         .collect(Collectors.joining(", "));
+  }
+
+  /** The inverse of {@link #parse}. */
+  static String format(RetentionPolicy policy) {
+    int[] counts = {
+      policy.hourly(), policy.daily(), policy.weekly(), policy.monthly(), policy.yearly()
+    };
+    return IntStream.range(0, counts.length)
+        .filter(i -> counts[i] > 0)
+        .mapToObj(i -> "%d%c".formatted(counts[i], "hdwmy".charAt(i)))
+        .collect(Collectors.joining(","));
   }
 }

@@ -24,7 +24,7 @@ import java.util.Optional;
  *
  * @param replies the replies by archive; unreachable archives are omitted
  */
-record RetentionSurvey(List<ScheduleRecord> schedules, Map<String, Reply.Volumes> replies) {
+public record RetentionSurvey(List<ScheduleRecord> schedules, Map<String, Reply.Volumes> replies) {
   public static RetentionSurvey fetch(ServerRpc servers, Env env, List<VolumeRecord> records)
       throws BackstayException, IOException, InterruptedException {
     List<String> archives =
@@ -52,7 +52,7 @@ record RetentionSurvey(List<ScheduleRecord> schedules, Map<String, Reply.Volumes
   }
 
   /** An archive that has not received the volume yet has no policy for it. */
-  private Optional<Reply.RetentionInfo> info(VolumeRecord record, String archive) {
+  public Optional<Reply.RetentionInfo> info(VolumeRecord record, String archive) {
     if (!record.allArchives().contains(archive))
       return replies.values().stream()
           .flatMap(all ->

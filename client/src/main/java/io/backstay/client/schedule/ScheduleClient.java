@@ -4,17 +4,20 @@ import io.backstay.client.connection.BucketRpcClient;
 import io.backstay.client.connection.ClientConnection;
 import io.backstay.client.connection.NoOperatorKeyException;
 import io.backstay.client.connection.PartialResult;
+import io.backstay.client.settings.Settings;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.VmBackupReadPermission;
+import io.backstay.policy.BucketArchiveSelector;
 import io.backstay.policy.IneffectiveSchedule;
+import io.backstay.policy.RetentionScheduleResolver;
+import io.backstay.wire.GrantCodec;
 import io.backstay.wire.Peer;
 import io.backstay.wire.UnreachableException;
 import io.backstay.worker.CatalogScheduleStore;
 import io.backstay.worker.ScheduleReconciler;
 import io.backstay.worker.TemporalRunClient;
-import io.backstay.workflow.core.GrantCodec;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -24,6 +27,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 
 /**
  * Manages schedules and the policies built from them. Both are stored in the catalog, so they can
@@ -67,23 +71,95 @@ public final class ScheduleClient {
    */
   public ChangeResult add(ScheduleSpec schedule, Consumer<String> warnings)
       throws BackstayException, IOException, InterruptedException {
-    ScheduleRecord record =
-        new ScheduleRecord(
-                schedule.name(),
-                0,
-                schedule.volumes(),
-                schedule.kind().workflow,
-                fields(schedule),
-                schedule.when(),
-                false,
-                connection.env().now())
-            // Each rehearsed VM takes memory from the host's real guests.
-            .withConcurrency(
-                schedule
-                    .concurrency()
-                    .or(() ->
-                        Optional.of(1).filter(_ -> schedule.kind() == ScheduledRunKind.DRILL_VM)));
+    ScheduleRecord record = toRecord(schedule);
+    List<IneffectiveSchedule> idle = validate(record);
+    requireUnusedName(record.name());
+    try {
+      store.writeIfVersionMatches(record);
+    } catch (BackstayException e) {
+      if (e.error().code() != ErrorCode.VERSION_CONFLICT) throw e;
+      throw ErrorCode.ALREADY_EXISTS
+          .exception("a schedule with that name already exists")
+          .attempted("add schedule " + record.name())
+          .next("change it with 'backstay schedule set', or choose another name");
+    }
+    for (IneffectiveSchedule idleSchedule : idle)
+      warnings.accept("the schedule was added, but " + idleSchedule.description());
+    return publish(record.name(), "added");
+  }
 
+  /**
+   * Changes the specified settings. A paused schedule stays paused.
+   *
+   * @throws BackstayException {@code not-found}, {@code unknown-server}, or {@code wrong-state} if
+   *     a policy owns the schedule
+   */
+  public ChangeResult update(String name, ScheduleSettings change, Consumer<String> warnings)
+      throws BackstayException, IOException, InterruptedException {
+    ScheduleRecord before = store.get(name);
+    if (before.policy().isPresent())
+      throw ErrorCode.WRONG_STATE
+          .exception("%s belongs to the policy %s".formatted(name, before.policy().get()))
+          .next("change the policy instead; see: backstay policy set --help");
+    ScheduleSpec wanted = ScheduleSettings.of(before).with(change).toSpec(name);
+    // The schedules that Backstay adds by itself have fields for which there is no option.
+    Map<String, Object> fields =
+        new TreeMap<>(wanted.kind().workflow.equals(before.run()) ? before.with() : Map.of());
+    fields.keySet().removeAll(ScheduleSettings.FIELDS);
+    fields.putAll(wanted.with());
+    if (wanted.kind() == ScheduledRunKind.DRILL_VM) {
+      if (change.volumes() != null && fields.containsKey("storage"))
+        throw new IllegalArgumentException(
+            "%s tests the standby of one VM, so its volumes cannot be changed".formatted(name));
+      // A worker could have altered the stored fields, so only what the operator specified is
+      // signed.
+      if (change.volumes() != null) fields.keySet().retainAll(ScheduleSettings.FIELDS);
+      else if (!fields.containsKey("grant"))
+        throw new IllegalArgumentException(
+            "specify --volumes too, so that the drill may read them");
+    }
+    if (RetentionScheduleResolver.isAutomatic(before.run(), before.with())
+        && !(fields.equals(before.with()) && wanted.volumes().equals(before.volumes())))
+      throw new IllegalArgumentException(
+          "%s applies the policies of 'retention set'; only its times and --at-once can be changed"
+              .formatted(name));
+    ScheduleRecord record =
+        toRecord(
+            new ScheduleSpec(
+                name,
+                wanted.kind(),
+                wanted.volumes(),
+                wanted.when(),
+                fields,
+                wanted.concurrency()));
+    List<IneffectiveSchedule> idle = validate(record);
+    store.writeIfVersionMatches(record.replacing(before));
+    for (IneffectiveSchedule idleSchedule : idle)
+      warnings.accept("the schedule was changed, but " + idleSchedule.description());
+    return publish(name, "changed");
+  }
+
+  private ScheduleRecord toRecord(ScheduleSpec schedule) throws IOException {
+    return new ScheduleRecord(
+            schedule.name(),
+            0,
+            schedule.volumes(),
+            schedule.kind().workflow,
+            fields(schedule),
+            schedule.when(),
+            false,
+            connection.env().now())
+        // Each rehearsed VM takes memory from the host's real guests.
+        .withConcurrency(
+            schedule
+                .concurrency()
+                .or(() ->
+                    Optional.of(1).filter(_ -> schedule.kind() == ScheduledRunKind.DRILL_VM)));
+  }
+
+  /** Refuses an unknown archive, and returns the other reasons why volumes would be skipped. */
+  private List<IneffectiveSchedule> validate(ScheduleRecord record)
+      throws BackstayException, IOException, InterruptedException {
     Optional<String> copy = IneffectiveSchedule.bucketOrArchiveName(record);
     boolean isForBucket =
         copy.isPresent() && new BucketRpcClient(store.serverRpc()).bucketMayExist(copy.get());
@@ -93,26 +169,15 @@ public final class ScheduleClient {
       if (idleSchedule.reason() == IneffectiveSchedule.Reason.UNKNOWN_ARCHIVE)
         throw ErrorCode.UNKNOWN_SERVER
             .exception(idleSchedule.description())
-            .attempted("add schedule " + record.name())
+            .attempted("store schedule " + record.name())
             .next("to see all servers: backstay server list");
-    requireUnusedName(record.name());
-    try {
-      store.writeIfVersionMatches(record);
-    } catch (BackstayException e) {
-      if (e.error().code() != ErrorCode.VERSION_CONFLICT) throw e;
-      throw ErrorCode.ALREADY_EXISTS
-          .exception("a schedule with that name already exists")
-          .attempted("add schedule " + record.name())
-          .next("remove the existing schedule first, or choose another name");
-    }
-    for (IneffectiveSchedule idleSchedule : idle)
-      warnings.accept("the schedule was added, but " + idleSchedule.description());
-    return publish(record.name(), "added");
+    return idle;
   }
 
   /** A rehearsal reads a VM's points, which an operator must permit. */
   private Map<String, Object> fields(ScheduleSpec schedule) throws IOException {
-    if (schedule.kind() != ScheduledRunKind.DRILL_VM) return schedule.with();
+    if (schedule.kind() != ScheduledRunKind.DRILL_VM || schedule.with().containsKey("grant"))
+      return schedule.with();
     Map<String, Object> fields = new TreeMap<>(schedule.with());
     var access =
         new VmBackupReadPermission(
@@ -201,7 +266,7 @@ public final class ScheduleClient {
    */
   public ChangeResult addPolicy(BackupPolicySpec policy)
       throws BackstayException, IOException, InterruptedException {
-    write(policy.name(), policy.toSchedules(connection));
+    write(policy.name(), policy.toSchedules(connection, List.of()));
     return publish(policy.name(), "added");
   }
 
@@ -224,11 +289,12 @@ public final class ScheduleClient {
             .filter(schedule -> schedule.policy().equals(Optional.of(policy.name())))
             .toList();
     return !present.isEmpty()
-        && listed.apply(present).equals(listed.apply(policy.toSchedules(connection)));
+        && listed.apply(present).equals(listed.apply(policy.toSchedules(connection, List.of())));
   }
 
   private void write(String name, List<ScheduleRecord> schedules)
       throws BackstayException, IOException, InterruptedException {
+    for (ScheduleRecord schedule : schedules) validate(schedule);
     List<String> written = new ArrayList<>();
     try {
       for (ScheduleRecord schedule : schedules) {
@@ -241,7 +307,7 @@ public final class ScheduleClient {
       throw ErrorCode.ALREADY_EXISTS
           .exception("a policy or schedule with that name already exists")
           .attempted("add policy " + name)
-          .next("backstay policy remove %s, or choose another name".formatted(name));
+          .next("change the policy with 'backstay policy set', or choose another name");
     }
   }
 
@@ -252,6 +318,68 @@ public final class ScheduleClient {
    */
   public ChangeResult removePolicy(String name)
       throws BackstayException, IOException, InterruptedException {
+    for (ScheduleRecord part : requirePolicy(name)) store.remove(part.name());
+    return publish(name, "removed");
+  }
+
+  /**
+   * A policy after a change.
+   *
+   * @param newRetention what an operator must confirm. Unspecified settings come from the catalog,
+   *     which a worker could have altered
+   */
+  public record PolicyPreview(BackupPolicySpec policy, Optional<String> newRetention) {}
+
+  /**
+   * @throws BackstayException {@code not-found}
+   */
+  public PolicyPreview previewPolicyChange(String name, PolicySettings change)
+      throws BackstayException, IOException, InterruptedException {
+    List<ScheduleRecord> before = requirePolicy(name);
+    BackupPolicySpec policy = Settings.merge(PolicySettings.of(before), change).toSpec(name);
+    return new PolicyPreview(
+        policy,
+        policy.describeNewRetention(
+            before, BucketArchiveSelector.allArchiveNames(connection.serverRpc().fetchCatalog())));
+  }
+
+  /**
+   * Replaces a policy's schedules in place, so an interruption stops no backups; repeat the call to
+   * complete the change. Its retention is signed only if it is new.
+   *
+   * @throws BackstayException {@code not-found}, {@code unknown-server} or {@code already-exists}
+   */
+  public ChangeResult replacePolicy(BackupPolicySpec policy)
+      throws BackstayException, IOException, InterruptedException {
+    String name = policy.name();
+    List<ScheduleRecord> before = requirePolicy(name);
+    List<ScheduleRecord> wanted = policy.toSchedules(connection, before);
+    Map<String, ScheduleRecord> stored =
+        store.all().stream().collect(Collectors.toMap(ScheduleRecord::name, record -> record));
+    for (ScheduleRecord part : wanted) {
+      validate(part);
+      if (!stored.getOrDefault(part.name(), part).policy().equals(part.policy()))
+        throw ErrorCode.ALREADY_EXISTS
+            .exception("the policy needs the name of the schedule " + part.name())
+            .next("remove that schedule, and add it under another name");
+    }
+    for (ScheduleRecord part : wanted) {
+      // Retention that an operator has paused must not start at a new archive either.
+      boolean isPaused =
+          part.run().equals(ScheduledRunKind.RETAIN.workflow)
+              && before.stream().anyMatch(old -> old.paused() && old.run().equals(part.run()));
+      store.writeIfVersionMatches(
+          part.replacing(
+              stored.getOrDefault(part.name(), part.withPaused(isPaused, part.since()))));
+    }
+    for (ScheduleRecord part : before)
+      if (wanted.stream().noneMatch(kept -> kept.name().equals(part.name())))
+        store.remove(part.name());
+    return publish(name, "changed");
+  }
+
+  private List<ScheduleRecord> requirePolicy(String name)
+      throws BackstayException, IOException, InterruptedException {
     List<ScheduleRecord> parts =
         store.all().stream()
             .filter(schedule -> schedule.policy().equals(Optional.of(name)))
@@ -260,8 +388,7 @@ public final class ScheduleClient {
       throw ErrorCode.NOT_FOUND
           .exception("there is no policy '%s'".formatted(name))
           .next("to see all policies: backstay policy list");
-    for (ScheduleRecord part : parts) store.remove(part.name());
-    return publish(name, "removed");
+    return parts;
   }
 
   private ChangeResult publish(String name, String change)

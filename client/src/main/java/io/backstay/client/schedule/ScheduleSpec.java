@@ -43,4 +43,14 @@ public record ScheduleSpec(
       throw new IllegalArgumentException(
           "the interval must be at least 1m; got %ds".formatted(interval.toSeconds()));
   }
+
+  /**
+   * @param limit null for the default
+   */
+  public static void requireValidConcurrency(Integer limit) {
+    if (limit != null && (limit < 1 || limit > ForEachVolumeWorkflow.Input.CONCURRENCY_MAX))
+      throw new IllegalArgumentException(
+          "--at-once must be between 1 and %d; got %d"
+              .formatted(ForEachVolumeWorkflow.Input.CONCURRENCY_MAX, limit));
+  }
 }

@@ -16,19 +16,21 @@ final class BackgroundTaskDiagnoser {
   private BackgroundTaskDiagnoser() {}
 
   /**
-   * Empty while the catalog or Temporal is unavailable. Many tasks need them, and their outage is
-   * reported already.
+   * Reports only failing notifications while the catalog or Temporal is unavailable. Many tasks
+   * need them, and their outage is reported already.
    *
    * @param info the servers' replies, by name
    */
   static List<Problem> diagnose(
       StatusReport report, Map<String, Reply> info, InspectedHosts hosts) {
+    List<Problem> problems = new ArrayList<>(notifications(hosts.local(), ""));
+    for (InspectedHosts.InspectedHost other : hosts.reported())
+      problems.addAll(notifications(other, " on " + other.address()));
     boolean hasCatalog =
         report.servers().stream()
             .anyMatch(server ->
                 server.role() == Role.CATALOG && server.state() == StatusReport.ProcessState.UP);
-    if (!hasCatalog || report.temporal().state() != StatusReport.ProcessState.UP) return List.of();
-    List<Problem> problems = new ArrayList<>();
+    if (!hasCatalog || report.temporal().state() != StatusReport.ProcessState.UP) return problems;
     new TreeMap<>(info)
         .forEach((name, reply) -> {
           if (reply instanceof Reply.ServerInfo server
@@ -45,6 +47,21 @@ final class BackgroundTaskDiagnoser {
       supervisor(other)
           .ifPresent(problem ->
               problems.add(problem.withRemedy(problem.remedy().onHost(other.address()))));
+    return problems;
+  }
+
+  private static List<Problem> notifications(InspectedHosts.InspectedHost host, String where) {
+    List<Problem> problems = new ArrayList<>();
+    new TreeMap<>(host.info().failingNotifications())
+        .forEach((target, failure) ->
+            problems.add(
+                new Problem(
+                    Problem.Kind.NOTIFY_FAILING,
+                    Problem.Subject.server(target + where),
+                    "could not %s: %s".formatted(failure.task(), failure.reason()),
+                    Remedy.manual(
+                        "repair the target or correct its settings; then run%s: backstay notify test"
+                            .formatted(where)))));
     return problems;
   }
 

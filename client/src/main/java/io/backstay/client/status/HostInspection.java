@@ -33,6 +33,7 @@ import java.util.Optional;
  * @param restores directory in which a restore needs no signature
  * @param buckets names of the group's buckets; known only on the first host
  * @param failingTasks the supervisor's tasks that keep failing or hang
+ * @param failingNotifications the notification targets whose last delivery failed, by name
  */
 public record HostInspection(
     Map<String, LocalProcess> processes,
@@ -46,7 +47,8 @@ public record HostInspection(
     List<String> misusedInvitations,
     String restores,
     List<String> buckets,
-    List<TaskFailure> failingTasks) {
+    List<TaskFailure> failingTasks,
+    Map<String, TaskFailure> failingNotifications) {
   public static final String TEMPORAL = Peer.TEMPORAL;
   public static final String SUPERVISOR = "supervisor";
   public static final String UPKEEP = "upkeep";
@@ -105,6 +107,7 @@ public record HostInspection(
     missing = Map.copyOf(missing);
     lost = List.copyOf(lost);
     failingTasks = List.copyOf(failingTasks);
+    failingNotifications = Map.copyOf(failingNotifications);
     crashes = List.copyOf(crashes);
     simulated = List.copyOf(simulated);
     lastSeen = Map.copyOf(lastSeen);
@@ -143,6 +146,7 @@ public record HostInspection(
         List.of(),
         RemedyHostInfo.UNKNOWN.restoreDirectory(),
         List.of(),
-        List.of());
+        List.of(),
+        Map.of());
   }
 }

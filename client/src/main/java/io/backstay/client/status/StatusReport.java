@@ -274,7 +274,7 @@ public record StatusReport(
     }
 
     /** False for a retired volume or a detached VM disk, whose newest point may be of any age. */
-    boolean needsNewPoints() {
+    public boolean needsNewPoints() {
       return !state.equals(DETACHED) && !state.equals(RETIRED);
     }
 

@@ -27,14 +27,14 @@ import java.util.stream.Collectors;
  * @param replies by server
  * @param errors why the VMs of a server are unknown, by server
  */
-record GroupVmInventory(
+public record GroupVmInventory(
     CatalogView view, Map<String, Reply.Vms> replies, Map<String, String> errors) {
   private static final Duration TIMEOUT = Duration.ofSeconds(15);
 
   /** A VM, and the storage server on its host. */
-  record HostedVm(ServerRecord storage, VmInfo vm) {}
+  public record HostedVm(ServerRecord storage, VmInfo vm) {}
 
-  static GroupVmInventory query(
+  public static GroupVmInventory query(
       ClientConnection connection, CatalogView view, List<ServerRecord> storages)
       throws InterruptedException {
     List<String> names = storages.stream().map(ServerRecord::name).toList();
@@ -76,7 +76,7 @@ record GroupVmInventory(
   }
 
   /** Each VM once for each host. If a host has several servers, it is the one that backs it up. */
-  List<HostedVm> all() {
+  public List<HostedVm> all() {
     Map<String, VmVolumes> known = volumes();
     Map<List<String>, HostedVm> all = new LinkedHashMap<>();
     replies.forEach((name, listed) -> {
@@ -90,11 +90,11 @@ record GroupVmInventory(
     return List.copyOf(all.values());
   }
 
-  SortedMap<String, VmVolumes> volumes() {
+  public SortedMap<String, VmVolumes> volumes() {
     return VmVolumes.groupByPrefix(view.volumes().values());
   }
 
-  static boolean isBackedUp(HostedVm hostedVm, Map<String, VmVolumes> known) {
+  public static boolean isBackedUp(HostedVm hostedVm, Map<String, VmVolumes> known) {
     VmVolumes volumes = known.get(hostedVm.vm().prefix());
     return volumes != null && volumes.storageServer().equals(hostedVm.storage().name());
   }

@@ -25,9 +25,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /** A host that is ready to take over a VM: it has a copy of the points, and is tested regularly. */
-record VmStandby(String storage, String archive) {
+public record VmStandby(String storage, String archive) {
   /** In place of a host, removes the standby's schedules. Its copy is kept. */
   static final String NONE = "none";
 
@@ -111,8 +112,23 @@ record VmStandby(String storage, String archive) {
 
   static void removeSchedules(ClientConnection connection, String prefix)
       throws BackstayException, IOException, InterruptedException {
-    for (String part : List.of("copy", "drill", "check"))
-      new ScheduleClient(connection).removeIfExists(scheduleName(prefix, part));
+    for (String name : scheduleNames(prefix)) new ScheduleClient(connection).removeIfExists(name);
+  }
+
+  /**
+   * The schedules that a VM's standby may have, in the order in which they are added and removed.
+   */
+  public static List<String> scheduleNames(String prefix) {
+    return Stream.of("copy", "drill", "check").map(part -> scheduleName(prefix, part)).toList();
+  }
+
+  /** The storage server of a VM's standby; empty unless all its schedules were added. */
+  public static Optional<String> findStorage(String prefix, List<ScheduleRecord> schedules) {
+    String last = scheduleNames(prefix).getLast();
+    return schedules.stream()
+        .filter(schedule -> schedule.name().equals(last))
+        .findFirst()
+        .map(schedule -> (String) schedule.with().get("storage"));
   }
 
   private static ScheduleSpec schedule(

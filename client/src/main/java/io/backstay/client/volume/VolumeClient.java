@@ -7,6 +7,7 @@ import io.backstay.client.connection.VolumeLookup;
 import io.backstay.client.point.PointBrowser;
 import io.backstay.client.run.CompletedRun;
 import io.backstay.client.run.GrantIssuer;
+import io.backstay.client.run.RunAwaiter;
 import io.backstay.client.run.RunClient;
 import io.backstay.client.run.RunHandle;
 import io.backstay.client.status.ServerDiskUsage;
@@ -126,6 +127,17 @@ public final class VolumeClient {
     }
     for (PendingAdd add : running) finish(add, added, result);
     return result;
+  }
+
+  /** Adds a volume, unless the group already has it with the same kind and device. */
+  public void addIfAbsent(AddVolumeWorkflow.Input input, RunAwaiter awaiter)
+      throws BackstayException, IOException, InterruptedException {
+    try {
+      awaiter.follow(runs.start(input));
+    } catch (BackstayException e) {
+      if (e.error().code() != ErrorCode.ALREADY_EXISTS || !exists(input, servers.fetchCatalog()))
+        throw e;
+    }
   }
 
   private record PendingAdd(

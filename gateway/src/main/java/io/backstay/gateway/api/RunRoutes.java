@@ -55,7 +55,16 @@ public final class RunRoutes {
                   "Start a run; each action at most once per volume in 10 minutes",
                   "api-run-started",
                   RunRoutes::start)
-              .withBody("api-run-start"));
+              .withBody("api-run-start"),
+          Route.of(
+                  "POST",
+                  "/schedule/runs",
+                  RequiredAccess.RUN,
+                  "Run a backup or verification schedule now; each at most once in 10 minutes",
+                  "api-run-started",
+                  RunRoutes::runSchedule)
+              .withBody("api-schedule-run")
+              .withScopedTokensAllowed());
 
   private RunRoutes() {}
 
@@ -66,6 +75,11 @@ public final class RunRoutes {
    */
   public record StartRequest(
       TokenPermittedRun action, @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> gid) {}
+
+  /**
+   * @param schedule its name. The token must cover all of its volumes
+   */
+  public record RunScheduleRequest(String schedule) {}
 
   private static void list(ApiCall call)
       throws BackstayException, IOException, InterruptedException {
@@ -139,6 +153,14 @@ public final class RunRoutes {
         new Command.StartRun(
             call.verifiedToken().signed(), call.volume(), start.action(), start.gid());
     call.sendJson(HttpStatus.ACCEPTED_202, workers(call).startRun(request));
+  }
+
+  private static void runSchedule(ApiCall call)
+      throws BackstayException, IOException, InterruptedException {
+    var request =
+        new Command.RunSchedule(
+            call.verifiedToken().signed(), call.readBody(RunScheduleRequest.class).schedule());
+    call.sendJson(HttpStatus.ACCEPTED_202, workers(call).runSchedule(request));
   }
 
   private static WorkerClient workers(ApiCall call) {

@@ -271,4 +271,9 @@ public final class LocalAttachment {
   private Optional<KernelDisk> disk() throws IOException {
     return devices.find(volume).map(AttachedDevice::disk);
   }
+
+  /** What the administrator has asked for; empty if the volume is not attached. */
+  public Optional<AttachmentSpec> spec() throws IOException {
+    return store.find(volume);
+  }
 }

@@ -16,9 +16,11 @@ import io.backstay.model.Names;
 import io.backstay.platform.Env;
 import io.backstay.policy.BucketArchiveSelector;
 import io.backstay.wire.BucketCommand;
+import io.backstay.wire.BucketInfo;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ServerRpc;
+import io.backstay.workflow.core.DurationParser;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Comparator;
@@ -56,7 +58,14 @@ public final class BucketAdmin {
       BucketAddress address,
       Optional<BucketCredentials> credentials,
       Optional<Duration> lock,
-      List<String> archives) {}
+      List<String> archives) {
+    public AddRequest {
+      if (credentials.flatMap(BucketCredentials::sessionToken).isPresent())
+        throw new IllegalArgumentException(
+            "temporary credentials would expire; the archives need an access key without a session token");
+      lock.ifPresent(time -> BucketSettings.requireValidLock(address, time));
+    }
+  }
 
   private final GroupLayout layout;
   private final BucketSettingsStore files;
@@ -302,5 +311,16 @@ public final class BucketAdmin {
       }
     }
     return missed;
+  }
+
+  /**
+   * Parses a duration, or "off" for zero. Locks are extended once a day, so a shorter one would
+   * lapse in between.
+   */
+  public static Duration parseLock(String text) {
+    if (text.equals("off")) return Duration.ZERO;
+    Duration lock = DurationParser.parse(text);
+    if (lock.compareTo(BucketInfo.CHECK_INTERVAL.multipliedBy(2)) >= 0) return lock;
+    throw new IllegalArgumentException("--lock %s: a lock must last at least 2d".formatted(text));
   }
 }

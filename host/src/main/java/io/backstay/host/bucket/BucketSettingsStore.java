@@ -52,7 +52,7 @@ public final class BucketSettingsStore {
   }
 
   /** Includes the buckets that were removed. */
-  List<BucketSettings> all() throws IOException {
+  public List<BucketSettings> all() throws IOException {
     if (!hasBuckets()) return List.of();
     Directory files = FileDirectory.openOrCreate(directory());
     List<BucketSettings> all = new ArrayList<>();

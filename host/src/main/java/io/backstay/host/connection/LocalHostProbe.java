@@ -14,6 +14,7 @@ import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.InvitationMisuseStore;
 import io.backstay.host.group.ProcessSpec;
 import io.backstay.host.group.TaskFailureFile;
+import io.backstay.host.notify.NotifyStore;
 import io.backstay.host.supervisor.LastOutputReader;
 import io.backstay.host.supervisor.ProcessIdentity;
 import io.backstay.host.supervisor.ProcessRegistry;
@@ -77,7 +78,8 @@ public final class LocalHostProbe implements HostProbe {
         List.copyOf(new InvitationMisuseStore(layout).hosts()),
         layout.unsignedRestoresDirectory().toString(),
         new BucketSettingsStore(layout).names(),
-        new TaskFailureFile(layout).failures());
+        new TaskFailureFile(layout).failures(),
+        new NotifyStore(layout).failures(now));
   }
 
   private boolean runsTemporal() {

@@ -181,14 +181,14 @@ public record GroupLayout(Path directory) {
     return directory.resolve("former-host");
   }
 
-  /** The notification target; absent if none is configured. */
+  /** The notification targets; absent if none is configured. */
   public Path notifySettingsFile() {
     return directory.resolve("notify.json");
   }
 
-  /** The findings for which notifications were already sent. */
-  public Path notifiedFindingsFile() {
-    return directory.resolve("run").resolve("told.json");
+  /** What each target has received, and whether it fails. */
+  public Path notifyStateDirectory() {
+    return directory.resolve("run").resolve("notifications");
   }
 
   /** The simulated failures of a test group. */

@@ -32,8 +32,14 @@ public record NbdAddress(HostPort address) {
     ServerConfig config = ServerConfig.read(file);
     if (config.nbdListen().isEmpty()) return Optional.empty();
     HostPort listens = parse(file, config.nbdListen().get());
-    String host = WILDCARD_ADDRESSES.contains(listens.host()) ? localHostName() : listens.host();
+    String host = WILDCARD_ADDRESSES.contains(listens.host()) ? publicName(layout) : listens.host();
     return Optional.of(new NbdAddress(new HostPort(host, listens.port())));
+  }
+
+  /** A joined host cannot issue certificates, and those that it has contain only its address. */
+  private static String publicName(GroupLayout layout) throws IOException {
+    GroupConfigFile group = GroupConfigFile.read(layout);
+    return group.isFirstHost() ? localHostName() : group.hosts().orElseThrow().address();
   }
 
   private static HostPort parse(Path file, String nbdListen) throws IOException {
@@ -49,7 +55,8 @@ public record NbdAddress(HostPort address) {
     return Files.readString(HOST_NAME).strip();
   }
 
-  static Optional<String> shortHostName() throws IOException {
+  /** The name that this host gets in a group with several hosts; empty if it is not a valid one. */
+  public static Optional<String> shortHostName() throws IOException {
     String name = localHostName().replaceFirst("\\..*", "");
     try {
       return Optional.of(Names.requireValidUnquarantined("host", name));

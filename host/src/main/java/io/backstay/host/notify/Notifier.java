@@ -1,49 +1,58 @@
 package io.backstay.host.notify;
 
-import com.fasterxml.jackson.core.type.TypeReference;
+import io.backstay.client.settings.Settings;
 import io.backstay.client.status.DoctorReport;
 import io.backstay.client.status.Finding;
-import io.backstay.device.AtomicFiles;
-import io.backstay.host.group.GroupLayout;
+import io.backstay.diagnosis.Problem;
 import io.backstay.model.BackstayException;
 import io.backstay.platform.Env;
-import io.backstay.wire.Cbor;
+import io.backstay.platform.TaskFailure;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.time.Duration;
+import java.time.LocalDateTime;
+import java.time.LocalTime;
+import java.time.ZoneId;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
- * Sends one notification when a finding appears, and one when it is resolved. A failed notification
- * is retried in the next round.
+ * Tells each target when a finding appears and when it is resolved, and sends the heartbeats and
+ * daily reports. A message is recorded only after its target has accepted it, so it may arrive
+ * twice, and a failed one is retried in the next round.
  */
 public final class Notifier {
   /** Long enough to ignore a server that is just restarting. */
   private static final Duration RECHECK_DELAY = Duration.ofSeconds(15);
 
-  private final GroupLayout layout;
-  private final String group;
-  private final NotifySettings settings;
+  private final NotifyStore store;
+  private final NotificationComposer composer;
   private final Env env;
-  private final FindingSource source;
+  private final Source<DoctorReport> findings;
+  private final Source<DailyReport> reports;
 
   public Notifier(
-      GroupLayout layout, String group, NotifySettings settings, Env env, FindingSource source) {
-    this.layout = layout;
-    this.group = group;
-    this.settings = settings;
+      NotifyStore store,
+      NotificationComposer composer,
+      Env env,
+      Source<DoctorReport> findings,
+      Source<DailyReport> reports) {
+    this.store = store;
+    this.composer = composer;
     this.env = env;
-    this.source = source;
+    this.findings = findings;
+    this.reports = reports;
   }
 
-  /** Asks all servers for the current findings. */
-  public interface FindingSource {
-    DoctorReport fetch() throws IOException, InterruptedException, BackstayException;
+  /** Queries the servers. */
+  public interface Source<T> {
+    T fetch() throws BackstayException, IOException, InterruptedException;
   }
 
   /** Which findings this host reports. */
@@ -56,41 +65,148 @@ public final class Notifier {
   }
 
   /**
-   * @return number of notifications sent
+   * Returns the error of each target that failed, by name. Such a target does not keep the others
+   * from being notified.
    */
-  public int notifyOfChangedFindings(FindingScope scope)
-      throws IOException, InterruptedException, BackstayException {
-    Map<String, Finding> notified = read();
-    if (scope == FindingScope.ONLY_NOTIFIED && notified.isEmpty()) return 0;
-    Map<String, Finding> first = byId(source.fetch());
-    if (scope == FindingScope.ONLY_NOTIFIED) first.keySet().retainAll(notified.keySet());
-    if (first.keySet().equals(notified.keySet())) return 0;
-    env.sleep(RECHECK_DELAY);
-    DoctorReport report = source.fetch();
-    Map<String, Finding> second = byId(report);
-    int sent = 0;
-    for (List<Finding> alike :
-        byCause(
-            second.values(),
-            finding -> !notified.containsKey(finding.id()) && first.containsKey(finding.id()))) {
-      settings.sendNotification(Notification.ofNewFinding(group, env.now(), alike));
-      for (Finding finding : alike) notified.put(finding.id(), finding);
-      write(notified);
-      sent++;
+  public Map<String, String> runRound(FindingScope scope)
+      throws BackstayException, IOException, InterruptedException {
+    List<Delivery> deliveries =
+        store.targets().entrySet().stream()
+            .map(target -> new Delivery(target.getKey(), target.getValue(), scope))
+            .filter(Delivery::isNeeded)
+            .sorted(
+                Comparator.comparing(
+                    delivery -> store.failure(delivery.name).isPresent())) // Timeouts come last.
+            .toList();
+    if (deliveries.isEmpty()) return Map.of();
+    DoctorReport first = findings.fetch();
+    DoctorReport second = first;
+    if (deliveries.stream().anyMatch(delivery -> delivery.hasNews(first))) {
+      env.sleep(RECHECK_DELAY);
+      second = findings.fetch();
     }
-    // While a server is unreachable, a volume's finding can vanish even though the problem remains.
-    Predicate<Finding> isResolved =
-        finding ->
-            !first.containsKey(finding.id())
-                && !second.containsKey(finding.id())
-                && (finding.volume().isEmpty() || report.unknown().isEmpty());
-    for (List<Finding> alike : byCause(notified.values(), isResolved)) {
-      settings.sendNotification(Notification.ofResolved(group, env.now(), alike));
-      for (Finding finding : alike) notified.remove(finding.id());
-      write(notified);
-      sent++;
+    Map<String, String> errors = new TreeMap<>();
+    for (Delivery delivery : deliveries)
+      try {
+        delivery.run(first, second);
+      } catch (IOException | BackstayException e) {
+        errors.put(delivery.name, String.valueOf(e.getMessage()));
+      }
+    return errors;
+  }
+
+  /** One round for one target. */
+  private final class Delivery {
+    private final String name;
+    private final NotifyTarget target;
+    private final FindingScope scope;
+    private final NotifyStore.Sent sent;
+
+    Delivery(String name, NotifyTarget target, FindingScope scope) {
+      this.name = name;
+      this.target = target;
+      this.scope = scope;
+      this.sent = store.sent(name);
     }
-    return sent;
+
+    boolean isNeeded() {
+      return scope == FindingScope.ALL
+          || !sent.findings().isEmpty()
+          || store.failure(name).isPresent();
+    }
+
+    boolean hasNews(DoctorReport report) {
+      return !target.isHeartbeat() && !relevant(report).keySet().equals(sent.findings().keySet());
+    }
+
+    void run(DoctorReport first, DoctorReport second)
+        throws BackstayException, IOException, InterruptedException {
+      if (target.isHeartbeat()) {
+        if (scope == FindingScope.ONLY_NOTIFIED) store.clearFailure(name);
+        else if (relevant(second).isEmpty()) send(composer.test());
+        return;
+      }
+      Optional<TaskFailure> failure = store.failure(name);
+
+      sendChanges(relevant(first), relevant(second), second);
+      if (scope == FindingScope.ALL) sendReportIfDue();
+      if (failure.isPresent()) send(composer.deliveryRestored(failure.get()));
+    }
+
+    /** A target's own failure is left out, because it has ended once a message gets through. */
+    private Map<String, Finding> relevant(DoctorReport report) {
+      Map<String, Finding> relevant = new LinkedHashMap<>();
+      for (Finding finding : report.findings()) {
+        boolean isOwnFailure =
+            finding.kind().equals(Problem.Kind.NOTIFY_FAILING.externalName())
+                && (finding.server().equals(Optional.of(name))
+                    // Two failing heartbeats would otherwise wait for each other.
+                    || target.isHeartbeat() && store.failure(name).isPresent());
+        if (target.wants(finding) && !isOwnFailure) relevant.put(finding.id(), finding);
+      }
+      if (scope == FindingScope.ONLY_NOTIFIED)
+        relevant.keySet().retainAll(sent.findings().keySet());
+      return relevant;
+    }
+
+    private void sendChanges(
+        Map<String, Finding> first, Map<String, Finding> second, DoctorReport report)
+        throws IOException, InterruptedException {
+      Map<String, Finding> notified = sent.findings();
+      for (List<Finding> alike :
+          byCause(
+              second.values(),
+              finding -> !notified.containsKey(finding.id()) && first.containsKey(finding.id()))) {
+        send(composer.found(alike));
+        for (Finding finding : alike) notified.put(finding.id(), finding);
+        store.recordSent(name, sent);
+      }
+      Predicate<Finding> isResolved =
+          finding ->
+              !first.containsKey(finding.id())
+                  && !second.containsKey(finding.id())
+                  && !mayBeHidden(finding, report);
+      for (List<Finding> alike : byCause(notified.values(), isResolved)) {
+        send(composer.resolved(alike));
+        for (Finding finding : alike) notified.remove(finding.id());
+        store.recordSent(name, sent);
+      }
+    }
+
+    private void sendReportIfDue() throws BackstayException, IOException, InterruptedException {
+      Optional<LocalTime> time = Settings.optional(target.options().report()).map(LocalTime::parse);
+      if (time.isEmpty()) return;
+      // The last day on which that time has passed. A new target thus gets a report at once.
+      var day =
+          Optional.of(
+              LocalDateTime.ofInstant(env.now(), ZoneId.systemDefault())
+                  .minusSeconds(time.get().toSecondOfDay())
+                  .toLocalDate());
+      if (day.equals(sent.lastReport())) return;
+      send(composer.report(reports.fetch()));
+      store.recordSent(name, new NotifyStore.Sent(sent.findings(), day));
+    }
+
+    private void send(Notification notification) throws IOException, InterruptedException {
+      try {
+        store.deliver(name, target, notification);
+      } catch (MailSender.PartialDeliveryException e) {
+        // It counts as sent. The store has recorded the error, which becomes a finding.
+      }
+    }
+  }
+
+  /**
+   * While a server is unreachable, its other findings and those of volumes can vanish although the
+   * problems remain.
+   */
+  private static boolean mayBeHidden(Finding finding, DoctorReport report) {
+    boolean isAboutReachability =
+        finding.kind().endsWith("-unreachable") && finding.volume().isEmpty();
+    return !report.unknown().isEmpty()
+        && (!isAboutReachability
+            || report.findings().stream()
+                .anyMatch(other -> other.server().equals(finding.server())));
   }
 
   /** Findings are sent grouped by server, or by kind if they have no server. */
@@ -104,25 +220,5 @@ public final class Notifier {
                 LinkedHashMap::new,
                 Collectors.toList()))
         .values();
-  }
-
-  private static Map<String, Finding> byId(DoctorReport diagnosis) {
-    Map<String, Finding> findings = new LinkedHashMap<>();
-    for (Finding finding : diagnosis.findings()) findings.put(finding.id(), finding);
-    return findings;
-  }
-
-  private Map<String, Finding> read() throws IOException {
-    return Files.exists(layout.notifiedFindingsFile())
-        ? Cbor.jsonMapper()
-            .readValue(
-                Files.readAllBytes(layout.notifiedFindingsFile()),
-                new TypeReference<LinkedHashMap<String, Finding>>() {})
-        : new LinkedHashMap<>();
-  }
-
-  private void write(Map<String, Finding> notified) throws IOException {
-    AtomicFiles.replace(
-        layout.notifiedFindingsFile(), Cbor.jsonMapper().writeValueAsBytes(notified));
   }
 }

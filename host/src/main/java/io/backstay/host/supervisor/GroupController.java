@@ -18,6 +18,8 @@ import io.backstay.host.group.LostDirectoryCheck;
 import io.backstay.host.group.ProcessLauncher;
 import io.backstay.host.group.ProcessSpec;
 import io.backstay.host.group.ServerNameAllocator;
+import io.backstay.host.group.ServerSettings;
+import io.backstay.host.group.ServerSettingsStore;
 import io.backstay.host.group.SystemdSlices;
 import io.backstay.host.group.TemporalServerSetup;
 import io.backstay.model.BackstayException;
@@ -589,6 +591,20 @@ public final class GroupController {
             layout, alone, connector.serverRpc(group), () -> connector.runClient(group), env);
     readiness.awaitServers(_ -> true, onProgress);
     if (!alone.servers(Role.WORKER).isEmpty()) readiness.awaitWorkerPolling(_ -> {});
+  }
+
+  /**
+   * Stores a server's settings for its next start. On the first host, its certificate gets the name
+   * that NBD clients use.
+   */
+  public void storeServerSettings(String server, ServerSettings change, Consumer<String> onProgress)
+      throws BackstayException, IOException, InterruptedException {
+    try (DirectoryLock _ = acquireChangeLock(onProgress);
+        GroupSetup setup = new GroupSetup(layout, env)) {
+      new ServerSettingsStore(layout).update(server, change);
+      GroupConfigFile group = GroupConfigFile.read(layout);
+      if (group.isFirstHost()) setup.issueCertificates(group);
+    }
   }
 
   /** Whether any of the group's processes is running. */

@@ -115,7 +115,8 @@ class InspectedHostsTest {
         List.of(),
         "/g/restores",
         List.of(),
-        List.of());
+        List.of(),
+        Map.of());
   }
 
   private static HostReport report(String host, HostInspection info) {
@@ -172,7 +173,8 @@ class InspectedHostsTest {
             List.of(),
             "/",
             List.of(),
-            List.of());
+            List.of(),
+            Map.of());
 
     assertThat(about("a1", report("h2", info)).remedy().manualTask())
         .contains("run 'backstay doctor' on h2");

@@ -56,6 +56,7 @@ final class CommandLogContext implements AutoCloseable {
           Command.ListRuns _,
           Command.ShowRun _,
           Command.ShowSchedules _,
+          Command.RunSchedule _,
           Command.FindRestoreRoot _,
           Command.Rejoin _,
           Command.RenewCertificate _,

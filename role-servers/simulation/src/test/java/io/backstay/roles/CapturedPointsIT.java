@@ -297,6 +297,17 @@ class CapturedPointsIT {
     store.update(DISK, volume -> volume.withImages(List.of(rewritten)));
     primary.start();
 
+    // Rule CF3: a file may change the policy, but does not acknowledge the alert.
+    var fromFile =
+        new Work.SetRetention(
+            Optional.of(new RetentionPolicy(1, Duration.ZERO, 0, 0, 0, 0, 0, ZoneOffset.UTC)),
+            Optional.empty(),
+            true);
+    run(
+        primary,
+        DISK,
+        fromFile.withGrant(
+            Optional.of(InMemoryGroup.grant("retain", DISK, fromFile.grantTarget(), "file"))));
     keepLastTwo(primary, DEFINITION);
 
     assertThat(continuousTimes(primary, DEFINITION)).hasSize(5);

@@ -21,6 +21,7 @@ import io.backstay.model.RequestingRun;
 import io.backstay.model.Reservation;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.Role;
+import io.backstay.model.ScheduleRecord;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.VolumeRecord;
@@ -101,6 +102,8 @@ final class InMemoryGroup implements AfterEachCallback {
   volatile boolean isCatalogUnreachable;
 
   volatile List<Reservation> reservations = List.of();
+
+  volatile List<ScheduleRecord> schedules = List.of();
 
   /** The catalog's answer to servers that ask about a run. All other requests fail. */
   volatile Function<Command.CheckDestroyAllowed, Reply> catalog = _ -> new Reply.Done();

@@ -32,6 +32,8 @@ record InMemoryServerRpc(Peer self, InMemoryGroup group) implements ServerRpc {
       if (group.isCatalogUnreachable) throw new UnreachableException("c0 is not there", null);
       return group.catalog.apply(asked);
     }
+    if (command instanceof Command.ListSchedules && !group.isCatalogUnreachable)
+      return new Reply.Schedules(group.schedules, Map.of());
     if (command instanceof Command.CheckResumeAllowed && !group.isCatalogUnreachable)
       return group.cancelled.contains(command)
           ? new Reply.Refused(ErrorInfo.of(ErrorCode.CANCELLED, "the run was cancelled"))

@@ -12,17 +12,21 @@ import io.backstay.model.OperationReport;
 import io.backstay.model.Point;
 import io.backstay.model.PointRemovalDecision;
 import io.backstay.model.RetentionPolicy;
+import io.backstay.model.ScheduleRecord;
 import io.backstay.model.SharedRetention;
 import io.backstay.model.ShippingSettings;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
+import io.backstay.wire.GrantCodec;
 import io.backstay.wire.Reply;
 import io.backstay.wire.ReportedProblem;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -256,6 +260,32 @@ class RetainTest {
     assertThat(gids()).hasSize(5);
     keepLastTwo();
     done("own", new Work.Retain());
+    assertThat(gids()).hasSize(5);
+  }
+
+  @Test
+  void anOverlappingPolicyKeepsItsPointsBeforeItHasEverRun() throws Exception {
+    group = new InMemoryGroup();
+    group.start();
+    group.addVolume(2 * MIB, 1);
+    for (int i = 0; i < 5; i++) group.backUp("run/" + i, 2 + i);
+    String grant =
+        GrantCodec.encode(
+            InMemoryGroup.signed(Cbor.write(new SharedRetention("g", "vol0", LAST_HUNDRED))));
+    group.schedules =
+        List.of(
+            new ScheduleRecord(
+                "long-keep",
+                1,
+                "vol0",
+                "Retain",
+                Map.of("grant", grant),
+                new ScheduleRecord.Recurrence.Every(Duration.ofDays(1)),
+                false,
+                Instant.EPOCH));
+
+    done("short", retaining("*", LAST_TWO));
+
     assertThat(gids()).hasSize(5);
   }
 

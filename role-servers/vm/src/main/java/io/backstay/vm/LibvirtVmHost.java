@@ -252,7 +252,12 @@ public final class LibvirtVmHost implements VmHost {
         true,
         restores.activeJobs(),
         settings.get().rehearsals(),
-        settings.get().standbyChecks());
+        settings.get().standbyChecks(),
+        settings
+            .get()
+            .selectionFor(VmSettingsStore.ALL)
+            .filter(VmSettingsStore.BackupSelection::included)
+            .isPresent());
   }
 
   private VmBackupCoverageResolver coverage(List<VmInventory.VmEntry> present) {

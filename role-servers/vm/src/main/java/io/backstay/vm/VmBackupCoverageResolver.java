@@ -143,7 +143,14 @@ record VmBackupCoverageResolver(
             .filter(device -> !excluded.contains(device.part()))
             .toList(),
         Optional.ofNullable(settings.shortages().get(vm.uuid())),
-        Optional.ofNullable(settings.rehearsals().get(prefix)));
+        Optional.ofNullable(settings.rehearsals().get(prefix)),
+        choice
+            .map(selection ->
+                new VmInfo.Options(
+                    excluded.stream().sorted().toList(),
+                    selection.scratch(),
+                    selection.scratchBytesMax()))
+            .orElse(VmInfo.Options.NONE));
   }
 
   private Stream<VmInfo.OmittedDevice> failures(VirtualMachine vm) {

@@ -478,6 +478,28 @@ class ConsoleIT {
     return List.of(NbdTools.run("bash", "-c", "printf '%s\\0' " + command).split("\0"));
   }
 
+  /** Rule CF7. */
+  @Test
+  @Order(7)
+  void aScheduleRunsNowAndEachVolumeShowsItsSpace() {
+    group.runChecked(
+        "policy", "add", "yearly", "--volumes", "large", "--every", "365d", "--keep", "10y");
+    int points = group.runChecked("point", "list", "large").size();
+    show("#/schedules");
+    browser.awaitText("#policies", "10 years");
+    browser.await("[data-name=yearly-keep]");
+    assertThat(browser.has("[data-name=yearly-keep] button")).isFalse();
+
+    browser.click("[data-name=yearly] button");
+
+    browser.await(".outcome[data-state=COMPLETED]");
+    assertThat(group.runChecked("point", "list", "large")).hasSize(points + 1);
+    show("#/space");
+    browser.awaitText("#space-a0 tbody tr", "large");
+    assertThat(browser.texts("#space-a0 [data-name=large] td").getLast()).endsWith("MiB");
+    assertThat(browser.texts(".forecast").getFirst()).matches("Full in .*|No forecast: .*");
+  }
+
   /** Rule W14. */
   @Test
   @Order(8)
@@ -491,6 +513,8 @@ class ConsoleIT {
     pages.put("#/files", "#sources");
     pages.put("#/files/docs?path=/hostile&file=" + "long".repeat(60), "#versions");
     pages.put("#/hosts", "#disks");
+    pages.put("#/schedules", "#policies");
+    pages.put("#/space", "#space-a0");
     pages.put("#/runs", "#ended-runs tbody");
     pages.put("#/runs/" + encoded(run), "#run");
     pages.put("#/volumes/docs", "#timeline");

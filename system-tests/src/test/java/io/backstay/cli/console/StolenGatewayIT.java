@@ -51,6 +51,7 @@ class StolenGatewayIT {
           "ListVolumes",
           "ListPoints",
           "ListVms",
+          "ListCaptures",
           "SummarizePoints",
           "OutlinePointCoverage",
           "ReadCatalog",

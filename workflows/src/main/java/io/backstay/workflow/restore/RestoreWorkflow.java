@@ -6,7 +6,7 @@ import io.backstay.model.WorkResult;
 import io.backstay.policy.ChosenPoint;
 import io.backstay.policy.RestoreArchiveChoice;
 import io.backstay.wire.Cbor;
-import io.backstay.workflow.core.GrantCodec;
+import io.backstay.wire.GrantCodec;
 import io.backstay.workflow.core.HostPath;
 import io.backstay.workflow.core.PointSelector;
 import io.backstay.workflow.core.RateParser;

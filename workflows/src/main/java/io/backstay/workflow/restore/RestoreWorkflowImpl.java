@@ -4,7 +4,7 @@ import io.backstay.activity.OperationActivities.OperationRequest;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.workflow.core.GrantCodec;
+import io.backstay.wire.GrantCodec;
 import io.backstay.workflow.core.RunSteps;
 
 /** Holds the point while the target is written. Does not reserve the volume. */

@@ -2,7 +2,7 @@ package io.backstay.workflow.retention;
 
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
-import io.backstay.workflow.core.GrantCodec;
+import io.backstay.wire.GrantCodec;
 import io.backstay.workflow.core.RunInput;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;

@@ -4,7 +4,7 @@ import io.backstay.model.BucketWork;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Work;
 import io.backstay.model.WorkResult;
-import io.backstay.workflow.core.GrantCodec;
+import io.backstay.wire.GrantCodec;
 import io.backstay.workflow.core.PointPlanActivities;
 import io.backstay.workflow.core.SingleOperationRunner;
 

@@ -1,5 +1,6 @@
 package io.backstay.workflow.retention;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.BucketWork;
 import io.backstay.model.Names;
 import io.backstay.model.OperationKind;
@@ -18,8 +19,18 @@ public interface SetRetentionWorkflow {
   /**
    * @param archive name of an archive or a bucket; null for the volume's primary archive
    * @param policy null to keep all points
+   * @param keepAlert true to leave a ransomware alert in force; null to acknowledge it
    */
-  record Input(String volume, String archive, RetentionPolicy policy) implements RunInput<Result> {
+  record Input(
+      String volume,
+      String archive,
+      RetentionPolicy policy,
+      @JsonInclude(JsonInclude.Include.NON_NULL) Boolean keepAlert)
+      implements RunInput<Result> {
+    public Input(String volume, String archive, RetentionPolicy policy) {
+      this(volume, archive, policy, null);
+    }
+
     public Input {
       Names.requireValid("volume", volume);
       if (archive != null) Names.requireValid("server", archive);
@@ -27,7 +38,7 @@ public interface SetRetentionWorkflow {
 
     /** The work, without its grant, if {@code archive} names an archive. */
     public Work.SetRetention archiveWork() {
-      return new Work.SetRetention(Optional.ofNullable(policy), Optional.empty());
+      return new Work.SetRetention(Optional.ofNullable(policy), Optional.empty(), keepAlert);
     }
 
     /** The work, without its grant, if {@code archive} names a bucket. */

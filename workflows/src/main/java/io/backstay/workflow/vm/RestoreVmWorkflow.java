@@ -3,7 +3,7 @@ package io.backstay.workflow.vm;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.OperationKind;
 import io.backstay.model.VmRestoreRequest;
-import io.backstay.workflow.core.GrantCodec;
+import io.backstay.wire.GrantCodec;
 import io.backstay.workflow.core.RunInput;
 import io.temporal.workflow.WorkflowInterface;
 import io.temporal.workflow.WorkflowMethod;

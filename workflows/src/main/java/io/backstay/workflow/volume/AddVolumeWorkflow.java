@@ -130,7 +130,8 @@ public interface AddVolumeWorkflow {
         throw new IllegalArgumentException("\"spread\" requires at least 2 copies");
     }
 
-    static List<String> requireServerNames(String field, List<String> servers) {
+    /** Returns null for null. */
+    public static List<String> requireServerNames(String field, List<String> servers) {
       if (servers == null) return null;
       servers.forEach(server -> Names.requireValid("server", server));
       if (servers.isEmpty() || servers.stream().distinct().count() != servers.size())

@@ -14,6 +14,7 @@ import io.backstay.model.ShippingSettings;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeKind;
 import io.backstay.model.Work;
+import io.backstay.wire.GrantCodec;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.backup.SnapshotWorkflow;
 import io.backstay.workflow.restore.RestoreWorkflow;

@@ -22,8 +22,10 @@ import io.backstay.server.DestroyAuthoriser;
 import io.backstay.server.ServerContext;
 import io.backstay.transfer.TransferListener;
 import io.backstay.wire.Command;
+import io.backstay.wire.SharedRetentionLookup;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -233,7 +235,14 @@ public final class BucketTaskRunner implements OperationTask<ArchiveVolumeMetada
                     .formatted(volume, work.bucket()));
       RetentionPolicy shared =
           context().grantVerifier().verifySharedRetention(work.shared().get(), volume);
-      series.updateState(state -> state.withSharedPolicy(shared, context().env().now()));
+      List<RetentionPolicy> policies =
+          SharedRetentionLookup.withOverlapping(
+              context().servers(), shared, volume, Optional.of(work.bucket()));
+      series.updateState(state -> {
+        for (RetentionPolicy policy : policies)
+          state = state.withSharedPolicy(policy, context().env().now());
+        return state;
+      });
     }
     ObjectLockPolicy locks = bucket.beginWriting();
     try (SeriesMetadataStore.Writer writer = awaitSeriesLock(operation, series)) {

@@ -389,6 +389,12 @@ public record ArchiveVolumeMetadata(
         : next;
   }
 
+  /** Acknowledges only the rewrites that the earlier metadata did. */
+  public ArchiveVolumeMetadata withAcknowledgementOf(ArchiveVolumeMetadata earlier) {
+    return change(builder ->
+        builder.policies = policies.withLastSet(earlier.policies.lastSet().orElse(Instant.EPOCH)));
+  }
+
   /** Sets the volume's own retention policy. */
   public ArchiveVolumeMetadata withOwnRetentionPolicy(
       Optional<RetentionPolicy> policy, Instant now) {

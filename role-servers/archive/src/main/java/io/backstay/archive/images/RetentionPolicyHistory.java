@@ -52,6 +52,10 @@ public record RetentionPolicyHistory(
     replaced = List.copyOf(replaced);
   }
 
+  RetentionPolicyHistory withLastSet(Instant time) {
+    return new RetentionPolicyHistory(Optional.of(time), automaticFrom, shared, replaced);
+  }
+
   /** The replaced policies that still keep their points, newest first. */
   public List<ReplacedPolicy> policiesInGracePeriod(Instant now) {
     return replaced.stream().filter(policy -> now.isBefore(policy.until)).toList();

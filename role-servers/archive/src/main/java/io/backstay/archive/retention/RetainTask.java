@@ -25,6 +25,7 @@ import io.backstay.server.DestroyAuthoriser;
 import io.backstay.server.ServerContext;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
+import io.backstay.wire.SharedRetentionLookup;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -214,6 +215,7 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
       throws BackstayException, IOException, InterruptedException {
     new DestroyAuthoriser(context.servers())
         .authoriseExpiry(operation.volume(), operation.operationId(), context.env().now());
+    recordOverlappingPolicies(store.get(operation.volume()), retain);
     ArchiveVolumeMetadata volume = store.get(operation.volume());
     RestorablePoints restorables = points.restorablePoints(volume);
     RetainedGids decisions =
@@ -232,6 +234,24 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
         removePoints(operation, restorables, decisions, result);
     return new Completion<>(
         done.result(), before -> withoutRemoved(done.effect().apply(before)), done.cleanup());
+  }
+
+  private void recordOverlappingPolicies(ArchiveVolumeMetadata volume, Work.Retain retain)
+      throws BackstayException, IOException, InterruptedException {
+    if (volume.retention().isPresent() || retain.shared().isEmpty()) return;
+    List<RetentionPolicy> policies =
+        SharedRetentionLookup.withOverlapping(
+            context.servers(),
+            policy(volume, retain).orElseThrow(),
+            volume.volume(),
+            Optional.empty());
+    store.updateOrRefuse(
+        volume.volume(),
+        metadata -> {
+          for (RetentionPolicy policy : policies)
+            metadata = metadata.withFallbackRetention(policy, context.env().now());
+          return metadata;
+        });
   }
 
   @Override

@@ -33,6 +33,9 @@ public final class SetRetentionTask
       RunningOperation operation, Work.SetRetention set) {
     return new Completion<>(
         new WorkResult.RetentionSet(),
-        before -> before.withOwnRetentionPolicy(set.policy(), env.now()));
+        before -> {
+          ArchiveVolumeMetadata after = before.withOwnRetentionPolicy(set.policy(), env.now());
+          return set.acknowledgesAlert() ? after : after.withAcknowledgementOf(before);
+        });
   }
 }

@@ -1,4 +1,4 @@
-package io.backstay.cli.terminal;
+package io.backstay.client.schedule;
 
 import io.backstay.model.DailyWindow;
 import io.backstay.model.ScheduleRecord.Recurrence;
@@ -29,7 +29,7 @@ public final class DailyTimeParser {
    * @param window times such as "22:00-06:00"; null for all day
    */
   public static Recurrence.Daily parse(String at, String zone, String window) {
-    return new Recurrence.Daily(time("--at", at), parseZone(zone), parseWindow(window, zone));
+    return new Recurrence.Daily(parseTime("--at", at), parseZone(zone), parseWindow(window, zone));
   }
 
   public static Optional<DailyWindow> parseWindow(String window, String zone) {
@@ -39,10 +39,14 @@ public final class DailyTimeParser {
       throw new IllegalArgumentException(
           "--window must be a time range such as 22:00-06:00; got '%s'".formatted(window));
     return Optional.of(
-        new DailyWindow(time("--window", ends[0]), time("--window", ends[1]), parseZone(zone)));
+        new DailyWindow(
+            parseTime("--window", ends[0]), parseTime("--window", ends[1]), parseZone(zone)));
   }
 
-  private static LocalTime time(String option, String text) {
+  /**
+   * @param option its name, for the error message
+   */
+  public static LocalTime parseTime(String option, String text) {
     try {
       return LocalTime.parse(text, TO_THE_MINUTE);
     } catch (DateTimeParseException e) {
@@ -76,5 +80,10 @@ public final class DailyTimeParser {
       throw new IllegalArgumentException(
           "'%s' is not a time zone: use a name such as Europe/Berlin or UTC".formatted(zone), e);
     }
+  }
+
+  /** Returns null for null. */
+  public static String normaliseZone(String zone) {
+    return zone == null ? null : parseZone(zone).getId();
   }
 }

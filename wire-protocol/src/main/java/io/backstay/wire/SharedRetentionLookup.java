@@ -1,19 +1,22 @@
-package io.backstay.workflow.retention;
+package io.backstay.wire;
 
+import io.backstay.model.BackstayException;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.ScheduleRecord;
 import io.backstay.model.SharedRetention;
 import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
-import io.backstay.wire.Cbor;
-import io.backstay.wire.MalformedFrameException;
-import io.backstay.workflow.core.GrantCodec;
+import java.io.IOException;
 import java.util.Collection;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** Finds the shared retention policies, which are stored in multi-volume schedules. */
 public final class SharedRetentionLookup {
+  private static final String RUN = "Retain";
+
   private SharedRetentionLookup() {}
 
   /**
@@ -38,9 +41,7 @@ public final class SharedRetentionLookup {
    * schedule skips volumes that have no secondary copy there, and may have nothing to do.
    */
   public static boolean isForSecondaryCopies(String run, Map<String, Object> with) {
-    return run.equals(RetainWorkflow.TYPE)
-        && with.containsKey("grant")
-        && with.containsKey("archive");
+    return run.equals(RUN) && with.containsKey("grant") && with.containsKey("archive");
   }
 
   /** The policy contained in {@link #findSignedPolicy}. */
@@ -51,10 +52,35 @@ public final class SharedRetentionLookup {
         .map(signed -> read(signed).policy());
   }
 
+  /**
+   * The policy of a retention run, preceded by the other shared policies that cover the same copy.
+   * Recording them in this order keeps the points of a policy that has not run yet. The others can
+   * only keep more points, so their signatures do not matter.
+   *
+   * @param bucket empty for a copy at an archive, to which every policy applies
+   */
+  public static List<RetentionPolicy> withOverlapping(
+      ServerRpc servers, RetentionPolicy policy, String volume, Optional<String> bucket)
+      throws BackstayException, IOException, InterruptedException {
+    Stream<RetentionPolicy> others =
+        servers
+            .query(ServerRpc.CATALOG, new Command.ListSchedules(), Reply.Schedules.class)
+            .schedules()
+            .stream()
+            .filter(
+                schedule -> bucket.isEmpty() || bucket.get().equals(schedule.with().get("archive")))
+            .flatMap(schedule -> findInSchedule(schedule).stream())
+            .filter(shared -> shared.coversVolume(volume))
+            .map(SharedRetention::policy)
+            .filter(other -> !other.equals(policy))
+            .distinct();
+    return Stream.concat(others, Stream.of(policy)).toList();
+  }
+
   /** The policy of one schedule. Its signature is checked by the archive, not here. */
   public static Optional<SharedRetention> findInSchedule(ScheduleRecord schedule) {
-    if (!schedule.run().equals(RetainWorkflow.TYPE)
-        || !(schedule.with().get("grant") instanceof String grant)) return Optional.empty();
+    if (!schedule.run().equals(RUN) || !(schedule.with().get("grant") instanceof String grant))
+      return Optional.empty();
     return GrantCodec.decode(grant).map(SharedRetentionLookup::read);
   }
 

@@ -1,9 +1,8 @@
-package io.backstay.workflow.core;
+package io.backstay.wire;
 
 import com.fasterxml.jackson.core.JacksonException;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.model.SignedContent;
-import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.util.Base64;
 import java.util.Optional;

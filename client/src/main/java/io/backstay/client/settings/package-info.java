@@ -1,0 +1,2 @@
+/** Records of settings, in the words that commands and configuration files share. */
+package io.backstay.client.settings;

@@ -1,0 +1,45 @@
+package io.backstay.host.group;
+
+import io.backstay.device.FileDirectory;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Locale;
+import java.util.Set;
+
+/**
+ * Marks the local changes that store a setting before it takes effect. Without the mark, an
+ * interrupted one would look complete.
+ */
+public final class UnfinishedChanges {
+  private final Path directory;
+
+  public UnfinishedChanges(GroupLayout layout) {
+    this.directory = layout.directory().resolve("run").resolve("unfinished");
+  }
+
+  public enum Kind {
+    SERVER,
+    BUCKET,
+    ATTACHMENT;
+
+    /** The mark of a server, bucket or volume. */
+    public String markOf(String name) {
+      return name().toLowerCase(Locale.ROOT) + "." + name;
+    }
+  }
+
+  public void begin(String mark) throws IOException {
+    FileDirectory.openOrCreate(directory).writeAtomically(mark, new byte[0]);
+  }
+
+  public void finish(String mark) throws IOException {
+    Files.deleteIfExists(directory.resolve(mark));
+  }
+
+  public Set<String> marks() throws IOException {
+    return Files.isDirectory(directory)
+        ? Set.copyOf(FileDirectory.openOrCreate(directory).list())
+        : Set.of();
+  }
+}
