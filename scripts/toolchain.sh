@@ -42,6 +42,7 @@ unpack_jdk() {
     unzstd_file "$1.tar.zst" | tar -x --no-same-owner -C "$2" --strip-components=2 lib/jvm &&
     "$2/bin/java" -version 2>/dev/null || return 1
   # Like a distribution's JDK, trust the authorities that the administrator added: Maven may be behind a TLS proxy.
+  cp "$2"/lib/security/cacerts{,.original} || return 1
   for certificate in /usr/local/share/ca-certificates/*.crt /etc/pki/ca-trust/source/anchors/*; do
     [[ -r $certificate ]] || continue
     "$2/bin/keytool" -importcert -cacerts -storepass changeit -noprompt -alias "$certificate" -file "$certificate" &>/dev/null || true

@@ -2,13 +2,18 @@ package io.backstay.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import io.backstay.device.ProgramRunner;
+import io.backstay.fake.Prerequisites;
+import io.backstay.wire.Cbor;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The Debian package, on a host without Java. */
+/** The Debian package and the tarball, on a host without Java. */
 @Tag("hosts")
 class PackageIT {
   @TempDir private Path scratch;
@@ -18,6 +23,14 @@ class PackageIT {
   void aFreshHostHasARestorablePointAndRestartsItsGroup() throws Exception {
     try (RealHosts hosts = RealHosts.fresh(scratch, "h1")) {
       hosts.copyPackage("h1");
+      Prerequisites.requirePrograms("lintian");
+      Path copy = Files.copy(hosts.pathOn("h1", "/backstay.deb"), scratch.resolve("backstay.deb"));
+      Process lintian =
+          new ProcessBuilder("lintian", "--fail-on", "error", copy.toString())
+              .redirectErrorStream(true)
+              .start();
+      String tags = lintian.inputReader().readAllAsString();
+      assertThat(lintian.waitFor()).as(tags).isZero();
       String first =
           hosts.succeed(
               "h1",
@@ -82,6 +95,48 @@ class PackageIT {
       assertThat(purged)
           .contains("/var/lib/backstay stays", "group")
           .contains("Type \"delete\"", "deleted after the answer");
+    }
+  }
+
+  @Test
+  void theTarballInstallsUpgradesAndUninstalls() throws Exception {
+    try (RealHosts hosts = RealHosts.fresh(scratch, "h1")) {
+      Path tarball = hosts.makePackage("tar", false);
+      JsonNode sbom =
+          Cbor.jsonMapper()
+              .readTree(
+                  Path.of(tarball.toString().replaceFirst("-linux-.*", ".cdx.json")).toFile());
+      assertThat(sbom.findValuesAsText("name"))
+          .contains("openjdk", "go.temporal.io/server", "org.eclipse.angus:angus-mail");
+      new ProgramRunner(System.getenv("PATH"))
+          .run("env", "-C", tarball.getParent().toString(), "sha256sum", "--check", "SHA256SUMS");
+      Files.move(tarball, hosts.pathOn("h1", "/backstay.tar.gz"));
+      hosts.succeed(
+          "h1",
+          List.of(
+              "tar -xf /backstay.tar.gz -C /srv",
+              "/srv/backstay-*/install.sh",
+              "backstay up --yes --config /usr/share/doc/backstay/examples/minimal.yaml",
+              "backstay backup db",
+              "backstay server set a0 --buffers 16"));
+      hosts.succeed("kill", "h1");
+      hosts.succeed("up", "h1");
+
+      String output =
+          hosts.succeed(
+              "h1",
+              List.of(
+                  "systemctl is-enabled backstay",
+                  "systemctl start backstay",
+                  "/srv/backstay-*/install.sh",
+                  "backstay verify db",
+                  "/srv/backstay-*/install.sh --uninstall",
+                  "find /usr /etc -name '*backstay*'",
+                  "pgrep -a java || ls /var/lib/backstay/group/servers"));
+
+      assertThat(output)
+          .contains("backstay host upgrade")
+          .endsWith("were kept\na0\nc0\ng0\np0\ns0\nw0\n");
     }
   }
 }

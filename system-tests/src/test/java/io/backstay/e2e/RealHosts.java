@@ -152,13 +152,13 @@ final class RealHosts implements AutoCloseable {
 
   /** Copies a Debian package of the current build to these hosts, as /backstay.deb. */
   void copyPackage(String... onHosts) throws IOException, InterruptedException {
-    if (made.isEmpty()) made = Optional.of(makePackage(false));
+    if (made.isEmpty()) made = Optional.of(makePackage("deb", false));
     for (String host : onHosts) succeed("copy", made.get().toString(), host + ":/backstay.deb");
   }
 
   /** Includes the caches for a fast start in the package. That pays off after about 30 commands. */
   Path trainPackage() throws IOException, InterruptedException {
-    made = Optional.of(makePackage(true));
+    made = Optional.of(makePackage("deb", true));
     return made.get();
   }
 
@@ -167,10 +167,13 @@ final class RealHosts implements AutoCloseable {
     return Path.of(succeeded(call("root")).strip());
   }
 
-  private Path makePackage(boolean isTrained) throws IOException, InterruptedException {
+  /**
+   * @param format "deb" or "tar"
+   */
+  Path makePackage(String format, boolean isTrained) throws IOException, InterruptedException {
     Path out = Files.createTempFile(scratch, "package", "");
     ProcessBuilder builder =
-        new ProcessBuilder(launcher.toString(), "package")
+        new ProcessBuilder(launcher.toString(), "package", format)
             .redirectOutput(out.toFile())
             .redirectError(ProcessBuilder.Redirect.INHERIT);
     builder.environment().put("BACKSTAY_NO_BUILD", "1");

@@ -10,7 +10,7 @@ import java.util.stream.Stream;
  */
 public final class TestHypervisors {
   static final String PACKAGES =
-      "libvirt-daemon-system libvirt-clients qemu-system-x86 qemu-utils ovmf swtpm swtpm-tools guestfish libguestfs-xfs linux-image-cloud-amd64 7zip nbdfuse nbdkit fuse3 curl jq";
+      "libvirt-daemon-system libvirt-clients qemu-system-x86 qemu-utils ovmf swtpm swtpm-tools guestfish libguestfs-xfs linux-image-cloud-amd64 7zip nbdfuse nbdkit fuse3 curl jq python3-aiosmtpd";
   static final String INSTALL = "apt-get install --yes --no-install-recommends /backstay.deb";
 
   /** These hosts are containers, so libvirt cannot create cgroups and namespaces of its own. */
@@ -27,10 +27,15 @@ public final class TestHypervisors {
    * Call right after the boot. Later, libvirtd may be exiting because it is idle, and a restart can
    * then fail.
    */
-  static void install(RealHosts hosts) throws Exception {
+  static void prepare(RealHosts hosts) throws Exception {
     for (String host : List.of("h1", "h2")) hosts.succeed(host, List.of(HYPERVISOR));
     hosts.trainPackage();
     hosts.copyPackage("h1", "h2");
+  }
+
+  /** Like {@link #prepare}, and also installs the package and creates the group. */
+  static void install(RealHosts hosts) throws Exception {
+    prepare(hosts);
     hosts.succeed(
         "h1",
         List.of(
