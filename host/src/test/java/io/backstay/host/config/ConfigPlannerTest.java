@@ -34,7 +34,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Rules CF1 to CF4, for a group with two hosts. */
+/** Rules CF1, CF3 and CF4, for a group with two hosts. */
 class ConfigPlannerTest {
   private static final List<ServerRecord> SERVERS =
       List.of(
