@@ -4,8 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.client.connection.CommandError;
+import io.backstay.fake.Await;
 import io.backstay.fake.SchemaValidator;
-import io.backstay.host.notify.NotifyOptions;
+import io.backstay.host.notify.NotifySettings;
 import java.io.IOException;
 import java.net.ServerSocket;
 import java.net.Socket;
@@ -61,6 +62,14 @@ class ConfigIT {
 
   private String write(String name, String content) throws IOException {
     return Files.writeString(directory.resolve(name), content).toString();
+  }
+
+  private void setMail(String recipients, int port, String... more) {
+    group.runChecked(
+        Stream.concat(
+                Stream.of("notify", "set", "--mail", recipients, "--smtp", "localhost:" + port),
+                Stream.of(more))
+            .toArray(String[]::new));
   }
 
   private JsonNode export() {
@@ -177,6 +186,9 @@ class ConfigIT {
         .contains("\"every\":\"1h\",\"keep\":\"30d\"");
     assertThat(group.run("policy", "set", "daily", "--volumes", "db").err())
         .contains("keeps 30 days", "--yes");
+    assertThat(group.run("policy", "set", "daily", "--keep", "30d").err())
+        .as("unchanged retention is approved again")
+        .contains("keeps 30 days", "--yes");
     assertThat(group.run("policy", "set", "daily", "--copies", "typo", "--yes").err())
         .contains("no archive named typo");
   }
@@ -184,15 +196,11 @@ class ConfigIT {
   @ParameterizedTest
   @EnumSource(names = {"STARTTLS", "IMPLICIT"})
   @Order(4)
-  void mailNeedsATrustedCertificateWithTheServersName(NotifyOptions.Tls tls) throws Exception {
+  void mailNeedsATrustedCertificateWithTheServersName(NotifySettings.Tls tls) throws Exception {
     try (SmtpServer server = new SmtpServer(directory.resolve(tls.toString()), tls)) {
-      group.runChecked(
-          "notify",
-          "set",
-          "--mail",
+      setMail(
           "ops@example.com",
-          "--smtp",
-          "localhost:" + server.port(),
+          server.port(),
           "--tls",
           tls.toString(),
           "--user",
@@ -220,16 +228,8 @@ class ConfigIT {
   @Test
   @Order(5)
   void mailIsNeverSentWithoutTheRequiredTls() throws Exception {
-    try (SmtpServer server = new SmtpServer(directory.resolve("plain"), NotifyOptions.Tls.NONE)) {
-      group.runChecked(
-          "notify",
-          "set",
-          "--mail",
-          "ops@example.com",
-          "--smtp",
-          "localhost:" + server.port(),
-          "--tls",
-          "starttls");
+    try (SmtpServer server = new SmtpServer(directory.resolve("plain"), NotifySettings.Tls.NONE)) {
+      setMail("ops@example.com", server.port(), "--tls", "starttls");
 
       assertThat(group.run("notify", "test").out()).contains("STARTTLS is required");
       assertThat(server.received()).isEmpty();
@@ -239,18 +239,9 @@ class ConfigIT {
   @Test
   @Order(5)
   void oneRejectedRecipientDoesNotSilenceTheOthers() throws Exception {
-    try (SmtpServer server = new SmtpServer(directory.resolve("partial"), NotifyOptions.Tls.NONE)) {
-      group.runChecked(
-          "notify",
-          "set",
-          "--mail",
-          "gone@example.com,ops@example.com",
-          "--smtp",
-          "localhost:" + server.port(),
-          "--tls",
-          "none",
-          "--user",
-          "none");
+    try (SmtpServer server =
+        new SmtpServer(directory.resolve("partial"), NotifySettings.Tls.NONE)) {
+      setMail("gone@example.com,ops@example.com", server.port(), "--tls", "none", "--user", "none");
 
       assertThat(group.run("notify", "test").out()).contains("550 no such user");
       assertThat(server.received()).contains("X-RcptTo: ops@example.com");
@@ -262,13 +253,7 @@ class ConfigIT {
   @Order(6)
   void aMailServerThatHangsDelaysNoBackup() throws Exception {
     try (ServerSocket silent = new ServerSocket(0)) {
-      group.runChecked(
-          "notify",
-          "set",
-          "--mail",
-          "ops@example.com",
-          "--smtp",
-          "localhost:" + silent.getLocalPort());
+      setMail("ops@example.com", silent.getLocalPort());
       LiveGroup.RunningCommand sending = group.start("notify", "test");
       try (Socket _ = silent.accept()) {
         group.runChecked("backup", "full", "broken");
@@ -288,6 +273,22 @@ class ConfigIT {
       assertThat(group.backstay("config", "diff", MINIMAL).error().path("found").asText())
           .isEqualTo("no answer from a0");
     });
+  }
+
+  /** A helper that outlived the group went on writing to its directory. */
+  @Test
+  @Order(8)
+  void stoppingTheGroupStopsItsNotifier() throws Exception {
+    try (ServerSocket silent = new ServerSocket(0)) {
+      setMail("ops@example.com", silent.getLocalPort(), "--report", "07:00");
+      Process notifier =
+          group.start("notify", "send", "--dir", group.directory().toString()).process();
+      Await.until("the notifier runs", () -> group.findProcess("notify").isPresent());
+
+      group.runChecked("down");
+
+      assertThat(notifier.waitFor()).as("ended by SIGTERM").isEqualTo(128 + 15);
+    }
   }
 
   @Test

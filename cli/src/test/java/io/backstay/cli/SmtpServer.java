@@ -1,7 +1,7 @@
 package io.backstay.cli;
 
 import io.backstay.fake.Prerequisites;
-import io.backstay.host.notify.NotifyOptions;
+import io.backstay.host.notify.NotifySettings;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,7 +44,7 @@ final class SmtpServer implements AutoCloseable {
   /**
    * The certificate is for "localhost". With STARTTLS, the server requires the login ann:s3cret.
    */
-  SmtpServer(Path directory, NotifyOptions.Tls tls) throws IOException, InterruptedException {
+  SmtpServer(Path directory, NotifySettings.Tls tls) throws IOException, InterruptedException {
     Prerequisites.requirePrograms("aiosmtpd", "openssl");
     this.directory = Files.createDirectories(directory);
     new ProcessBuilder(

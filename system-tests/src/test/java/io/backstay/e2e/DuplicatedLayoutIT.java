@@ -110,9 +110,10 @@ class DuplicatedLayoutIT {
         .contains("cannot be compared");
     on(
         "h1",
-        "backstay schedule add proof --run verify-source --volumes '*' --every 7d",
+        "backstay schedule add proof --run verify-source --volumes '*' --every 7d 2>&1 | grep 'cannot be compared'",
         "backstay schedule trigger proof",
-        "timeout 120 sh -c 'until backstay schedule list | grep \"^proof .*completed\"; do sleep 2; done'");
+        "timeout 120 sh -c 'until backstay schedule list | grep \"^proof .*completed\"; do sleep 2; done'",
+        "backstay schedule set proof --volumes db,files");
     for (String host : List.of("h1", "h2"))
       on(
           host,

@@ -70,8 +70,11 @@ class KilledConfigApplyIT {
           Files.writeString(directory.resolve("group.yaml"), FILE.formatted(directory, port))
               .toString();
 
+      // The first step replaces the supervisor, in order to add servers.
+      for (String progress : List.of("supervisor stopped", "starting the supervisor"))
+        assertThat(killAfter(progress, group, file, 0)).isTrue();
       int kills = 0;
-      while (killDuringNextStep(group, file, DELAYS_MILLIS.get(kills % DELAYS_MILLIS.size()))) {
+      while (killAfter("[1/", group, file, DELAYS_MILLIS.get(kills % DELAYS_MILLIS.size()))) {
         kills++;
         // A killed command may have stopped a server or the supervisor.
         group.pollUntil(
@@ -93,11 +96,14 @@ class KilledConfigApplyIT {
     }
   }
 
-  /** Lets the command complete one change. Returns false if it ended before it could be killed. */
-  private static boolean killDuringNextStep(LiveGroup group, String file, int delayMillis)
+  /**
+   * Kills the command once it has printed this progress. Returns false if it ended before it could
+   * be killed.
+   */
+  private static boolean killAfter(String progress, LiveGroup group, String file, int delayMillis)
       throws Exception {
     LiveGroup.RunningCommand apply = group.start("config", "apply", file, "--prune", "--yes");
-    while (apply.process().isAlive() && !Files.readString(apply.err()).contains("[1/"))
+    while (apply.process().isAlive() && !Files.readString(apply.err()).contains(progress))
       group.env().sleep(Duration.ofMillis(2));
     if (apply.process().waitFor(delayMillis, TimeUnit.MILLISECONDS)) {
       apply.await().successJson("config-apply");

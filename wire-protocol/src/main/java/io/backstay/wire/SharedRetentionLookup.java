@@ -55,7 +55,7 @@ public final class SharedRetentionLookup {
   /**
    * The policy of a retention run, preceded by the other shared policies that cover the same copy.
    * Recording them in this order keeps the points of a policy that has not run yet. The others can
-   * only keep more points, so their signatures do not matter.
+   * only keep more points, and never lock them, so their signatures do not matter.
    *
    * @param bucket empty for a copy at an archive, to which every policy applies
    */
@@ -77,11 +77,18 @@ public final class SharedRetentionLookup {
     return Stream.concat(others, Stream.of(policy)).toList();
   }
 
-  /** The policy of one schedule. Its signature is checked by the archive, not here. */
+  /**
+   * The policy of one schedule; empty if it has none that is readable. Its signature is checked by
+   * the archive, not here.
+   */
   public static Optional<SharedRetention> findInSchedule(ScheduleRecord schedule) {
     if (!schedule.run().equals(RUN) || !(schedule.with().get("grant") instanceof String grant))
       return Optional.empty();
-    return GrantCodec.decode(grant).map(SharedRetentionLookup::read);
+    try {
+      return GrantCodec.decode(grant).map(SharedRetentionLookup::read);
+    } catch (IllegalArgumentException e) {
+      return Optional.empty(); // The schedule's own runs fail. Other policies must still work.
+    }
   }
 
   private static SharedRetention read(SignedContent signed) {

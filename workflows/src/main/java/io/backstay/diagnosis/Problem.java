@@ -205,6 +205,11 @@ public record Problem(
       return critical;
     }
 
+    /** Whether a process or host does not respond. */
+    public boolean isUnreachable() {
+      return name().endsWith("_UNREACHABLE");
+    }
+
     /** Whether the problem is about a pool of disks. */
     public boolean isPoolProblem() {
       return name().startsWith("POOL_");

@@ -12,6 +12,7 @@ import io.backstay.model.ServerRecord;
 import io.backstay.model.VmDisk;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.ForEachPlan;
+import io.backstay.policy.IneffectiveSchedule;
 import io.backstay.policy.RetentionScheduleResolver;
 import io.backstay.policy.VmVolumeReconciler;
 import io.backstay.wire.CatalogView;
@@ -127,7 +128,7 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
     if (READING_VMS.contains(run)) volumes.addAll(vms.volumesNeedingNoBackup());
     if (NEEDING_SOURCE.contains(run))
       for (VolumeRecord record : view.volumes().values())
-        if (record.retired().isPresent() || run.equals("VerifySource") && !record.hasDevice())
+        if (record.retired().isPresent() || IneffectiveSchedule.lacksRequiredDevice(run, record))
           volumes.add(record.volume());
     return volumes;
   }

@@ -31,7 +31,9 @@ public record IneffectiveSchedule(
     /** The archive has no copy for the run to read. */
     NO_COPY,
     /** A plain volume has no snapshots. */
-    NEEDS_LOG
+    NEEDS_LOG,
+    /** A VM's disk cannot be compared with its backups. */
+    NEEDS_DEVICE
   }
 
   private static final Set<String> SNAPSHOTS = Set.of("Snapshot", "MultiVolumeSnapshot");
@@ -77,7 +79,8 @@ public record IneffectiveSchedule(
     List<IneffectiveSchedule> idle = new ArrayList<>();
     if (!missing.isEmpty())
       idle.add(new IneffectiveSchedule(schedule, Reason.NO_VOLUME_MATCHES, missing, archive));
-    for (Reason reason : List.of(Reason.ONLY_COPY, Reason.NO_COPY, Reason.NEEDS_LOG)) {
+    for (Reason reason :
+        List.of(Reason.ONLY_COPY, Reason.NO_COPY, Reason.NEEDS_LOG, Reason.NEEDS_DEVICE)) {
       List<String> volumes = names(matching, isIdle(reason, schedule.run(), archive));
       if (!volumes.isEmpty()) idle.add(new IneffectiveSchedule(schedule, reason, volumes, archive));
     }
@@ -99,8 +102,17 @@ public record IneffectiveSchedule(
                   && !archive.isEmpty()
                   && !record.allArchives().contains(archive);
       case NEEDS_LOG -> record -> SNAPSHOTS.contains(run) && record.kind() == VolumeKind.PLAIN;
+      case NEEDS_DEVICE -> record -> record.retired().isEmpty() && lacksRequiredDevice(run, record);
       case NO_VOLUME_MATCHES, UNKNOWN_ARCHIVE -> _ -> false;
     };
+  }
+
+  /**
+   * Whether this type of run skips the volume, because it reads the source as a file or block
+   * device.
+   */
+  public static boolean lacksRequiredDevice(String run, VolumeRecord record) {
+    return run.equals("VerifySource") && !record.hasDevice();
   }
 
   /** A description of the problem. */
@@ -113,6 +125,8 @@ public record IneffectiveSchedule(
           "%s has the only copy of %s; a second copy is required".formatted(archive, which);
       case NO_COPY -> "%s has no copy of %s".formatted(archive, which);
       case NEEDS_LOG -> "%s has no snapshots, because it is a plain volume".formatted(which);
+      case NEEDS_DEVICE ->
+          "the volumes of virtual machines cannot be compared with their sources: " + which;
     };
   }
 
@@ -128,6 +142,9 @@ public record IneffectiveSchedule(
       case UNKNOWN_ARCHIVE, ONLY_COPY, NO_COPY ->
           "choose a different archive with '%s'".formatted(command);
       case NEEDS_LOG -> "make backups instead: %s --run backup".formatted(command);
+      case NEEDS_DEVICE ->
+          "select only the other volumes with '%s', and test virtual machines with a drill-vm schedule"
+              .formatted(command);
     };
   }
 }

@@ -155,7 +155,7 @@ public record OverdueChecker(
     for (ScheduleRecord schedule : schedules) {
       if (schedule.paused() || UNTRACKED.contains(schedule.run()) || !isOf(schedule, record))
         continue;
-      if (schedule.run().equals("VerifySource") && !record.hasDevice()) continue;
+      if (IneffectiveSchedule.lacksRequiredDevice(schedule.run(), record)) continue;
       String archive = archive(schedule, record);
       if (!infoLookup.bucketInfo(archive).isEmpty()) {
         inBucket(schedule, record, infoLookup, now).ifPresent(late::add);

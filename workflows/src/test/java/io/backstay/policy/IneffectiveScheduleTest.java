@@ -5,11 +5,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.activity.FastForwardEnv;
 import io.backstay.activity.MemoryServers;
 import io.backstay.model.ScheduleRecord;
+import io.backstay.model.VmDisk;
+import io.backstay.model.VolumeKind;
+import io.backstay.model.VolumeRecord;
 import io.backstay.policy.IneffectiveSchedule.Reason;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -73,5 +77,24 @@ class IneffectiveScheduleTest {
         .singleElement()
         .returns(Reason.NEEDS_LOG, IneffectiveSchedule::reason)
         .returns(List.of("vm1", "vm2"), IneffectiveSchedule::volumes);
+  }
+
+  @Test
+  void theDisksOfVirtualMachinesAreNotComparedWithTheirSources() {
+    servers.protect(
+        VolumeRecord.builder()
+            .version(1)
+            .volume("web-vda")
+            .kind(VolumeKind.PLAIN)
+            .sizeBytes(4096)
+            .storage("s0")
+            .archives(List.of("a0"))
+            .primary("a0")
+            .device(new VmDisk(new UUID(1, 2).toString(), "vda").pseudoPath())
+            .build());
+
+    assertThat(idle("VerifySource", "*", Map.of()))
+        .flatExtracting(IneffectiveSchedule::volumes)
+        .containsExactly("web-vda");
   }
 }

@@ -7,8 +7,8 @@ import io.backstay.client.connection.CommandError;
 import io.backstay.host.config.ConfigPlan;
 import io.backstay.host.config.ConfigPlanner;
 import io.backstay.host.config.GroupSpec;
+import io.backstay.host.config.GroupSpecReader;
 import io.backstay.host.config.GroupState;
-import io.backstay.host.config.SpecReader;
 import java.nio.file.Path;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -80,7 +80,7 @@ public final class ConfigCommands {
     public Integer call() throws Exception {
       ConfigPlan plan =
           print(
-              new ConfigSession(cliContext).plan(SpecReader.read(file), omitted()),
+              new ConfigSession(cliContext).plan(GroupSpecReader.read(file), omitted()),
               ConfigFormatter::format);
       return plan.changes().isEmpty() && plan.pending().isEmpty() ? 0 : CommandError.EXIT_FINDINGS;
     }
@@ -102,7 +102,7 @@ public final class ConfigCommands {
 
     @Override
     public Integer call() throws Exception {
-      return new ConfigSession(cliContext).apply(SpecReader.read(file), omitted(), yes);
+      return new ConfigSession(cliContext).apply(GroupSpecReader.read(file), omitted(), yes);
     }
   }
 }

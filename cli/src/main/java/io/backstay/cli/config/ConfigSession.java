@@ -15,10 +15,10 @@ import io.backstay.host.config.ConfigOperation;
 import io.backstay.host.config.ConfigPlan;
 import io.backstay.host.config.ConfigPlanner;
 import io.backstay.host.config.GroupSpec;
+import io.backstay.host.config.GroupSpecFile;
+import io.backstay.host.config.GroupSpecReader;
 import io.backstay.host.config.GroupState;
 import io.backstay.host.config.GroupStateCollector;
-import io.backstay.host.config.SpecFile;
-import io.backstay.host.config.SpecReader;
 import io.backstay.host.kit.KitKey;
 import io.backstay.model.BackstayException;
 import java.io.IOException;
@@ -41,12 +41,12 @@ public final class ConfigSession {
   }
 
   /** Prints the result, and returns the exit code. */
-  public int apply(SpecFile file, ConfigPlanner.Omitted omitted, YesOption yes)
+  public int apply(GroupSpecFile file, ConfigPlanner.Omitted omitted, YesOption yes)
       throws BackstayException, IOException, InterruptedException {
     var applier =
         new ConfigApplier(
             cliContext.localGroup(), programs, this::follow, cliContext::printProgress);
-    applier.awaitEarlierRuns(file.spec());
+    applier.finishInterruptedWork(file.spec());
     ConfigPlan plan = plan(file, omitted);
     Optional<KitKey> kitKey = kitKey(file.spec(), plan);
     if (!plan.operations(ConfigOperation.Run.class).isEmpty())
@@ -61,9 +61,9 @@ public final class ConfigSession {
         : CommandError.EXIT_PARTIAL;
   }
 
-  ConfigPlan plan(SpecFile file, ConfigPlanner.Omitted omitted)
+  ConfigPlan plan(GroupSpecFile file, ConfigPlanner.Omitted omitted)
       throws BackstayException, IOException, InterruptedException {
-    return ConfigPlanner.plan(file, collectState(), SpecReader::readText, omitted);
+    return ConfigPlanner.plan(file, collectState(), GroupSpecReader::readText, omitted);
   }
 
   GroupState collectState() throws BackstayException, IOException, InterruptedException {

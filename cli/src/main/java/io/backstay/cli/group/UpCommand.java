@@ -7,10 +7,10 @@ import io.backstay.cli.command.YesOption;
 import io.backstay.cli.config.ConfigSession;
 import io.backstay.cli.server.RestartServerCommand;
 import io.backstay.client.status.StatusReport;
+import io.backstay.host.config.BootstrapOptions;
 import io.backstay.host.config.ConfigPlanner;
-import io.backstay.host.config.InitialHost;
-import io.backstay.host.config.SpecFile;
-import io.backstay.host.config.SpecReader;
+import io.backstay.host.config.GroupSpecFile;
+import io.backstay.host.config.GroupSpecReader;
 import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.GroupStartOptions;
@@ -149,16 +149,20 @@ public final class UpCommand extends CliCommand {
 
   @Override
   public Integer call() throws Exception {
-    if (config == null) return start(new InitialHost(address, Map.of(), labels));
+    if (config == null) {
+      start(new BootstrapOptions(address, Map.of(), labels));
+      return 0;
+    }
     if (address.isPresent() || !labels.isEmpty())
       throw new IllegalArgumentException(
           "with --config, the address and the location come from the file");
-    SpecFile file = SpecReader.read(config);
-    start(InitialHost.of(file, cliContext.localGroup()));
+    GroupSpecFile file = GroupSpecReader.read(config);
+    start(BootstrapOptions.of(file, cliContext.localGroup()));
     return new ConfigSession(cliContext).apply(file, ConfigPlanner.Omitted.KEEP, yes);
   }
 
-  private int start(InitialHost host) throws BackstayException, IOException, InterruptedException {
+  private void start(BootstrapOptions host)
+      throws BackstayException, IOException, InterruptedException {
     GroupLayout layout = cliContext.layout();
 
     long startedAt = cliContext.env().nanoTime();
@@ -191,7 +195,7 @@ public final class UpCommand extends CliCommand {
       cliContext.printProgress(
           "an encrypted archive accepts backups only after: backstay kit write FILE");
     // A program expects a single result, which is that of applying the file.
-    if (config != null && cliContext.output().format().isMachineReadable()) return 0;
+    if (config != null && cliContext.output().format().isMachineReadable()) return;
     print(
         report,
         _ ->
@@ -202,7 +206,6 @@ public final class UpCommand extends CliCommand {
                     layout.directory(),
                     administration(file, report),
                     console(file, report)));
-    return 0;
   }
 
   private static String administration(GroupConfigFile group, StatusReport report) {
@@ -223,7 +226,7 @@ public final class UpCommand extends CliCommand {
         .orElse("");
   }
 
-  private Map<Role, Integer> servers(InitialHost host) {
+  private Map<Role, Integer> servers(BootstrapOptions host) {
     Map<Role, Integer> servers = new HashMap<>(host.servers());
     if (storages != null) servers.put(Role.STORAGE, storages);
     if (proxies != null) servers.put(Role.PROXY, proxies);

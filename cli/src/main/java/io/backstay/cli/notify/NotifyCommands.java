@@ -12,7 +12,7 @@ import io.backstay.host.notify.DailyReport;
 import io.backstay.host.notify.Notification;
 import io.backstay.host.notify.NotificationComposer;
 import io.backstay.host.notify.Notifier;
-import io.backstay.host.notify.NotifyOptions;
+import io.backstay.host.notify.NotifySettings;
 import io.backstay.host.notify.NotifyStore;
 import io.backstay.host.notify.NotifyTarget;
 import io.backstay.model.BackstayException;
@@ -58,7 +58,7 @@ public final class NotifyCommands {
    *
    * @param error why the last delivery failed
    */
-  record TargetStatus(String name, NotifyOptions options, Optional<String> error) {}
+  record TargetStatus(String name, NotifySettings options, Optional<String> error) {}
 
   static void printTargets(CliContext cliContext) throws IOException, BackstayException {
     NotifyStore store = store(cliContext);
@@ -152,7 +152,7 @@ public final class NotifyCommands {
       for (var target : requireTargets(store, name).entrySet()) {
         Optional<String> error = Optional.empty();
         try {
-          store.deliver(target.getKey(), target.getValue(), notification);
+          store.deliver(target.getKey(), target.getValue(), notification, cliContext.env());
         } catch (IOException e) {
           error = Optional.of(String.valueOf(e.getMessage()));
         }
@@ -216,7 +216,13 @@ public final class NotifyCommands {
                       : Notifier.FindingScope.ONLY_NOTIFIED);
       errors.forEach((target, error) ->
           cliContext.printProgress("could not notify %s: %s".formatted(target, error)));
-      return errors.isEmpty() ? 0 : CommandError.EXIT_FAILED;
+      // A failed delivery has its own finding. The supervisor reports any other error.
+      return store(cliContext)
+              .failures(cliContext.env().now())
+              .keySet()
+              .containsAll(errors.keySet())
+          ? 0
+          : CommandError.EXIT_FAILED;
     }
 
     /** The active host notifies, and so does each host that reaches no leader. */

@@ -1,8 +1,8 @@
 package io.backstay.cli.notify;
 
 import io.backstay.cli.command.CliCommand;
-import io.backstay.host.notify.NotifyOptions;
-import io.backstay.host.notify.NotifyOptionsBuilder;
+import io.backstay.host.notify.NotifySettings;
+import io.backstay.host.notify.NotifySettingsBuilder;
 import io.backstay.host.notify.NotifyStore;
 import io.backstay.host.notify.NotifyTarget;
 import io.backstay.model.ErrorCode;
@@ -53,7 +53,7 @@ final class SetNotifyTargetCommand extends CliCommand {
       paramLabel = "MODE",
       description =
           "starttls, implicit or none. Default: implicit for port 465, none for localhost, and otherwise starttls.")
-  private NotifyOptions.Tls tls;
+  private NotifySettings.Tls tls;
 
   @Option(
       names = "--from",
@@ -111,13 +111,13 @@ final class SetNotifyTargetCommand extends CliCommand {
       names = "--format",
       paramLabel = "FORMAT",
       description = "What the command receives: text (default) or json.")
-  private NotifyOptions.Format format;
+  private NotifySettings.Format format;
 
   @Option(
       names = "--severity",
       paramLabel = "LEVEL",
       description = "Ignore findings below this level: warning (default) or critical.")
-  private NotifyOptions.Severity severity;
+  private NotifySettings.Severity severity;
 
   @Option(
       names = "--report",
@@ -133,12 +133,12 @@ final class SetNotifyTargetCommand extends CliCommand {
         > 1)
       throw new IllegalArgumentException(
           "specify only one of --mail, --webhook, --heartbeat and --command; repeat the command for each target");
-    NotifyOptions.Type type =
+    NotifySettings.Type type =
         webhook != null
-            ? NotifyOptions.Type.WEBHOOK
-            : heartbeat != null ? NotifyOptions.Type.HEARTBEAT : null;
-    NotifyOptions change =
-        NotifyOptionsBuilder.builder()
+            ? NotifySettings.Type.WEBHOOK
+            : heartbeat != null ? NotifySettings.Type.HEARTBEAT : null;
+    NotifySettings change =
+        NotifySettingsBuilder.builder()
             .type(type)
             .mail(mail)
             .smtp(smtp)

@@ -120,7 +120,8 @@ public final class BackupPolicyCommands {
       if (preview.newRetention().isPresent() && !yes.isSet())
         new ConfirmationPrompt(cliContext)
             .confirmRetention(name + " " + preview.newRetention().get());
-      ScheduleCommands.print(cliContext, schedules.replacePolicy(preview.policy()), "changed");
+      ScheduleCommands.print(
+          cliContext, schedules.replacePolicy(preview.policy(), preview.signing()), "changed");
       return 0;
     }
   }

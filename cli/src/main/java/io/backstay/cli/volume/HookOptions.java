@@ -4,13 +4,12 @@ import io.backstay.cli.command.CliContext;
 import io.backstay.device.ProgramRunner;
 import io.backstay.hook.HookRegistry;
 import io.backstay.hook.HookRegistry.Hook;
+import io.backstay.host.group.ServerSettingsStore;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.VolumeRecord;
-import io.backstay.server.ServerConfig;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import picocli.CommandLine.Option;
 
 /** The options of {@code volume set} for hooks, which are stored on the storage server's host. */
@@ -71,11 +70,9 @@ final class HookOptions {
 
   private static HookRegistry hooks(CliContext cliContext, VolumeRecord record)
       throws IOException, BackstayException {
-    Path config = cliContext.layout().serverConfigFile(record.storage());
-    if (Files.exists(config))
-      return HookRegistry.of(
-          new ProgramRunner(cliContext.searchPath()),
-          Path.of(ServerConfig.read(config).directory()));
+    if (Files.exists(cliContext.layout().serverConfigFile(record.storage())))
+      return new ServerSettingsStore(cliContext.layout())
+          .hooks(record.storage(), new ProgramRunner(cliContext.searchPath()));
     throw ErrorCode.UNSUPPORTED
         .exception("the volume's storage server is not on this host")
         .attempted("access the backup hooks of " + record.volume())

@@ -279,15 +279,15 @@ public final class ScheduleClient {
     if (!hasPolicy(policy)) addPolicy(policy);
   }
 
-  /** Whether a policy with this name and these settings exists. */
+  /**
+   * Whether {@code policy list} shows this policy. Settings that it omits, such as the time zone,
+   * may differ.
+   */
   public boolean hasPolicy(BackupPolicySpec policy)
       throws BackstayException, IOException, InterruptedException {
     Function<List<ScheduleRecord>, BackupPolicySummary> listed =
         parts -> BackupPolicySummary.of(policy.name(), parts, List.of());
-    List<ScheduleRecord> present =
-        store.all().stream()
-            .filter(schedule -> schedule.policy().equals(Optional.of(policy.name())))
-            .toList();
+    List<ScheduleRecord> present = schedulesOfPolicy(policy.name());
     return !present.isEmpty()
         && listed.apply(present).equals(listed.apply(policy.toSchedules(connection, List.of())));
   }
@@ -328,7 +328,15 @@ public final class ScheduleClient {
    * @param newRetention what an operator must confirm. Unspecified settings come from the catalog,
    *     which a worker could have altered
    */
-  public record PolicyPreview(BackupPolicySpec policy, Optional<String> newRetention) {}
+  public record PolicyPreview(
+      BackupPolicySpec policy, Optional<String> newRetention, Signing signing) {}
+
+  /** When a changed policy's retention is signed. */
+  public enum Signing {
+    IF_CHANGED,
+    /** Replaces the stored signature, which may be that of a removed operator. */
+    ALWAYS
+  }
 
   /**
    * @throws BackstayException {@code not-found}
@@ -337,23 +345,27 @@ public final class ScheduleClient {
       throws BackstayException, IOException, InterruptedException {
     List<ScheduleRecord> before = requirePolicy(name);
     BackupPolicySpec policy = Settings.merge(PolicySettings.of(before), change).toSpec(name);
+    Signing signing = change.keep() == null ? Signing.IF_CHANGED : Signing.ALWAYS;
+    List<String> archives =
+        BucketArchiveSelector.allArchiveNames(connection.serverRpc().fetchCatalog());
     return new PolicyPreview(
         policy,
-        policy.describeNewRetention(
-            before, BucketArchiveSelector.allArchiveNames(connection.serverRpc().fetchCatalog())));
+        policy.describeNewRetention(signing == Signing.ALWAYS ? List.of() : before, archives),
+        signing);
   }
 
   /**
    * Replaces a policy's schedules in place, so an interruption stops no backups; repeat the call to
-   * complete the change. Its retention is signed only if it is new.
+   * complete the change.
    *
    * @throws BackstayException {@code not-found}, {@code unknown-server} or {@code already-exists}
    */
-  public ChangeResult replacePolicy(BackupPolicySpec policy)
+  public ChangeResult replacePolicy(BackupPolicySpec policy, Signing signing)
       throws BackstayException, IOException, InterruptedException {
     String name = policy.name();
     List<ScheduleRecord> before = requirePolicy(name);
-    List<ScheduleRecord> wanted = policy.toSchedules(connection, before);
+    List<ScheduleRecord> wanted =
+        policy.toSchedules(connection, signing == Signing.ALWAYS ? List.of() : before);
     Map<String, ScheduleRecord> stored =
         store.all().stream().collect(Collectors.toMap(ScheduleRecord::name, record -> record));
     for (ScheduleRecord part : wanted) {
@@ -378,12 +390,16 @@ public final class ScheduleClient {
     return publish(name, "changed");
   }
 
+  private List<ScheduleRecord> schedulesOfPolicy(String name)
+      throws BackstayException, IOException, InterruptedException {
+    return store.all().stream()
+        .filter(schedule -> schedule.policy().equals(Optional.of(name)))
+        .toList();
+  }
+
   private List<ScheduleRecord> requirePolicy(String name)
       throws BackstayException, IOException, InterruptedException {
-    List<ScheduleRecord> parts =
-        store.all().stream()
-            .filter(schedule -> schedule.policy().equals(Optional.of(name)))
-            .toList();
+    List<ScheduleRecord> parts = schedulesOfPolicy(name);
     if (parts.isEmpty())
       throw ErrorCode.NOT_FOUND
           .exception("there is no policy '%s'".formatted(name))

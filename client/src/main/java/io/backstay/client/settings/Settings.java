@@ -87,19 +87,22 @@ public final class Settings {
     return optional(value).map(normaliser).orElse(value);
   }
 
-  /** This and the following methods normalise a value, and accept null. */
+  /** Normalises a duration, such as "60m" to "1h". Null stays null. */
   public static String duration(String text) {
     return text == null ? null : Plan.formatDuration(DurationParser.parse(text));
   }
 
+  /** Normalises a size, such as "1024M" to "1G". Null stays null. */
   public static String size(String text) {
     return text == null ? null : SizeParser.format(SizeParser.parse(text));
   }
 
+  /** Normalises a rate in bytes per second, unless it is null or {@link #NONE}. */
   public static String rate(String text) {
     return normaliseOptional(text, rate -> formatRate(RateParser.parse(rate)));
   }
 
+  /** Normalises a path, which must be absolute. Null stays null. */
   public static String absolutePath(String text) {
     if (text == null) return null;
     // The text is not quoted, because it may be a secret in place of its file.
@@ -107,7 +110,7 @@ public final class Settings {
     return Path.of(text).normalize().toString();
   }
 
-  /** For a list whose order has no meaning. */
+  /** Normalises a list whose order has no meaning. Null stays null. */
   public static List<String> sorted(List<String> values) {
     return values == null ? null : values.stream().distinct().sorted().toList();
   }

@@ -6,6 +6,8 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * A problem formatted for output (docs/reference/schemas/doctor.json).
@@ -76,6 +78,13 @@ public record Finding(
                         .or(lossRemedy.remedy()::manualTask),
                     text(lossRemedy.remedy().loses())))
             .toList());
+  }
+
+  /** Tests the finding's kind. A kind that this version does not know passes no test. */
+  public boolean hasKind(Predicate<Problem.Kind> test) {
+    return Stream.of(Problem.Kind.values())
+        .filter(test)
+        .anyMatch(known -> known.externalName().equals(kind));
   }
 
   private static Optional<String> text(String words) {

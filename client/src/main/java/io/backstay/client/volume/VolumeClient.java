@@ -135,13 +135,18 @@ public final class VolumeClient {
     try {
       awaiter.follow(runs.start(input));
     } catch (BackstayException e) {
-      if (e.error().code() != ErrorCode.ALREADY_EXISTS || !exists(input, servers.fetchCatalog()))
-        throw e;
+      if (!wasAlreadyAdded(input, e)) throw e;
     }
   }
 
   private record PendingAdd(
       AddVolumeWorkflow.Input input, RunHandle<AddVolumeWorkflow.Result> run) {}
+
+  private boolean wasAlreadyAdded(AddVolumeWorkflow.Input input, BackstayException failure)
+      throws IOException, InterruptedException {
+    return failure.error().code() == ErrorCode.ALREADY_EXISTS
+        && exists(input, servers.fetchCatalog());
+  }
 
   private void finish(PendingAdd add, Consumer<AddVolumeWorkflow.Result> added, AddResult result)
       throws IOException, InterruptedException {
@@ -149,8 +154,7 @@ public final class VolumeClient {
       result.added.add(add.run.await());
       added.accept(result.added.getLast().result());
     } catch (BackstayException e) {
-      if (e.error().code() == ErrorCode.ALREADY_EXISTS && exists(add.input, servers.fetchCatalog()))
-        result.existing.add(add.input.volume());
+      if (wasAlreadyAdded(add.input, e)) result.existing.add(add.input.volume());
       else result.failed.add(new AddFailure(add.input.volume(), CommandError.of(e.error())));
     }
   }

@@ -30,7 +30,9 @@ public final class CredentialFiles {
                     .formatted(file)));
   }
 
-  /** Reads the standard environment variables. */
+  /**
+   * The credentials in the environment variables that the AWS tools use; empty if a key is missing.
+   */
   public static Optional<BucketCredentials> fromVariables(Map<String, String> variables) {
     String access = variables.get("AWS_ACCESS_KEY_ID");
     String secret = variables.get("AWS_SECRET_ACCESS_KEY");

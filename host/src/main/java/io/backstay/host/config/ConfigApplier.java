@@ -3,6 +3,8 @@ package io.backstay.host.config;
 import io.backstay.client.GroupClient;
 import io.backstay.client.connection.CommandError;
 import io.backstay.client.run.RunAwaiter;
+import io.backstay.client.schedule.ScheduleClient;
+import io.backstay.client.vm.AddVmRequest;
 import io.backstay.device.ProgramRunner;
 import io.backstay.hook.HookRegistry;
 import io.backstay.host.LocalGroup;
@@ -12,6 +14,7 @@ import io.backstay.host.bucket.BucketAdmin;
 import io.backstay.host.config.ConfigOperation.Stage;
 import io.backstay.host.group.GroupConfigFile;
 import io.backstay.host.group.GroupStartOptions;
+import io.backstay.host.group.ServerSettingsStore;
 import io.backstay.host.group.UnfinishedChanges;
 import io.backstay.host.kit.KitKey;
 import io.backstay.host.notify.NotifyStore;
@@ -19,6 +22,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Reservation;
+import io.backstay.model.Role;
 import io.backstay.model.VolumeRecord;
 import io.backstay.platform.Env;
 import io.backstay.platform.WakeSignal;
@@ -41,13 +45,14 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /**
- * Runs the operations of a plan, stage by stage. It keeps no state: after an interruption, a new
- * plan contains what is left.
+ * Runs the operations of a plan, stage by stage. After an interruption, a new plan contains what is
+ * left, including the {@link UnfinishedChanges}.
  *
  * <p>A volume or VM that fails does not hold up the others, which still need their policies. Any
  * other failure ends the work after its stage.
  */
 public final class ConfigApplier {
+  private static final String ADDING_SERVERS = UnfinishedChanges.Kind.HOST.markOf("local");
   private static final int CONCURRENCY = 4;
   private static final int ESTIMATE_AFTER_CHANGES = 20;
   private static final Duration REMINDER_INTERVAL = Duration.ofMinutes(5);
@@ -87,11 +92,13 @@ public final class ConfigApplier {
       List<ConfigPlan.Change> applied, List<Failure> failed, ConfigPlan remaining) {}
 
   /**
-   * The runs of an interrupted command continue, and may yet be rolled back. Call this before
-   * collecting the state.
+   * Starts the servers that an interrupted command was adding, and waits for its runs, which may
+   * yet be rolled back. Call this before collecting the state.
    */
-  public void awaitEarlierRuns(GroupSpec spec)
+  public void finishInterruptedWork(GroupSpec spec)
       throws BackstayException, IOException, InterruptedException {
+    group.requireRunning();
+    if (unfinished.marks().contains(ADDING_SERVERS)) addServers(Map.of(), Map.of());
     GroupClient client = group.client();
     if (!group.connection().operatorCredentials().exist()) return;
     for (Reservation held : client.connection().serverRpc().fetchCatalog().reservations()) {
@@ -200,6 +207,7 @@ public final class ConfigApplier {
     boolean isSharedRetention = change.stage() == Stage.POLICIES && change.needsConfirmation();
     boolean isAllVms =
         change.operation() instanceof ConfigOperation.AddVm(var request) && request.vm().isEmpty();
+    if (failed.isEmpty() || !(isSharedRetention || isAllVms)) return;
     for (ConfigPlan.Change other : plan.changes()) {
       boolean isException =
           isSharedRetention
@@ -222,14 +230,7 @@ public final class ConfigApplier {
     GroupConfigFile file = group.readGroupFile();
     GroupClient client = group.client(file);
     switch (operation) {
-      case ConfigOperation.AddServers(var counts, var labels) -> {
-        group.up(
-            new GroupStartOptions(
-                Optional.empty(), Optional.empty(), Optional.empty(), counts, labels, false),
-            List.of(),
-            onProgress);
-        group.distributeBucketSettings();
-      }
+      case ConfigOperation.AddServers(var counts, var labels) -> addServers(counts, labels);
       case ConfigOperation.SetLabels(var servers, var labels) -> {
         for (String server : servers) client.servers().updateLabels(server, labels, List.of());
       }
@@ -245,15 +246,16 @@ public final class ConfigApplier {
       case ConfigOperation.Attach(var spec) -> attach(client, file, spec);
       case ConfigOperation.SetHooks(var volume, var before, var after) -> {
         VolumeRecord record = client.volumes().catalogRecord(volume);
-        GroupStateCollector.hooks(group.layout(), programs, record.storage())
+        new ServerSettingsStore(group.layout())
+            .hooks(record.storage(), programs)
             .set(new HookRegistry.Hook(volume, record.device(), before, after));
       }
       case ConfigOperation.SetRetention(var volume, var copy, var policy, var _) ->
           awaiter.follow(client.retention().startSettingPolicy(volume, copy, policy));
-      case ConfigOperation.AddVm(var request) ->
-          client.vms().addToBackup(request, awaiter, onProgress);
+      case ConfigOperation.AddVm(var request) -> addVm(client, request);
       case ConfigOperation.AddPolicy(var policy) -> client.schedules().addPolicy(policy);
-      case ConfigOperation.UpdatePolicy(var policy) -> client.schedules().replacePolicy(policy);
+      case ConfigOperation.UpdatePolicy(var policy) ->
+          client.schedules().replacePolicy(policy, ScheduleClient.Signing.IF_CHANGED);
       case ConfigOperation.RemovePolicy(var name) -> client.schedules().removePolicy(name);
       case ConfigOperation.AddSchedule(var schedule) ->
           client.schedules().add(schedule, onProgress);
@@ -261,6 +263,26 @@ public final class ConfigApplier {
           client.schedules().update(name, change, onProgress);
       case ConfigOperation.RemoveSchedule(var name) -> client.schedules().removeIfExists(name);
     }
+  }
+
+  private void addServers(Map<Role, Integer> counts, Map<String, String> labels)
+      throws BackstayException, IOException, InterruptedException {
+    unfinished.begin(ADDING_SERVERS);
+    group.up(
+        new GroupStartOptions(
+            Optional.empty(), Optional.empty(), Optional.empty(), counts, labels, false),
+        List.of(),
+        onProgress);
+    group.distributeBucketSettings();
+    unfinished.finish(ADDING_SERVERS);
+  }
+
+  private void addVm(GroupClient client, AddVmRequest request)
+      throws BackstayException, IOException, InterruptedException {
+    String mark = UnfinishedChanges.Kind.VM.markOf(request.vm().or(request::host).orElseThrow());
+    unfinished.begin(mark);
+    client.vms().addToBackup(request, awaiter, onProgress);
+    unfinished.finish(mark);
   }
 
   private void attach(GroupClient client, GroupConfigFile file, AttachmentSpec spec)

@@ -6,7 +6,7 @@ import io.backstay.host.bucket.BucketAdmin;
 import io.backstay.host.bucket.CredentialFiles;
 import io.backstay.host.config.ConfigOperation.Stage;
 import io.backstay.host.group.UnfinishedChanges;
-import io.backstay.host.notify.NotifyOptions;
+import io.backstay.host.notify.NotifySettings;
 import io.backstay.host.notify.NotifyTarget;
 import io.backstay.model.BackstayException;
 import io.backstay.model.BucketAddress;
@@ -28,7 +28,7 @@ import java.util.stream.Stream;
  * server.
  */
 public final class ConfigPlanner {
-  /** Every entry has these, so omitting them is not worth reporting. */
+  /** Settings that always have a value. If a file omits one, it is not listed as kept. */
   private static final Set<String> IMPLICIT_KEYS =
       Set.of(
           "kind",
@@ -65,7 +65,7 @@ public final class ConfigPlanner {
    * @throws BackstayException {@code bad-input}, listing all errors of the file
    */
   public static ConfigPlan plan(
-      SpecFile file, GroupState state, SecretReader secrets, Omitted omitted)
+      GroupSpecFile file, GroupState state, SecretReader secrets, Omitted omitted)
       throws BackstayException {
     requireGroup(file, state.current().group());
     return new ConfigPlanner(new PlanBuilder(file, state, secrets, omitted)).plan();
@@ -74,7 +74,7 @@ public final class ConfigPlanner {
   /**
    * @param group null for a new group
    */
-  static void requireGroup(SpecFile file, String group) throws BackstayException {
+  static void requireGroup(GroupSpecFile file, String group) throws BackstayException {
     String id = file.spec().group();
     if (id != null && !id.equals(group))
       file.requireNoErrors(
@@ -101,7 +101,7 @@ public final class ConfigPlanner {
     return plan.build();
   }
 
-  private void planTarget(PlanBuilder.Entry entry, NotifyOptions wanted) {
+  private void planTarget(PlanBuilder.Entry entry, NotifySettings wanted) {
     Names.requireValidUnquarantined("target", entry.name);
     if (state.local().name().isEmpty()) {
       entry.unchecked(state.local().firstHost(), "all settings");
@@ -134,18 +134,17 @@ public final class ConfigPlanner {
         new ConfigOperation.SetNotifyTarget(entry.name, target));
   }
 
-  private void planBucket(PlanBuilder.Entry entry, BucketOptions wanted) {
+  private void planBucket(PlanBuilder.Entry entry, BucketSpec wanted) {
     Names.requireValidUnquarantined("bucket", entry.name);
     if (plan.servers.containsKey(entry.name))
       throw new IllegalArgumentException("a server has this name");
     entry.requireServers("servers", wanted.servers(), Role.ARCHIVE);
     boolean isNew = !state.current().buckets().containsKey(entry.name);
-    BucketOptions current =
-        state.current().buckets().getOrDefault(entry.name, BucketOptions.ofLock(Duration.ZERO));
-    BucketOptions change =
+    BucketSpec current =
+        state.current().buckets().getOrDefault(entry.name, BucketSpec.ofLock(Duration.ZERO));
+    BucketSpec change =
         Settings.difference(
-            current,
-            BucketOptionsBuilder.builder(wanted).credentialsFile(null).caFile(null).build());
+            current, BucketSpecBuilder.builder(wanted).credentialsFile(null).caFile(null).build());
     String description =
         isNew ? "add: " + Settings.describe(change) : Settings.describeChange(current, change);
     if (isNew && (entry.isPostponed() || !state.local().isFirst())) plan.postponed.add(entry.name);
@@ -181,7 +180,7 @@ public final class ConfigPlanner {
   }
 
   private BucketAdmin.AddRequest bucketRequest(
-      String name, BucketOptions options, Optional<BucketSettings> stored) {
+      String name, BucketSpec options, Optional<BucketSettings> stored) {
     if (options.url() == null) throw new IllegalArgumentException("a new bucket needs a url");
     Optional<String> authority =
         Optional.ofNullable(options.caFile())

@@ -9,7 +9,7 @@ import io.backstay.client.schedule.PolicySettings;
 import io.backstay.client.schedule.ScheduleSettings;
 import io.backstay.client.settings.Settings;
 import io.backstay.host.group.ServerSettings;
-import io.backstay.host.notify.NotifyOptions;
+import io.backstay.host.notify.NotifySettings;
 import io.backstay.wire.Cbor;
 import java.util.Collections;
 import java.util.Map;
@@ -29,12 +29,12 @@ public record GroupSpec(
     String passphraseFile,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, HostSettings> hosts,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, ServerSettings> servers,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, BucketOptions> buckets,
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, BucketSpec> buckets,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, VolumeSettings> volumes,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, VmSettings> vms,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, PolicySettings> policies,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, ScheduleSettings> schedules,
-    @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, NotifyOptions> notifications) {
+    @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, NotifySettings> notifications) {
   public GroupSpec {
     passphraseFile = Settings.absolutePath(passphraseFile);
     hosts = sorted(hosts);

@@ -78,7 +78,7 @@ public record GroupState(
         null,
         withoutDefaults(current.hosts(), HostSettings.DEFAULTS),
         changedServers,
-        withoutDefaults(current.buckets(), BucketOptions.ofLock(Duration.ZERO)),
+        withoutDefaults(current.buckets(), BucketSpec.ofLock(Duration.ZERO)),
         ownVolumes,
         withoutDefaults(current.vms(), VmSettings.DEFAULTS),
         withoutDefaults(current.policies(), PolicySettings.DEFAULTS),

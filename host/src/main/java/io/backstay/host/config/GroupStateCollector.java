@@ -12,11 +12,10 @@ import io.backstay.host.LocalGroup;
 import io.backstay.host.attach.AttachmentRegistry;
 import io.backstay.host.bucket.BucketSettingsStore;
 import io.backstay.host.group.GroupConfigFile;
-import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.ServerSettings;
 import io.backstay.host.group.ServerSettingsStore;
 import io.backstay.host.group.UnfinishedChanges;
-import io.backstay.host.notify.NotifyOptions;
+import io.backstay.host.notify.NotifySettings;
 import io.backstay.host.notify.NotifyStore;
 import io.backstay.model.BackstayException;
 import io.backstay.model.BucketSettings;
@@ -29,7 +28,6 @@ import io.backstay.model.VmInfo;
 import io.backstay.model.VmVolumes;
 import io.backstay.model.VolumeRecord;
 import io.backstay.policy.RetentionScheduleResolver;
-import io.backstay.server.ServerConfig;
 import io.backstay.wire.BucketInfo;
 import io.backstay.wire.CatalogView;
 import io.backstay.wire.Command;
@@ -37,7 +35,6 @@ import io.backstay.wire.Reply;
 import io.backstay.wire.ServerRpc;
 import io.backstay.worker.CatalogScheduleStore;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -87,7 +84,7 @@ public final class GroupStateCollector {
     vms.stream()
         .filter(GroupState.Vm::isBackedUp)
         .forEach(vm -> vmSettings.put(vm.key(), vm.settings()));
-    Map<String, NotifyOptions> notifications = new TreeMap<>();
+    Map<String, NotifySettings> notifications = new TreeMap<>();
     local.targets().forEach((name, target) -> notifications.put(name, target.options()));
     var current =
         new GroupSpec(
@@ -214,18 +211,18 @@ public final class GroupStateCollector {
     return servers;
   }
 
-  private static Map<String, BucketOptions> buckets(
+  private static Map<String, BucketSpec> buckets(
       GroupState.LocalHost local, Map<String, Reply.Volumes> replies) {
-    Map<String, BucketOptions> buckets = new TreeMap<>();
+    Map<String, BucketSpec> buckets = new TreeMap<>();
     if (local.isFirst())
-      local.buckets().forEach((name, settings) -> buckets.put(name, BucketOptions.of(settings)));
+      local.buckets().forEach((name, settings) -> buckets.put(name, BucketSpec.of(settings)));
     else
       for (Reply.Volumes reply : replies.values())
         reply
             .buckets()
             .forEach(info ->
                 buckets.put(
-                    info.name(), BucketOptions.ofLock(Duration.ofSeconds(info.lockSeconds()))));
+                    info.name(), BucketSpec.ofLock(Duration.ofSeconds(info.lockSeconds()))));
     return buckets;
   }
 
@@ -233,7 +230,8 @@ public final class GroupStateCollector {
       throws IOException, BackstayException {
     Map<String, HookRegistry.Hook> hooks = new HashMap<>();
     for (ServerRecord storage : file.servers(Role.STORAGE))
-      hooks(group.layout(), programs, storage.name())
+      new ServerSettingsStore(group.layout())
+          .hooks(storage.name(), programs)
           .all()
           .forEach(hook -> hooks.put(hook.volume(), hook));
     AttachmentRegistry attachments =
@@ -261,12 +259,6 @@ public final class GroupStateCollector {
       volumes.put(record.volume(), settings.build());
     }
     return volumes;
-  }
-
-  static HookRegistry hooks(GroupLayout layout, ProgramRunner programs, String storage)
-      throws IOException {
-    return HookRegistry.of(
-        programs, Path.of(ServerConfig.read(layout.serverConfigFile(storage)).directory()));
   }
 
   private static Map<String, RetentionSettings> retention(

@@ -24,12 +24,10 @@ final class PlanBuilder {
   final GroupSpec wanted;
   final GroupState state;
 
-  /** The servers of the group and of the file, by name. */
+  /** The existing servers and those that the file adds, by name. */
   final Map<String, Server> servers = new TreeMap<>();
 
-  /**
-   * The volumes of the group and of the file, including those of VMs, with their storage servers.
-   */
+  /** The storage server of each volume that exists or that the file adds, including VM disks. */
   final Map<String, String> storageOfVolume = new TreeMap<>();
 
   /** The servers, buckets and volumes that cannot be created now. */
@@ -39,16 +37,17 @@ final class PlanBuilder {
   boolean isRetentionPostponed;
 
   final ConfigPlanner.Omitted omitted;
-  private final SpecFile file;
+  private final Map<String, PolicySettings> policies;
+  private final GroupSpecFile file;
   private final ConfigPlanner.SecretReader secrets;
-  private final List<SpecFile.SpecError> errors = new ArrayList<>();
+  private final List<GroupSpecFile.SpecError> errors = new ArrayList<>();
   private final ConfigPlan plan =
       new ConfigPlan(new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
 
   record Server(Role role, String host) {}
 
   PlanBuilder(
-      SpecFile file,
+      GroupSpecFile file,
       GroupState state,
       ConfigPlanner.SecretReader secrets,
       ConfigPlanner.Omitted omitted) {
@@ -57,6 +56,10 @@ final class PlanBuilder {
     this.wanted = file.spec();
     this.state = state;
     this.secrets = secrets;
+    this.policies = new TreeMap<>(state.current().policies());
+    if (omitted == ConfigPlanner.Omitted.PRUNE)
+      policies.keySet().retainAll(wanted.policies().keySet());
+    wanted.policies().forEach((name, policy) -> policies.merge(name, policy, Settings::merge));
     state
         .servers()
         .forEach(server -> servers.put(server.name(), new Server(server.role(), server.host())));
@@ -96,12 +99,9 @@ final class PlanBuilder {
 
   /** The policies that will cover a volume once the file is applied. */
   Map<String, PolicySettings> policiesCovering(String volume) {
-    Map<String, PolicySettings> policies = new TreeMap<>(state.current().policies());
-    if (omitted == ConfigPlanner.Omitted.PRUNE)
-      policies.keySet().retainAll(wanted.policies().keySet());
-    wanted.policies().forEach((name, policy) -> policies.merge(name, policy, Settings::merge));
-    policies.values().removeIf(policy -> !policy.covers(volume));
-    return policies;
+    Map<String, PolicySettings> covering = new TreeMap<>(policies);
+    covering.values().removeIf(policy -> !policy.covers(volume));
+    return covering;
   }
 
   String fileName() {

@@ -4,7 +4,6 @@ import io.backstay.client.schedule.DailyTimeParser;
 import io.backstay.client.settings.Settings;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.workflow.core.DurationParser;
-import io.soabase.recordbuilder.core.RecordBuilder;
 import java.util.Optional;
 
 /**
@@ -14,7 +13,6 @@ import java.util.Optional;
  * @param lock how long nobody can remove the kept points, such as 30d
  * @param keepAll true to remove the copy's own policy
  */
-@RecordBuilder
 public record RetentionSettings(
     Integer keepLast,
     String keepWithin,

@@ -4,6 +4,7 @@ import io.backstay.client.schedule.PolicySettings;
 import io.backstay.client.settings.Settings;
 import io.backstay.client.vm.AddVmRequest;
 import io.backstay.host.config.ConfigOperation.Stage;
+import io.backstay.host.group.UnfinishedChanges;
 import io.backstay.model.BackstayException;
 import io.backstay.model.Names;
 import io.backstay.model.Role;
@@ -70,7 +71,10 @@ final class VmPlanner {
             .filter(disk -> !after.exclude().contains(disk))
             .toList();
     List<String> missing = declareVolumes(entry, vm, after.exclude());
-    if (vm.isBackedUp() && missing.isEmpty() && Settings.isEmpty(change)) return;
+    // The settings are stored before the first backup and the standby's check.
+    boolean isUnfinished = isUnfinished(vm.info().uuid());
+    boolean isUnchanged = vm.isBackedUp() && missing.isEmpty() && Settings.isEmpty(change);
+    if (isUnchanged && !isUnfinished) return;
     String description =
         !vm.isBackedUp()
             ? "add" + (Settings.isEmpty(wanted) ? "" : ": " + Settings.describe(wanted))
@@ -88,9 +92,16 @@ final class VmPlanner {
             Optional.ofNullable(change.scratchLimit()).map(SizeParser::parse),
             Optional.empty(),
             interval,
-            Optional.ofNullable(change.standby()));
-    entry.change(Stage.VMS, description, new ConfigOperation.AddVm(request));
+            Optional.ofNullable(isUnfinished ? wanted.standby() : change.standby()));
+    entry.change(
+        Stage.VMS,
+        isUnchanged ? "complete its setup" : description,
+        new ConfigOperation.AddVm(request));
     if (entry.isPostponed()) hostsWithPostponedVms.add(vm.storage().host());
+  }
+
+  private boolean isUnfinished(String key) {
+    return state.local().unfinished().contains(UnfinishedChanges.Kind.VM.markOf(key));
   }
 
   /** After a failover, the old host may still have the VM. The one that is backed up wins. */
@@ -206,7 +217,7 @@ final class VmPlanner {
             Optional.empty(),
             Optional.empty(),
             Optional.empty());
-    if (!isOn)
+    if (!isOn || isUnfinished(host))
       entry.change(Stage.VMS, "add all virtual machines", new ConfigOperation.AddVm(request));
   }
 }

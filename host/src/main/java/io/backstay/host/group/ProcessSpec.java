@@ -19,6 +19,16 @@ public record ProcessSpec(String name, List<String> command) {
   public static final String TEMPORAL = Peer.TEMPORAL;
   public static final String SUPERVISOR = HostInspection.SUPERVISOR;
 
+  public static final String INVITATIONS = "invitations";
+  public static final String UPKEEP = HostInspection.UPKEEP;
+  public static final String NOTIFIER = "notify";
+
+  /**
+   * The short-lived commands that the supervisor starts. They would outlive it, so they are stopped
+   * with the group.
+   */
+  public static final List<String> HELPERS = List.of(INVITATIONS, UPKEEP, NOTIFIER);
+
   /** Shutdown order: dependants first, in the direction that log data flows. */
   private static final List<Role> STOP_ORDER =
       List.of(Role.GATEWAY, Role.WORKER, Role.STORAGE, Role.PROXY, Role.ARCHIVE, Role.CATALOG);
@@ -80,8 +90,12 @@ public record ProcessSpec(String name, List<String> command) {
    * a file in this group's directory.
    */
   public static List<String> identifyingArguments(GroupLayout layout, String name) {
+    String directory = layout.directory().toString();
     return switch (name) {
-      case SUPERVISOR -> List.of("server", "supervise", "--dir", layout.directory().toString());
+      case SUPERVISOR -> List.of("server", "supervise", "--dir", directory);
+      case INVITATIONS -> List.of("server", "admit", "--dir", directory);
+      case UPKEEP -> List.of("server", "upkeep", "--dir", directory);
+      case NOTIFIER -> List.of("notify", "send", "--dir", directory);
       case TEMPORAL -> List.of("serve", layout.serverConfigFile(TEMPORAL).toString());
       default ->
           List.of(

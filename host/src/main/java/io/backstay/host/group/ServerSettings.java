@@ -4,7 +4,6 @@ import io.backstay.client.settings.Settings;
 import io.backstay.model.Role;
 import io.backstay.net.HostPort;
 import io.backstay.server.ServerConfig;
-import io.soabase.recordbuilder.core.RecordBuilder;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
@@ -21,7 +20,6 @@ import java.util.Objects;
  * @param buffers number of 1 MiB buffers for transfers; at least 4
  * @param compressors number of compression threads in a proxy; 1 to 16
  */
-@RecordBuilder
 public record ServerSettings(
     String nbdListen,
     List<String> restoreRoots,

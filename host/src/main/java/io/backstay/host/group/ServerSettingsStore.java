@@ -3,6 +3,8 @@ package io.backstay.host.group;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.backstay.client.settings.Settings;
 import io.backstay.device.AtomicFiles;
+import io.backstay.device.ProgramRunner;
+import io.backstay.hook.HookRegistry;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.net.HostPort;
@@ -37,7 +39,10 @@ public final class ServerSettingsStore {
   }
 
   public ServerSettings read(String server) throws IOException {
-    ServerConfig config = ServerConfig.read(layout.serverConfigFile(server));
+    return settingsOf(ServerConfig.read(layout.serverConfigFile(server)));
+  }
+
+  private static ServerSettings settingsOf(ServerConfig config) {
     return new ServerSettings(
         config.nbdListen().orElse(Settings.NONE),
         config.restoreRoots(),
@@ -56,7 +61,7 @@ public final class ServerSettingsStore {
     Path file = layout.serverConfigFile(server);
     ServerConfig config = ServerConfig.read(file);
     change.requireApplicableTo(config.role());
-    ServerSettings before = read(server);
+    ServerSettings before = settingsOf(config);
     ServerSettings after = Settings.merge(before, change);
     if (after.equals(before)) return;
     Optional<String> listen = Settings.optional(after.nbdListen());
@@ -96,5 +101,11 @@ public final class ServerSettingsStore {
 
   public void markRestarted(String server) throws IOException {
     new UnfinishedChanges(layout).finish(UnfinishedChanges.Kind.SERVER.markOf(server));
+  }
+
+  /** The backup hooks of a storage server's volumes. */
+  public HookRegistry hooks(String storage, ProgramRunner programs) throws IOException {
+    return HookRegistry.of(
+        programs, Path.of(ServerConfig.read(layout.serverConfigFile(storage)).directory()));
   }
 }

@@ -19,11 +19,16 @@ public final class UnfinishedChanges {
   }
 
   public enum Kind {
+    HOST,
     SERVER,
+    VM,
     BUCKET,
     ATTACHMENT;
 
-    /** The mark of a server, bucket or volume. */
+    /**
+     * The mark of the named host, server, bucket or volume. One VM is named by its UUID, and all
+     * VMs of a host by the host.
+     */
     public String markOf(String name) {
       return name().toLowerCase(Locale.ROOT) + "." + name;
     }

@@ -26,11 +26,11 @@ import java.util.Set;
 final class MailSender {
   private static final int IMPLICIT_TLS_PORT = 465;
 
-  private final NotifyOptions options;
+  private final NotifySettings options;
   private final Optional<String> password;
   private final String server;
 
-  MailSender(NotifyOptions options, Optional<String> password) {
+  MailSender(NotifySettings options, Optional<String> password) {
     this.options = options;
     this.password = password;
     this.server = Objects.requireNonNullElse(options.smtp(), "localhost:25");
@@ -65,9 +65,9 @@ final class MailSender {
     for (String limit : List.of("connectiontimeout", "timeout", "writetimeout"))
       properties.put("mail.smtp." + limit, Long.toString(NotifyTarget.TIMEOUT.toMillis()));
     properties.put("mail.smtp.sendpartial", true);
-    if (tls() == NotifyOptions.Tls.NONE) return properties;
+    if (tls() == NotifySettings.Tls.NONE) return properties;
     properties.put(
-        tls() == NotifyOptions.Tls.IMPLICIT
+        tls() == NotifySettings.Tls.IMPLICIT
             ? "mail.smtp.ssl.enable"
             : "mail.smtp.starttls.required",
         true);
@@ -77,10 +77,10 @@ final class MailSender {
     return properties;
   }
 
-  private NotifyOptions.Tls tls() {
+  private NotifySettings.Tls tls() {
     if (options.tls() != null) return options.tls();
-    if (GroupConfigFile.parsePort(server) == IMPLICIT_TLS_PORT) return NotifyOptions.Tls.IMPLICIT;
-    return isLocal() ? NotifyOptions.Tls.NONE : NotifyOptions.Tls.STARTTLS;
+    if (GroupConfigFile.parsePort(server) == IMPLICIT_TLS_PORT) return NotifySettings.Tls.IMPLICIT;
+    return isLocal() ? NotifySettings.Tls.NONE : NotifySettings.Tls.STARTTLS;
   }
 
   private boolean isLocal() {
@@ -95,7 +95,7 @@ final class MailSender {
       throw new IllegalArgumentException("specify at least one mail address");
     if (Settings.optional(options.user()).isPresent() != password.isPresent())
       throw new IllegalArgumentException("a login needs both a user and a password file");
-    if (password.isPresent() && tls() == NotifyOptions.Tls.NONE && !isLocal())
+    if (password.isPresent() && tls() == NotifySettings.Tls.NONE && !isLocal())
       throw new IllegalArgumentException("a password is sent to another host only with TLS");
   }
 

@@ -6,7 +6,6 @@ import io.backstay.diagnosis.Problem;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Stream;
 
 /**
  * A notification, as it is sent (docs/reference/schemas/notification.json).
@@ -26,14 +25,13 @@ public record Notification(
     Instant time,
     String subject,
     String text,
-    @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<NotifyOptions.Severity> severity,
+    @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<NotifySettings.Severity> severity,
     @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<Finding> finding,
     @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> related) {
 
-  static NotifyOptions.Severity severityOf(Finding finding) {
-    return Stream.of(Problem.Kind.values())
-            .anyMatch(kind -> kind.isCritical() && kind.externalName().equals(finding.kind()))
-        ? NotifyOptions.Severity.CRITICAL
-        : NotifyOptions.Severity.WARNING;
+  static NotifySettings.Severity severityOf(Finding finding) {
+    return finding.hasKind(Problem.Kind::isCritical)
+        ? NotifySettings.Severity.CRITICAL
+        : NotifySettings.Severity.WARNING;
   }
 }

@@ -105,7 +105,7 @@ public final class NotificationComposer {
     return String.join("\n", lines);
   }
 
-  private static Optional<NotifyOptions.Severity> severity(List<Finding> findings) {
+  private static Optional<NotifySettings.Severity> severity(List<Finding> findings) {
     return findings.stream().map(Notification::severityOf).max(Comparator.naturalOrder());
   }
 

@@ -95,12 +95,13 @@ public final class Notifier {
     return errors;
   }
 
-  /** One round for one target. */
+  /** Sends one target the messages that are due. */
   private final class Delivery {
     private final String name;
     private final NotifyTarget target;
     private final FindingScope scope;
     private final NotifyStore.Sent sent;
+    private Optional<IOException> recordingError = Optional.empty();
 
     Delivery(String name, NotifyTarget target, FindingScope scope) {
       this.name = name;
@@ -129,6 +130,7 @@ public final class Notifier {
       Optional<TaskFailure> failure = store.failure(name);
 
       sendChanges(relevant(first), relevant(second), second);
+      if (recordingError.isPresent()) throw recordingError.get();
       if (scope == FindingScope.ALL) sendReportIfDue();
       if (failure.isPresent()) send(composer.deliveryRestored(failure.get()));
     }
@@ -138,7 +140,7 @@ public final class Notifier {
       Map<String, Finding> relevant = new LinkedHashMap<>();
       for (Finding finding : report.findings()) {
         boolean isOwnFailure =
-            finding.kind().equals(Problem.Kind.NOTIFY_FAILING.externalName())
+            finding.hasKind(Problem.Kind.NOTIFY_FAILING::equals)
                 && (finding.server().equals(Optional.of(name))
                     // Two failing heartbeats would otherwise wait for each other.
                     || target.isHeartbeat() && store.failure(name).isPresent());
@@ -159,7 +161,7 @@ public final class Notifier {
               finding -> !notified.containsKey(finding.id()) && first.containsKey(finding.id()))) {
         send(composer.found(alike));
         for (Finding finding : alike) notified.put(finding.id(), finding);
-        store.recordSent(name, sent);
+        recordSent();
       }
       Predicate<Finding> isResolved =
           finding ->
@@ -169,7 +171,16 @@ public final class Notifier {
       for (List<Finding> alike : byCause(notified.values(), isResolved)) {
         send(composer.resolved(alike));
         for (Finding finding : alike) notified.remove(finding.id());
+        recordSent();
+      }
+    }
+
+    /** A full disk must not hold back the remaining findings, one of which is about that disk. */
+    private void recordSent() {
+      try {
         store.recordSent(name, sent);
+      } catch (IOException e) {
+        recordingError = Optional.of(e);
       }
     }
 
@@ -189,7 +200,7 @@ public final class Notifier {
 
     private void send(Notification notification) throws IOException, InterruptedException {
       try {
-        store.deliver(name, target, notification);
+        store.deliver(name, target, notification, env);
       } catch (MailSender.PartialDeliveryException e) {
         // It counts as sent. The store has recorded the error, which becomes a finding.
       }
@@ -202,7 +213,7 @@ public final class Notifier {
    */
   private static boolean mayBeHidden(Finding finding, DoctorReport report) {
     boolean isAboutReachability =
-        finding.kind().endsWith("-unreachable") && finding.volume().isEmpty();
+        finding.hasKind(Problem.Kind::isUnreachable) && finding.volume().isEmpty();
     return !report.unknown().isEmpty()
         && (!isAboutReachability
             || report.findings().stream()

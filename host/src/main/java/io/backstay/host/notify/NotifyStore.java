@@ -6,6 +6,7 @@ import io.backstay.client.status.Finding;
 import io.backstay.device.AtomicFiles;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.model.Names;
+import io.backstay.platform.Env;
 import io.backstay.platform.TaskFailure;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
@@ -91,10 +92,10 @@ public final class NotifyStore {
   }
 
   /** Sends a notification, and records for {@link #failures} whether the target accepted it. */
-  public void deliver(String name, NotifyTarget target, Notification notification)
+  public void deliver(String name, NotifyTarget target, Notification notification, Env env)
       throws IOException, InterruptedException {
     try {
-      target.send(notification);
+      target.send(notification, env);
     } catch (MailSender.PartialDeliveryException e) {
       writeState(
           name, REJECTED, new TaskFailure("notify " + name, notification.time(), e.getMessage()));

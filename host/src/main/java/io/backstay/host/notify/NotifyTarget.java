@@ -2,6 +2,7 @@ package io.backstay.host.notify;
 
 import io.backstay.client.settings.Settings;
 import io.backstay.client.status.Finding;
+import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -11,8 +12,7 @@ import java.net.URI;
 import java.net.URISyntaxException;
 import java.net.URL;
 import java.net.UnknownHostException;
-import java.nio.file.Files;
-import java.nio.file.Path;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Optional;
 import javax.net.ssl.HttpsURLConnection;
@@ -23,7 +23,7 @@ import javax.net.ssl.HttpsURLConnection;
  * @param options complete, and without the names of secret files
  * @param secret the password of a mail server, or the URL of a webhook or heartbeat
  */
-public record NotifyTarget(NotifyOptions options, Optional<String> secret) {
+public record NotifyTarget(NotifySettings options, Optional<String> secret) {
   static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   /**
@@ -33,8 +33,8 @@ public record NotifyTarget(NotifyOptions options, Optional<String> secret) {
    *     secret
    */
   public static NotifyTarget of(
-      Optional<NotifyTarget> existing, NotifyOptions change, Optional<String> newSecret) {
-    NotifyOptions.Type type =
+      Optional<NotifyTarget> existing, NotifySettings change, Optional<String> newSecret) {
+    NotifySettings.Type type =
         change
             .impliedType()
             .or(() -> existing.map(target -> target.options.type()))
@@ -43,8 +43,8 @@ public record NotifyTarget(NotifyOptions options, Optional<String> secret) {
                     "a new target needs a mail address, a webhook, a command or a heartbeat"));
     change.requireApplicableTo(type);
     Optional<NotifyTarget> base = existing.filter(target -> target.options.type() == type);
-    NotifyOptions options =
-        NotifyOptionsBuilder.builder(
+    NotifySettings options =
+        NotifySettingsBuilder.builder(
                 base.map(target -> Settings.merge(target.options, change)).orElse(change))
             .type(type)
             .passwordFile(null)
@@ -69,11 +69,11 @@ public record NotifyTarget(NotifyOptions options, Optional<String> secret) {
   }
 
   /** Whether a new target with these options would need a secret that they do not name. */
-  public static boolean lacksSecret(NotifyOptions options) {
+  public static boolean lacksSecret(NotifySettings options) {
     return options.secretFile().isEmpty()
         && (Settings.optional(options.user()).isPresent()
-            || options.type() == NotifyOptions.Type.WEBHOOK
-            || options.type() == NotifyOptions.Type.HEARTBEAT);
+            || options.type() == NotifySettings.Type.WEBHOOK
+            || options.type() == NotifySettings.Type.HEARTBEAT);
   }
 
   /** The secret in the content of a secret file. */
@@ -87,21 +87,21 @@ public record NotifyTarget(NotifyOptions options, Optional<String> secret) {
   }
 
   boolean wants(Finding finding) {
-    return options.severity() != NotifyOptions.Severity.CRITICAL
-        || Notification.severityOf(finding) == NotifyOptions.Severity.CRITICAL;
+    return options.severity() != NotifySettings.Severity.CRITICAL
+        || Notification.severityOf(finding) == NotifySettings.Severity.CRITICAL;
   }
 
   boolean isHeartbeat() {
-    return options.type() == NotifyOptions.Type.HEARTBEAT;
+    return options.type() == NotifySettings.Type.HEARTBEAT;
   }
 
   /** Returns once the target has accepted the notification. A heartbeat ignores its content. */
-  void send(Notification notification) throws IOException, InterruptedException {
+  void send(Notification notification, Env env) throws IOException, InterruptedException {
     switch (options.type()) {
       case MAIL -> new MailSender(options, secret).send(notification);
       case WEBHOOK -> request(Optional.of(Cbor.jsonMapper().writeValueAsBytes(notification)));
       case HEARTBEAT -> request(Optional.empty());
-      case COMMAND -> run(notification);
+      case COMMAND -> run(notification, env);
     }
   }
 
@@ -159,33 +159,35 @@ public record NotifyTarget(NotifyOptions options, Optional<String> secret) {
     return new IOException(server + ": " + reason, error);
   }
 
-  private void run(Notification notification) throws IOException, InterruptedException {
-    // With a pipe, writing a long report could block on a command that does not read it.
-    Path input = Files.createTempFile("backstay-notification", null);
-    try {
-      Files.writeString(
-          input,
-          (options.format() == NotifyOptions.Format.JSON
-                  ? Cbor.jsonMapper().writeValueAsString(notification)
-                  : notification.text())
-              + "\n");
-      ProcessBuilder builder =
-          new ProcessBuilder("sh", "-c", options.command())
-              .redirectInput(input.toFile())
-              .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-              .redirectError(ProcessBuilder.Redirect.INHERIT);
-      builder.environment().put("BACKSTAY_SUBJECT", notification.subject());
-      Process process = builder.start();
-      if (!process.waitFor(TIMEOUT)) {
-        process.descendants().forEach(ProcessHandle::destroyForcibly);
-        process.destroyForcibly();
-        throw new IOException(
-            "the command did not finish within %d s".formatted(TIMEOUT.toSeconds()));
-      }
-      if (process.exitValue() != 0)
-        throw new IOException("the command exited with code " + process.exitValue());
-    } finally {
-      Files.delete(input);
+  private void run(Notification notification, Env env) throws IOException, InterruptedException {
+    String input =
+        options.format() == NotifySettings.Format.JSON
+            ? Cbor.jsonMapper().writeValueAsString(notification)
+            : notification.text();
+    ProcessBuilder builder =
+        new ProcessBuilder("sh", "-c", options.command())
+            .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+            .redirectError(ProcessBuilder.Redirect.INHERIT);
+    builder.environment().put("BACKSTAY_SUBJECT", notification.subject());
+    Process process = builder.start();
+    // Unlike a file, a pipe works on a full disk. Writing blocks if the command does not read.
+    env.startVirtualThread("notification input", () -> writeInput(process, input));
+
+    if (!process.waitFor(TIMEOUT)) {
+      process.descendants().forEach(ProcessHandle::destroyForcibly);
+      process.toHandle().destroyForcibly();
+      throw new IOException(
+          "the command did not finish within %d s".formatted(TIMEOUT.toSeconds()));
+    }
+    if (process.exitValue() != 0)
+      throw new IOException("the command exited with code " + process.exitValue());
+  }
+
+  private static void writeInput(Process process, String input) {
+    try (OutputStream out = process.getOutputStream()) {
+      out.write((input + "\n").getBytes(StandardCharsets.UTF_8));
+    } catch (IOException e) {
+      // A command may ignore its input. Its exit code decides.
     }
   }
 

@@ -625,7 +625,7 @@ public final class GroupController {
       ProcessStopper stop = new ProcessStopper(processes, env);
       List<String> left =
           new ArrayList<>(stop.stopInOrder(List.of(ProcessSpec.SUPERVISOR), onProgress));
-      left.addAll(stop.stopInOrder(ProcessSpec.stopOrder(group), onProgress));
+      left.addAll(stop.stopGroup(group, onProgress));
       return left;
     }
   }
@@ -633,6 +633,7 @@ public final class GroupController {
   /** Kills all the group's processes immediately. Used to clean up after a demo was killed. */
   public void killProcess() throws IOException, InterruptedException {
     List<String> names = new ArrayList<>(List.of(ProcessSpec.SUPERVISOR));
+    names.addAll(ProcessSpec.HELPERS);
     if (layout.exists()) names.addAll(ProcessSpec.stopOrder(GroupConfigFile.read(layout)));
     for (String name : names) killProcess(name);
   }

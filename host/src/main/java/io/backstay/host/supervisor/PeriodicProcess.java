@@ -2,11 +2,10 @@ package io.backstay.host.supervisor;
 
 import io.backstay.host.group.GroupLayout;
 import io.backstay.host.group.ProcessLauncher;
+import io.backstay.host.group.ProcessSpec;
 import io.backstay.platform.Env;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -21,11 +20,13 @@ final class PeriodicProcess {
   private final GroupLayout layout;
   private final ProcessLauncher launch;
   private final Env env;
-  private final String name;
+  private final ProcessSpec spec;
   private final Duration interval;
   private final StartCondition condition;
-  private final List<String> arguments;
+
   private long dueNanos;
+  private long startedNanos;
+  private Optional<String> lastFailure = Optional.empty();
   private Optional<Process> running = Optional.empty();
 
   interface StartCondition {
@@ -33,25 +34,22 @@ final class PeriodicProcess {
   }
 
   /**
-   * @param name name of its output file
    * @param interval time from one start to the next
-   * @param arguments the command's arguments, without the group's directory
    */
   PeriodicProcess(
       GroupLayout layout,
       ProcessLauncher launch,
       Env env,
-      String name,
+      ProcessSpec spec,
       Duration interval,
-      StartCondition condition,
-      String... arguments) {
+      StartCondition condition) {
     this.layout = layout;
     this.launch = launch;
     this.env = env;
-    this.name = name;
+    this.spec = spec;
     this.interval = interval;
     this.condition = condition;
-    this.arguments = List.of(arguments);
+
     this.dueNanos = env.nanoTime() + interval.toNanos();
   }
 
@@ -61,18 +59,40 @@ final class PeriodicProcess {
   }
 
   void startIfDue() {
-    if (env.nanoTime() - dueNanos < 0 || running.filter(Process::isAlive).isPresent()) return;
+    if (running.filter(Process::isAlive).isPresent()) return;
+    running.ifPresent(ended ->
+        lastFailure =
+            Optional.of(ended.exitValue())
+                .filter(code -> code != 0)
+                .map(code -> "the process exited with code " + code));
+    running = Optional.empty();
+    if (env.nanoTime() - dueNanos < 0) return;
+
+    startedNanos = env.nanoTime();
+    dueNanos = startedNanos + interval.toNanos();
     try {
-      dueNanos = env.nanoTime() + interval.toNanos();
-      if (!condition.isMet()) return;
-      List<String> command = new ArrayList<>(launch.command());
-      command.addAll(arguments);
-      command.addAll(List.of("--dir", layout.directory().toString()));
-      running =
-          Optional.of(
-              launch.startDetached(command, layout.directory(), layout.processOutputFile(name)));
+      if (condition.isMet())
+        running =
+            Optional.of(
+                launch.startDetached(
+                    spec.command(), layout.directory(), layout.processOutputFile(spec.name())));
+      else lastFailure = Optional.empty();
     } catch (IOException e) {
-      LOG.warn("'backstay {}' did not start: {}", String.join(" ", arguments), e.getMessage());
+      lastFailure = Optional.of("the process did not start: " + e.getMessage());
+      LOG.warn("{}: {}", spec.name(), lastFailure.get());
     }
+  }
+
+  /**
+   * Kills a process that has exceeded the timeout, because it would block all later ones.
+   *
+   * @throws IOException if the last process failed or was killed
+   */
+  void requireHealthy(Duration timeout) throws IOException {
+    if (env.nanoTime() - startedNanos > timeout.toNanos())
+      running.ifPresent(Process::destroyForcibly);
+    if (lastFailure.isPresent())
+      throw new IOException(
+          "%s; see %s".formatted(lastFailure.get(), layout.processOutputFile(spec.name())));
   }
 }

@@ -1,6 +1,8 @@
 package io.backstay.host.supervisor;
 
 import io.backstay.client.status.HostInspection;
+import io.backstay.host.group.GroupConfigFile;
+import io.backstay.host.group.ProcessSpec;
 import io.backstay.platform.Env;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -48,6 +50,17 @@ final class ProcessStopper {
       }
       processes.clearCrashes(name);
     }
+    return left;
+  }
+
+  /**
+   * Stops everything that the supervisor has started, and returns the processes that did not exit
+   * in time.
+   */
+  List<String> stopGroup(GroupConfigFile group, Consumer<String> onProgress)
+      throws InterruptedException {
+    List<String> left = stopInOrder(ProcessSpec.HELPERS, _ -> {});
+    left.addAll(stopInOrder(ProcessSpec.stopOrder(group), onProgress));
     return left;
   }
 

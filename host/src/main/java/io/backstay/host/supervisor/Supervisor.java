@@ -43,6 +43,7 @@ public final class Supervisor {
   private static final int LOCK_TRIES_MAX = 10;
 
   private static final Duration NOTIFY_INTERVAL = Duration.ofMinutes(1);
+  private static final Duration NOTIFY_TIMEOUT = Duration.ofMinutes(15);
 
   /** The process that admits hosts exits when no invitations are left. */
   private static final Duration ADMIT_EVERY = Duration.ofSeconds(1);
@@ -131,37 +132,31 @@ public final class Supervisor {
     KitCopyStore kits = new KitCopyStore(layout, time);
     // Only this side process talks to hosts that have no certificate.
     PeriodicProcess invitations =
-        periodicProcess(
-            "invitations",
-            ADMIT_EVERY,
-            () -> hasEntries(layout.invitationsDirectory()),
-            "server",
-            "admit");
+        helper(
+            ProcessSpec.INVITATIONS, ADMIT_EVERY, () -> hasEntries(layout.invitationsDirectory()));
     PeriodicProcess upkeep =
-        periodicProcess(
-            "upkeep",
+        helper(
+            ProcessSpec.UPKEEP,
             UPKEEP_INTERVAL,
-            () -> hasOtherHosts(layout) || Files.isDirectory(layout.bucketsDirectory()),
-            "server",
-            "upkeep");
+            () -> hasOtherHosts(layout) || Files.isDirectory(layout.bucketsDirectory()));
     GroupConfigUpdater role =
         new GroupConfigUpdater(layout, new ProcessStopper(processes, time), time);
     // Joining replaces this supervisor, and the next one must have the same lifetime.
-    List<String> joining = new ArrayList<>(List.of("join", "--offered"));
+    List<String> joining =
+        new ArrayList<>(
+            launch.command("join", "--offered", "--dir", layout.directory().toString()));
     ownerPid.ifPresent(pid -> joining.addAll(List.of("--while", Long.toString(pid))));
     PeriodicProcess join =
-        periodicProcess(
-            "join",
+        new PeriodicProcess(
+            layout,
+            launch,
+            time,
+            new ProcessSpec("join", joining),
             ADMIT_EVERY,
-            () -> ReceivedInvitationFile.file(layout, group).isPresent(),
-            joining.toArray(String[]::new));
+            () -> ReceivedInvitationFile.file(layout, group).isPresent());
     PeriodicProcess notifications =
-        periodicProcess(
-            "notify",
-            NOTIFY_INTERVAL,
-            () -> Files.exists(layout.notifySettingsFile()),
-            "notify",
-            "send");
+        helper(
+            ProcessSpec.NOTIFIER, NOTIFY_INTERVAL, () -> Files.exists(layout.notifySettingsFile()));
     List<PeriodicTask> tasks = new ArrayList<>();
     BiConsumer<String, PeriodicTask.Body> add =
         (name, task) -> tasks.add(new PeriodicTask(time, name, Duration.ZERO, task));
@@ -206,7 +201,12 @@ public final class Supervisor {
       add.accept("accept an invitation", join::startIfDue);
     }
     add.accept("keep disk space in reserve", reserve::resize);
-    add.accept("send notifications", notifications::startIfDue);
+    add.accept(
+        "send notifications",
+        () -> {
+          notifications.startIfDue();
+          notifications.requireHealthy(NOTIFY_TIMEOUT);
+        });
     add.accept("rotate the output files", () -> OutputFileRotator.rotate(layout));
     for (ServerRecord gateway : group.servers(Role.GATEWAY))
       tasks.add(
@@ -223,12 +223,14 @@ public final class Supervisor {
     }
     reporting.cancel();
     LOG.info("process {} exited: stopping the group", ownerPid.get());
-    new ProcessStopper(processes, time).stopInOrder(ProcessSpec.stopOrder(group), LOG::info);
+    new ProcessStopper(processes, time).stopGroup(group, LOG::info);
   }
 
-  private PeriodicProcess periodicProcess(
-      String name, Duration every, PeriodicProcess.StartCondition startCondition, String... words) {
-    return new PeriodicProcess(layout, launch, time, name, every, startCondition, words);
+  private PeriodicProcess helper(
+      String name, Duration every, PeriodicProcess.StartCondition condition) {
+    String[] arguments = ProcessSpec.identifyingArguments(layout, name).toArray(String[]::new);
+    return new PeriodicProcess(
+        layout, launch, time, new ProcessSpec(name, launch.command(arguments)), every, condition);
   }
 
   private static boolean hasEntries(Path directory) throws IOException {

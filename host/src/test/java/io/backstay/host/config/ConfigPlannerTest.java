@@ -5,10 +5,12 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import io.backstay.client.schedule.DailyTimeParser;
 import io.backstay.client.schedule.ScheduleSettings;
+import io.backstay.client.settings.Settings;
 import io.backstay.fake.SchemaValidator;
 import io.backstay.host.group.ServerSettings;
-import io.backstay.host.notify.NotifyOptions;
-import io.backstay.host.notify.NotifyOptionsBuilder;
+import io.backstay.host.group.UnfinishedChanges;
+import io.backstay.host.notify.NotifySettings;
+import io.backstay.host.notify.NotifySettingsBuilder;
 import io.backstay.host.notify.NotifyTarget;
 import io.backstay.model.BackstayException;
 import io.backstay.model.LogFullPolicy;
@@ -70,6 +72,8 @@ class ConfigPlannerTest {
           VmInfo.Options.NONE);
 
   private String host = "h1";
+  private Set<String> unfinished = Set.of();
+  private VmSettings web = VmSettings.DEFAULTS;
   private VolumeRecord db =
       VolumeRecord.builder()
           .version(1)
@@ -102,7 +106,7 @@ class ConfigPlannerTest {
     NotifyTarget chat =
         NotifyTarget.of(
             Optional.empty(),
-            NotifyOptionsBuilder.builder().type(NotifyOptions.Type.WEBHOOK).build(),
+            NotifySettingsBuilder.builder().type(NotifySettings.Type.WEBHOOK).build(),
             Optional.of("https://chat.example/s3cret"));
     var current =
         new GroupSpec(
@@ -134,7 +138,7 @@ class ConfigPlannerTest {
             host.equals("h1"),
             Set.of(),
             new ServerSettings("none", List.of(), List.of(), 24, 2),
-            Set.of(),
+            unfinished,
             Map.of(),
             Map.of("chat", chat));
     return new GroupState(
@@ -143,7 +147,7 @@ class ConfigPlannerTest {
         Map.of("db", db),
         Set.of("db"),
         List.of(NIGHTLY),
-        List.of(new GroupState.Vm("web", SERVERS.getFirst(), WEB, VmSettings.DEFAULTS, false)),
+        List.of(new GroupState.Vm("web", SERVERS.getFirst(), WEB, web, false)),
         local);
   }
 
@@ -154,7 +158,7 @@ class ConfigPlannerTest {
   private ConfigPlan plan(String yaml, ConfigPlanner.Omitted omitted)
       throws IOException, BackstayException {
     return ConfigPlanner.plan(
-        SpecReader.parse("f.yaml", yaml),
+        GroupSpecReader.parse("f.yaml", yaml),
         state(),
         _ -> "aws_access_key_id = id\naws_secret_access_key = s3cret",
         omitted);
@@ -357,5 +361,15 @@ class ConfigPlannerTest {
     assertThat(plan.unchecked())
         .extracting(ConfigPlan.Note::subject)
         .containsExactly("servers.s0", "volumes.db");
+  }
+
+  @Test
+  void anInterruptedStandbySetupIsRepeated() throws Exception {
+    String yaml = "vms: {web: {standby: h2}}";
+    web = Settings.merge(web, GroupSpecReader.parse("f.yaml", yaml).spec().vms().get("web"));
+    unfinished = Set.of(UnfinishedChanges.Kind.VM.markOf(WEB.uuid()));
+
+    assertThat(plan(yaml).operations(ConfigOperation.AddVm.class).getFirst().request().standby())
+        .contains("h2");
   }
 }

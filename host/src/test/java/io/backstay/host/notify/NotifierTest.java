@@ -55,13 +55,13 @@ class NotifierTest {
   @BeforeEach
   void addTarget() throws IOException {
     store = new NotifyStore(new GroupLayout(directory));
-    add("ops", NotifyOptionsBuilder.builder());
+    add("ops", NotifySettingsBuilder.builder());
   }
 
   /** The target appends to a file with its name, and fails while NAME.down exists. */
-  private void add(String name, NotifyOptionsBuilder options) throws IOException {
+  private void add(String name, NotifySettingsBuilder options) throws IOException {
     options
-        .format(NotifyOptions.Format.JSON)
+        .format(NotifySettings.Format.JSON)
         .command("test ! -e '%1$s.down' && cat >>'%1$s'".formatted(directory.resolve(name)));
     store.put(name, NotifyTarget.of(Optional.empty(), options.build(), Optional.empty()));
     Files.writeString(directory.resolve(name), "");
@@ -179,7 +179,7 @@ class NotifierTest {
 
   @Test
   void eachTargetHasItsOwnMinimumSeverity() throws Exception {
-    add("pager", NotifyOptionsBuilder.builder().severity(NotifyOptions.Severity.CRITICAL));
+    add("pager", NotifySettingsBuilder.builder().severity(NotifySettings.Severity.CRITICAL));
 
     round(WARNING, CRITICAL);
 
@@ -189,7 +189,7 @@ class NotifierTest {
 
   @Test
   void aFailingTargetIsRetriedWithoutAffectingTheOthers() throws Exception {
-    add("chat", NotifyOptionsBuilder.builder());
+    add("chat", NotifySettingsBuilder.builder());
     Path down = Files.createFile(directory.resolve("chat.down"));
     round(CRITICAL);
     assertThat(store.failures(now)).containsOnlyKeys("chat");
@@ -223,7 +223,7 @@ class NotifierTest {
 
   @Test
   void theReportIsSentAtOnceAndThenDaily() throws Exception {
-    add("ops", NotifyOptionsBuilder.builder().report("07:00"));
+    add("ops", NotifySettingsBuilder.builder().report("07:00"));
     for (int hour = 0; hour < 19; hour++) {
       round();
       now = now.plus(Duration.ofHours(1));
@@ -252,12 +252,12 @@ class NotifierTest {
             });
     server.start();
     try {
-      for (var type : List.of(NotifyOptions.Type.HEARTBEAT, NotifyOptions.Type.WEBHOOK))
+      for (var type : List.of(NotifySettings.Type.HEARTBEAT, NotifySettings.Type.WEBHOOK))
         store.put(
             type.toString(),
             NotifyTarget.of(
                 Optional.empty(),
-                NotifyOptionsBuilder.builder().type(type).build(),
+                NotifySettingsBuilder.builder().type(type).build(),
                 Optional.of(
                     "http://127.0.0.1:%d/secret".formatted(server.getAddress().getPort()))));
       round();
@@ -278,5 +278,38 @@ class NotifierTest {
     assertThat(store.failures(now).get("all").reason())
         .contains("is damaged")
         .doesNotContain("secret");
+  }
+
+  @Test
+  void allFindingsAreSentEvenIfTheyCannotBeRecorded() throws Exception {
+    Files.createDirectories(new GroupLayout(directory).notifyStateDirectory().resolve("ops.sent"));
+
+    round(WARNING, CRITICAL);
+
+    assertThat(received("ops", "severity")).containsExactly("warning", "critical");
+  }
+
+  @Test
+  void aCommandMayIgnoreAMessageThatExceedsItsPipe() throws Exception {
+    NotifyTarget target =
+        NotifyTarget.of(
+            Optional.empty(),
+            NotifySettingsBuilder.builder().command("true").build(),
+            Optional.empty());
+    var large =
+        new Notification(
+            "report",
+            "g",
+            "h1",
+            now,
+            "report",
+            "x".repeat(1 << 20),
+            Optional.empty(),
+            Optional.empty(),
+            List.of());
+
+    store.deliver("ops", target, large, env);
+
+    assertThat(store.failures(now)).isEmpty();
   }
 }

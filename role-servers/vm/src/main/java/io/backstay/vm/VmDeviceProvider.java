@@ -38,7 +38,10 @@ final class VmDeviceProvider implements DeviceProvider {
   private final LvmSnapshotter snapshots;
   private final VmInventory inventory;
 
-  /** VMs that have volumes but were not found. If one is defined again, the inventory shows it. */
+  /**
+   * UUIDs of backed-up VMs that libvirt no longer knows. The inventory is searched first, so a VM
+   * that is defined again is found.
+   */
   private final Set<String> undefinedVms = ConcurrentHashMap.newKeySet();
 
   private final ApprovalCheck approvals;

@@ -20,14 +20,14 @@ import java.util.Set;
  * @param address present if the file has other hosts, and they could not reach this one yet
  * @param servers the numbers of a new group's servers; empty for an existing group
  */
-public record InitialHost(
+public record BootstrapOptions(
     Optional<String> address, Map<Role, Integer> servers, Map<String, String> labels) {
   /**
    * Checks as much of the file as is possible without servers.
    *
    * @throws BackstayException {@code bad-input}, listing the errors
    */
-  public static InitialHost of(SpecFile file, LocalGroup group)
+  public static BootstrapOptions of(GroupSpecFile file, LocalGroup group)
       throws BackstayException, IOException {
     Optional<GroupConfigFile> existing =
         group.layout().exists() ? Optional.of(group.readGroupFile()) : Optional.empty();
@@ -48,7 +48,7 @@ public record InitialHost(
         Optional.of(Objects.requireNonNullElse(own.address(), name)).filter(_ -> needsAddress);
     if (existing.isPresent()) {
       file.requireNoErrors(List.of());
-      return new InitialHost(address, Map.of(), Map.of());
+      return new BootstrapOptions(address, Map.of(), Map.of());
     }
 
     var local =
@@ -66,13 +66,13 @@ public record InitialHost(
     ConfigPlanner.plan(
         file,
         new GroupState(empty, List.of(), Map.of(), Set.of(), List.of(), List.of(), local),
-        SpecReader::readText,
+        GroupSpecReader::readText,
         ConfigPlanner.Omitted.KEEP);
     Map<Role, Integer> servers = new EnumMap<>(Role.class);
     for (Role role : HostSettings.KEYS.keySet())
       if (!own.servers(role).isEmpty()) servers.put(role, own.servers(role).size());
     if (!hosts.isEmpty() && own.gateways() != null)
       servers.put(Role.GATEWAY, own.gateways().size());
-    return new InitialHost(address, servers, GroupSpec.sorted(own.location()));
+    return new BootstrapOptions(address, servers, GroupSpec.sorted(own.location()));
   }
 }

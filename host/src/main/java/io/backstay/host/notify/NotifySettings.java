@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  */
 @RecordBuilder
 @JsonInclude(JsonInclude.Include.NON_NULL)
-public record NotifyOptions(
+public record NotifySettings(
     @Nullable Type type,
     @Nullable List<String> mail,
     @Nullable String smtp,
@@ -97,7 +97,7 @@ public record NotifyOptions(
     }
   }
 
-  public NotifyOptions {
+  public NotifySettings {
     if (mail != null) mail.forEach(MailSender::requireAddress);
     if (from != null) MailSender.requireAddress(from);
     if (smtp != null) smtp = ServerSettings.address(smtp);
@@ -109,7 +109,7 @@ public record NotifyOptions(
             report, text -> DailyTimeParser.parseTime("--report", text).toString());
   }
 
-  /** Empty if the options fit several types. */
+  /** The type of target that these options describe; empty if they name no destination. */
   public Optional<Type> impliedType() {
     if (type != null) return Optional.of(type);
     if (mail != null) return Optional.of(Type.MAIL);

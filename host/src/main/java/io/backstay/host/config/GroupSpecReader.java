@@ -27,15 +27,15 @@ import org.yaml.snakeyaml.error.MarkedYAMLException;
  * walks the tokens along the records' types, and binds each value by itself. The expected type also
  * decides what a word means: "off" can be a lock, and 007 a name.
  */
-public final class SpecReader {
-  /** SnakeYAML's own limit. The largest group takes a third of it. */
+public final class GroupSpecReader {
+  /** SnakeYAML's default limit for a document. */
   private static final int BYTES_MAX = 3 << 20;
 
   private final YAMLParser parser;
   private final Map<String, Integer> lines = new HashMap<>();
-  private final List<SpecFile.SpecError> errors = new ArrayList<>();
+  private final List<GroupSpecFile.SpecError> errors = new ArrayList<>();
 
-  private SpecReader(YAMLParser parser) {
+  private GroupSpecReader(YAMLParser parser) {
     this.parser = parser;
   }
 
@@ -43,7 +43,7 @@ public final class SpecReader {
    * @throws BackstayException {@code bad-input} if the file is not YAML. Other errors are part of
    *     the result
    */
-  public static SpecFile read(Path file) throws IOException, BackstayException {
+  public static GroupSpecFile read(Path file) throws IOException, BackstayException {
     return parse(file.toString(), readText(file.toString()));
   }
 
@@ -57,12 +57,12 @@ public final class SpecReader {
     }
   }
 
-  static SpecFile parse(String name, String yaml) throws IOException, BackstayException {
+  static GroupSpecFile parse(String name, String yaml) throws IOException, BackstayException {
     try (YAMLParser parser = new YAMLFactory().createParser(yaml)) {
-      SpecReader reader = new SpecReader(parser);
+      GroupSpecReader reader = new GroupSpecReader(parser);
       Optional<Object> content = reader.readDocument();
       var file =
-          new SpecFile(
+          new GroupSpecFile(
               name,
               Cbor.jsonMapper().convertValue(content.orElse(Map.of()), GroupSpec.class),
               reader.lines,
@@ -84,7 +84,7 @@ public final class SpecReader {
         return fail("", "invalid YAML: " + e.getOriginalMessage());
       String context = syntax.getContext() == null ? "" : " " + syntax.getContext();
       errors.add(
-          new SpecFile.SpecError(
+          new GroupSpecFile.SpecError(
               syntax.getProblemMark().getLine() + 1,
               "",
               "invalid YAML%s: %s".formatted(context, syntax.getProblem())));
@@ -137,7 +137,7 @@ public final class SpecReader {
         parser.skipChildren();
         Throwable reason =
             e.getCause() != null && e.getCause().getCause() != null ? e.getCause().getCause() : e;
-        errors.add(new SpecFile.SpecError(line, path, reason.getMessage()));
+        errors.add(new GroupSpecFile.SpecError(line, path, reason.getMessage()));
       }
     }
     return values;
@@ -191,7 +191,7 @@ public final class SpecReader {
   }
 
   private Optional<Object> fail(String path, String message) {
-    errors.add(new SpecFile.SpecError(line(), path, message));
+    errors.add(new GroupSpecFile.SpecError(line(), path, message));
     return Optional.empty();
   }
 

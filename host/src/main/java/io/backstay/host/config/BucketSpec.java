@@ -20,7 +20,7 @@ import java.util.List;
  * @param caFile contains the PEM certificate of a private authority
  */
 @RecordBuilder
-public record BucketOptions(
+public record BucketSpec(
     String url,
     String endpoint,
     String region,
@@ -30,7 +30,7 @@ public record BucketOptions(
     String caFile) {
   private static final String OFF = "off";
 
-  public BucketOptions {
+  public BucketSpec {
     if (url != null) url = BucketAddress.withDefaultEndpoint(url).url();
     if (lock != null) lock = formatLock(BucketAdmin.parseLock(lock));
     if (servers != null && servers.isEmpty())
@@ -40,9 +40,9 @@ public record BucketOptions(
     caFile = Settings.absolutePath(caFile);
   }
 
-  static BucketOptions of(BucketSettings settings) {
+  static BucketSpec of(BucketSettings settings) {
     BucketAddress address = settings.address();
-    return BucketOptionsBuilder.builder(ofLock(settings.lock()))
+    return BucketSpecBuilder.builder(ofLock(settings.lock()))
         .url(address.url())
         .endpoint(address.endpoint().orElse(null))
         .region(address.region().orElse(null))
@@ -50,8 +50,8 @@ public record BucketOptions(
         .build();
   }
 
-  static BucketOptions ofLock(Duration lock) {
-    return BucketOptionsBuilder.builder().lock(formatLock(lock)).build();
+  static BucketSpec ofLock(Duration lock) {
+    return BucketSpecBuilder.builder().lock(formatLock(lock)).build();
   }
 
   private static String formatLock(Duration lock) {

@@ -14,7 +14,7 @@ import java.util.stream.Stream;
  * @param spec without the values that have errors
  * @param lines the line of each key, counted from 1
  */
-public record SpecFile(
+public record GroupSpecFile(
     String name, GroupSpec spec, Map<String, Integer> lines, List<SpecError> errors) {
   private static final int ERRORS_MAX = 50;
 
