@@ -75,7 +75,7 @@ class AnyHostDiesIT {
   @BeforeAll
   void install(@TempDir Path scratch) throws Exception {
     hosts = RealHosts.fresh(scratch, ALL.toArray(String[]::new));
-    hosts.trainPackage();
+
     hosts.copyPackage(ALL.toArray(String[]::new));
     on(
         "h1",

@@ -95,7 +95,7 @@ class AttachIT {
       run(
           "boot.sh",
           Map.of(
-              "PACKAGE", hosts.trainPackage().toString(), "ROOT", hosts.baseSystem().toString()));
+              "PACKAGE", hosts.debianPackage().toString(), "ROOT", hosts.baseSystem().toString()));
     }
   }
 

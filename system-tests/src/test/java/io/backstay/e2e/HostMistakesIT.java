@@ -129,7 +129,9 @@ class HostMistakesIT {
         "mv %1$s /a2 && mkdir %1$s".formatted(archive),
         "mount -t tmpfs -o size=$(($(du -sm /a2 | cut -f1) + 120))m,mode=700 tmpfs " + archive,
         "cp -a /a2/. " + archive,
-        "backstay up");
+        "backstay up",
+        // On the smaller disk, the archive has released most of its reserve.
+        "mount -o remount,size=$(($(du -sm %1$s | cut -f1) + 120))m %1$s".formatted(archive));
     on(
         "h1",
         "truncate -s 160M /big.img",

@@ -152,13 +152,14 @@ final class RealHosts implements AutoCloseable {
 
   /** Copies a Debian package of the current build to these hosts, as /backstay.deb. */
   void copyPackage(String... onHosts) throws IOException, InterruptedException {
-    if (made.isEmpty()) made = Optional.of(makePackage("deb", false));
-    for (String host : onHosts) succeed("copy", made.get().toString(), host + ":/backstay.deb");
+
+    for (String host : onHosts)
+      succeed("copy", debianPackage().toString(), host + ":/backstay.deb");
   }
 
-  /** Includes the caches for a fast start in the package. That pays off after about 30 commands. */
-  Path trainPackage() throws IOException, InterruptedException {
-    made = Optional.of(makePackage("deb", true));
+  /** Builds the package once, with the caches for a fast start that users get too. */
+  Path debianPackage() throws IOException, InterruptedException {
+    if (made.isEmpty()) made = Optional.of(makePackage("deb", true));
     return made.get();
   }
 

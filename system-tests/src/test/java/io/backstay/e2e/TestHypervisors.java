@@ -29,7 +29,7 @@ public final class TestHypervisors {
    */
   static void prepare(RealHosts hosts) throws Exception {
     for (String host : List.of("h1", "h2")) hosts.succeed(host, List.of(HYPERVISOR));
-    hosts.trainPackage();
+
     hosts.copyPackage("h1", "h2");
   }
 

@@ -279,9 +279,9 @@ public final class SignatureVerifier {
     if (required == Role.OPERATOR && !operators.test(PeerUri.keyHash(certificate)))
       throw verificationError(
           "this server does not recognise the operator",
-          "a signature by %s, whose key has changed since this host joined"
+          "a signature by %s, who was removed, or whose key has changed since this host joined"
               .formatted(PeerUri.format(signer)),
-          "if the operator has a new key, invite this host again: backstay host invite HOST");
+          "approve a removed operator's policy again with 'backstay policy set NAME --keep RULE'. If the operator has a new key, invite this host again: backstay host invite HOST");
     byte[] content = signed.content().toArray();
     checkSignature(signed, content, certificate, signer);
     return content;
