@@ -152,7 +152,6 @@ final class RealHosts implements AutoCloseable {
 
   /** Copies a Debian package of the current build to these hosts, as /backstay.deb. */
   void copyPackage(String... onHosts) throws IOException, InterruptedException {
-
     for (String host : onHosts)
       succeed("copy", debianPackage().toString(), host + ":/backstay.deb");
   }

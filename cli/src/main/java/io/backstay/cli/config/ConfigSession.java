@@ -46,7 +46,7 @@ public final class ConfigSession {
     var applier =
         new ConfigApplier(
             cliContext.localGroup(), programs, this::follow, cliContext::printProgress);
-    applier.finishInterruptedWork(file.spec());
+    applier.awaitEarlierRuns(file.spec());
     ConfigPlan plan = plan(file, omitted);
     Optional<KitKey> kitKey = kitKey(file.spec(), plan);
     if (!plan.operations(ConfigOperation.Run.class).isEmpty())

@@ -52,7 +52,6 @@ import java.util.stream.Collectors;
  * other failure ends the work after its stage.
  */
 public final class ConfigApplier {
-  private static final String ADDING_SERVERS = UnfinishedChanges.Kind.HOST.markOf("local");
   private static final int CONCURRENCY = 4;
   private static final int ESTIMATE_AFTER_CHANGES = 20;
   private static final Duration REMINDER_INTERVAL = Duration.ofMinutes(5);
@@ -92,13 +91,11 @@ public final class ConfigApplier {
       List<ConfigPlan.Change> applied, List<Failure> failed, ConfigPlan remaining) {}
 
   /**
-   * Starts the servers that an interrupted command was adding, and waits for its runs, which may
-   * yet be rolled back. Call this before collecting the state.
+   * The runs of an interrupted command continue, and may yet be rolled back. Call this before
+   * collecting the state.
    */
-  public void finishInterruptedWork(GroupSpec spec)
+  public void awaitEarlierRuns(GroupSpec spec)
       throws BackstayException, IOException, InterruptedException {
-    group.requireRunning();
-    if (unfinished.marks().contains(ADDING_SERVERS)) addServers(Map.of(), Map.of());
     GroupClient client = group.client();
     if (!group.connection().operatorCredentials().exist()) return;
     for (Reservation held : client.connection().serverRpc().fetchCatalog().reservations()) {
@@ -267,14 +264,15 @@ public final class ConfigApplier {
 
   private void addServers(Map<Role, Integer> counts, Map<String, String> labels)
       throws BackstayException, IOException, InterruptedException {
-    unfinished.begin(ADDING_SERVERS);
+    String mark = UnfinishedChanges.Kind.HOST.markOf(group.readGroupFile().host());
+    unfinished.begin(mark);
     group.up(
         new GroupStartOptions(
             Optional.empty(), Optional.empty(), Optional.empty(), counts, labels, false),
         List.of(),
         onProgress);
     group.distributeBucketSettings();
-    unfinished.finish(ADDING_SERVERS);
+    unfinished.finish(mark);
   }
 
   private void addVm(GroupClient client, AddVmRequest request)

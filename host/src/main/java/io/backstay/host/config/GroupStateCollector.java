@@ -91,7 +91,7 @@ public final class GroupStateCollector {
             file.group(),
             null,
             hosts(inventory),
-            servers(),
+            servers(view),
             buckets(local, replies),
             volumes(view, replies),
             vmSettings,
@@ -203,9 +203,18 @@ public final class GroupStateCollector {
     return hosts;
   }
 
-  private Map<String, ServerSettings> servers() throws IOException {
+  /**
+   * A server that is still being added is not in the catalog, and may have no configuration yet.
+   */
+  private List<ServerRecord> localServers(CatalogView view) {
+    return file.servers().stream()
+        .filter(server -> view.findServer(server.name()).isPresent())
+        .toList();
+  }
+
+  private Map<String, ServerSettings> servers(CatalogView view) throws IOException {
     Map<String, ServerSettings> servers = new TreeMap<>();
-    for (ServerRecord server : file.servers())
+    for (ServerRecord server : localServers(view))
       if (server.role().holdsVolumeData())
         servers.put(server.name(), new ServerSettingsStore(group.layout()).read(server.name()));
     return servers;
@@ -229,11 +238,12 @@ public final class GroupStateCollector {
   private Map<String, VolumeSettings> volumes(CatalogView view, Map<String, Reply.Volumes> replies)
       throws IOException, BackstayException {
     Map<String, HookRegistry.Hook> hooks = new HashMap<>();
-    for (ServerRecord storage : file.servers(Role.STORAGE))
-      new ServerSettingsStore(group.layout())
-          .hooks(storage.name(), programs)
-          .all()
-          .forEach(hook -> hooks.put(hook.volume(), hook));
+    for (ServerRecord storage : localServers(view))
+      if (storage.role() == Role.STORAGE)
+        new ServerSettingsStore(group.layout())
+            .hooks(storage.name(), programs)
+            .all()
+            .forEach(hook -> hooks.put(hook.volume(), hook));
     AttachmentRegistry attachments =
         new AttachmentRegistry(group.layout(), file, programs, connection.env());
     Map<String, VolumeSettings> volumes = new TreeMap<>();

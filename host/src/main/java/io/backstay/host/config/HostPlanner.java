@@ -88,6 +88,12 @@ final class HostPlanner {
           added,
           counts,
           HostSettingsBuilder.builder(Settings.merge(current, wanted)).location(labels).build());
+    else if (state.local().unfinished().contains(UnfinishedChanges.Kind.HOST.markOf(host)))
+      entry.changeOn(
+          host,
+          Stage.HOSTS,
+          "finish adding its servers",
+          new ConfigOperation.AddServers(Map.of(), Map.of()));
 
     List<String> existing =
         state.servers().stream()

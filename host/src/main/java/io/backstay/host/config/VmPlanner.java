@@ -57,9 +57,14 @@ final class VmPlanner {
     if (!after.continuous() && wanted.cutInterval() != null)
       entry.error("cutInterval", "needs 'continuous: true'");
     VmSettings change = Settings.difference(vm.settings(), wanted);
+    // The settings are stored before the first backup and the standby's check.
+    boolean isUnfinished = isUnfinished(vm.info().uuid());
     Optional<String> interval =
         Optional.of(after.continuous() ? after.cutInterval() : Settings.NONE)
-            .filter(_ -> change.continuous() != null || change.cutInterval() != null);
+            .filter(_ ->
+                change.continuous() != null
+                    || change.cutInterval() != null
+                    || isUnfinished && after.continuous());
     if (interval.isPresent() && after.continuous()) requireContinuous(entry, vm, after);
     Settings.optional(change.standby()).ifPresent(host -> requireStandby(entry, vm, host));
     for (String key : Settings.names(Settings.difference(VmSettings.DEFAULTS, vm.settings())))
@@ -71,8 +76,6 @@ final class VmPlanner {
             .filter(disk -> !after.exclude().contains(disk))
             .toList();
     List<String> missing = declareVolumes(entry, vm, after.exclude());
-    // The settings are stored before the first backup and the standby's check.
-    boolean isUnfinished = isUnfinished(vm.info().uuid());
     boolean isUnchanged = vm.isBackedUp() && missing.isEmpty() && Settings.isEmpty(change);
     if (isUnchanged && !isUnfinished) return;
     String description =

@@ -26,7 +26,8 @@ final class PeriodicProcess {
 
   private long dueNanos;
   private long startedNanos;
-  private Optional<String> lastFailure = Optional.empty();
+  private int consecutiveFailures;
+  private String lastFailure = "";
   private Optional<Process> running = Optional.empty();
 
   interface StartCondition {
@@ -60,11 +61,12 @@ final class PeriodicProcess {
 
   void startIfDue() {
     if (running.filter(Process::isAlive).isPresent()) return;
-    running.ifPresent(ended ->
-        lastFailure =
-            Optional.of(ended.exitValue())
-                .filter(code -> code != 0)
-                .map(code -> "the process exited with code " + code));
+    running
+        .map(Process::exitValue)
+        .ifPresent(code -> {
+          if (code == 0) consecutiveFailures = 0;
+          else recordFailure("the process exited with code " + code);
+        });
     running = Optional.empty();
     if (env.nanoTime() - dueNanos < 0) return;
 
@@ -76,23 +78,33 @@ final class PeriodicProcess {
             Optional.of(
                 launch.startDetached(
                     spec.command(), layout.directory(), layout.processOutputFile(spec.name())));
-      else lastFailure = Optional.empty();
+      else consecutiveFailures = 0;
     } catch (IOException e) {
-      lastFailure = Optional.of("the process did not start: " + e.getMessage());
-      LOG.warn("{}: {}", spec.name(), lastFailure.get());
+      recordFailure("the process did not start: " + e.getMessage());
     }
+  }
+
+  private void recordFailure(String reason) {
+    consecutiveFailures++;
+    lastFailure = reason;
+    LOG.warn("{}: {}", spec.name(), reason);
   }
 
   /**
    * Kills a process that has exceeded the timeout, because it would block all later ones.
    *
-   * @throws IOException if the last process failed or was killed
+   * @throws IOException if the last two processes failed or were killed. A single failure is normal
+   *     while a server restarts
    */
   void requireHealthy(Duration timeout) throws IOException {
-    if (env.nanoTime() - startedNanos > timeout.toNanos())
-      running.ifPresent(Process::destroyForcibly);
-    if (lastFailure.isPresent())
+    if (running.filter(Process::isAlive).isPresent()
+        && env.nanoTime() - startedNanos > timeout.toNanos()) {
+      running.get().destroyForcibly();
+      running = Optional.empty();
+      recordFailure("the process hung, and was killed");
+    }
+    if (consecutiveFailures > 1)
       throw new IOException(
-          "%s; see %s".formatted(lastFailure.get(), layout.processOutputFile(spec.name())));
+          "%s; see %s".formatted(lastFailure, layout.processOutputFile(spec.name())));
   }
 }

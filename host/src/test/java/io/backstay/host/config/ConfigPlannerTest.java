@@ -372,4 +372,12 @@ class ConfigPlannerTest {
     assertThat(plan(yaml).operations(ConfigOperation.AddVm.class).getFirst().request().standby())
         .contains("h2");
   }
+
+  @Test
+  void anInterruptedAdditionOfServersIsCompleted() throws Exception {
+    unfinished = Set.of(UnfinishedChanges.Kind.HOST.markOf("h1"));
+
+    assertThat(lines(plan("hosts: {h1: {archives: [a0]}}")))
+        .containsExactly("hosts.h1: finish adding its servers");
+  }
 }
