@@ -47,7 +47,8 @@ class SmallFilesIT {
   private void recovered(String what) throws IOException, InterruptedException {
     JsonNode done = group.runChecked("recover", "run", "--yes");
     System.out.println(what + ": " + done.path("steps"));
-    assertThat(group.backstay("doctor").exitCode()).as(what).isZero();
+    LiveGroup.CommandResult doctor = group.backstay("doctor");
+    assertThat(doctor.exitCode()).as("%s: %s", what, doctor).isZero();
     assertThat(group.runChecked("volume", "list").toString()).as(what).contains("vol0");
   }
 

@@ -3,6 +3,7 @@ package io.backstay.roles;
 import static io.backstay.roles.InMemoryGroup.MIB;
 import static io.backstay.roles.InMemoryGroup.WORKER;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import io.backstay.fake.ProcessDiedError;
 import io.backstay.model.BackstayException;
@@ -24,6 +25,7 @@ import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -240,6 +242,28 @@ class VolumeTrashIT {
     while (count(diffs, ".*\\.wdiff") == 2) InMemoryGroup.pause();
     assertThat(gids()).containsExactly(all.get(0), all.get(2));
     assertThat(group.restoreAndRead("third", all.get(2), "/restore/third")).isEqualTo(third);
+  }
+
+  /** Found by seed 150000004 of CloneSimulationIT: the listing cached an empty history. */
+  @Test
+  void aListingDuringAnUndeleteHidesNoPoint() throws Exception {
+    byte[] second = group.rewriteSource(BYTES, 8);
+    hashBackUp("run/second", 4);
+    List<Long> all = gids();
+    deleteVolume("delete", 5);
+    AtomicReference<Reply> listing = new AtomicReference<>();
+    group.archive.disk.beforeEachOperation(operation -> {
+      if (operation.startsWith("rename to vol0~back"))
+        listing.set(
+            assertDoesNotThrow(() ->
+                group.archive.service.handle(InMemoryGroup.OPERATOR, new Command.ListVolumes())));
+    });
+
+    bringBack("undelete", 6);
+
+    assertThat(listing.get()).isInstanceOf(Reply.Volumes.class);
+    assertThat(gids()).isEqualTo(all);
+    assertThat(group.restoreAndRead("again", all.getLast(), "/restore/again")).isEqualTo(second);
   }
 
   private void hashBackUp(String operation, long epoch) throws Exception {

@@ -41,9 +41,9 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -67,7 +67,11 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   private final Env env;
   private final WakeSignal ended;
   private final CloseableLock openLock = new CloseableLock();
-  private final ReentrantLock cleanUpLock = new ReentrantLock();
+  private final CloseableLock cleanUpLock = new CloseableLock();
+
+  /** One volume name for each open handle of {@link #suspend}. */
+  private final List<String> suspended = new CopyOnWriteArrayList<>();
+
   private final Map<String, DiffStore> stores = new ConcurrentHashMap<>();
   private final QuietTimeTracker quietTimes;
   private final ImageStore imageStore;
@@ -187,6 +191,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   /** Starts opening a history. Returns empty for a short one, which is opened synchronously. */
   private Optional<PendingOpen> beginOpening(String volume) throws IOException {
     try (var _ = openLock.acquire()) {
+      if (suspended.contains(volume)) throw new StillOpeningException(volume);
       if (stores.containsKey(volume)) return Optional.empty();
       if (openings.containsKey(volume)) return Optional.of(openings.get(volume));
       Directory directory = store.ensureVolumeDirectory(volume);
@@ -444,8 +449,8 @@ public final class DiffStoreRegistry implements DiffIngestStore {
    * deleted at the next startup.
    */
   public void writeNotesAndPruneFiles(String volume) {
-    cleanUpLock.lock();
-    try {
+    try (var _ = cleanUpLock.acquire()) {
+      if (suspended.contains(volume)) return;
       ArchiveVolumeMetadata now = store.get(volume);
       if (now.hasNeverStoredData()) return;
       deleteOrphanedImages(now);
@@ -464,8 +469,6 @@ public final class DiffStoreRegistry implements DiffIngestStore {
           store.ensureVolumeDirectory(volume), () -> store.get(volume), diffStore(volume).all());
     } catch (IOException | UncheckedIOException e) {
       LOG.warn("{}: unneeded files will remain until the next restart: {}", volume, e.toString());
-    } finally {
-      cleanUpLock.unlock();
     }
   }
 
@@ -479,28 +482,26 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   }
 
   /**
-   * Drops the cached history of a volume before its directory is renamed.
+   * Drops a volume's cached history, and refuses to open it until the handle is closed. Hold the
+   * handle while the directory is renamed or deleted. Otherwise, a concurrent request could cache
+   * the diffs of the name's previous directory.
    *
    * @throws StillOpeningException if a background thread is reading the directory. That thread uses
    *     the path, so after the rename it would read the files of the next volume with this name
    */
-  public void evictBeforeRename(String volume) throws StillOpeningException {
-    try (var _ = openLock.acquire()) {
+  public CloseableLock.Handle suspend(String volume) throws StillOpeningException {
+    // A clean-up that is under way has read the previous directory's metadata.
+    try (var _ = cleanUpLock.acquire();
+        var _ = openLock.acquire()) {
       if (openings.containsKey(volume)) throw new StillOpeningException(volume);
-      onRenamed(volume);
-    }
-  }
-
-  /**
-   * Call after the rename. Drops any history that was cached again after {@link
-   * #evictBeforeRename}.
-   */
-  public void onRenamed(String volume) {
-    try (var _ = openLock.acquire()) {
-      openings.remove(volume);
       evict(volume);
       quietTimes.evict(volume);
+      suspended.add(volume);
     }
+    return () -> {
+      quietTimes.evict(volume);
+      suspended.remove(volume);
+    };
   }
 
   private void evict(String volume) {

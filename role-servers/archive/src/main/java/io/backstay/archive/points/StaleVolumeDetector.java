@@ -146,9 +146,9 @@ public final class StaleVolumeDetector {
           .exception("an earlier copy of this volume is still in use")
           .attempted("quarantine the points of %s".formatted(volume))
           .next("wait for operations on the earlier copy to finish, and close its exports");
-    diffStores.evictBeforeRename(volume);
     String name;
-    try (var _ = diffStores.imageStore().lockVolume(volume)) {
+    try (var _ = diffStores.suspend(volume);
+        var _ = diffStores.imageStore().lockVolume(volume)) {
       name = store.quarantine(volume, label, _ -> next);
     }
     LOG.warn(

@@ -79,10 +79,10 @@ public final class VolumeTrash {
     if (retained.isPresent()) return retained.get();
     Instant now = context.holdClock().now();
     store.update(volume, before -> before.withDeletionMarker(SoftDeleteMarker.of(operation, now)));
-    diffStores.evictBeforeRename(volume);
     String day = now.atOffset(ZoneOffset.UTC).toLocalDate().toString();
     String trashed;
-    try (var _ = diffStores.imageStore().lockVolume(volume)) {
+    try (var _ = diffStores.suspend(volume);
+        var _ = diffStores.imageStore().lockVolume(volume)) {
       trashed =
           store.quarantine(
               volume,
@@ -92,8 +92,6 @@ public final class VolumeTrash {
                 return before.withoutPoints();
               });
     }
-    // A transfer that was still running may have reopened the diffs.
-    diffStores.onRenamed(volume);
     LOG.info("{}: deleted; its points are kept as {}", volume, trashed);
     return store.get(trashed);
   }
@@ -151,9 +149,9 @@ public final class VolumeTrash {
       if (retained.isEmpty()) return;
       String trashed = retained.get().volume();
       requireUnused(retained.get());
-      diffStores.evictBeforeRename(trashed);
-      diffStores.evictBeforeRename(record.volume());
-      try (var _ = diffStores.imageStore().lockVolume(trashed)) {
+      try (var _ = diffStores.suspend(trashed);
+          var _ = diffStores.suspend(record.volume());
+          var _ = diffStores.imageStore().lockVolume(trashed)) {
         store.unquarantine(
             trashed,
             record.volume(),
@@ -165,7 +163,6 @@ public final class VolumeTrash {
                   .withLedger(again.ledger().mergeAfterUndelete(since.ledger()));
             });
       }
-      diffStores.onRenamed(trashed);
       LOG.info("{}: its points were undeleted from {}", record.volume(), trashed);
     }
   }
@@ -288,8 +285,9 @@ public final class VolumeTrash {
             return before.withoutPoints();
           });
       diffStores.writeNotesAndPruneFiles(name);
-      diffStores.evictBeforeRename(name);
-      store.deleteQuarantined(name);
+      try (var _ = diffStores.suspend(name)) {
+        store.deleteQuarantined(name);
+      }
       LOG.info("{}: permanently deleted because {}", name, reason);
       return true;
     } catch (BackstayException | IOException e) {
