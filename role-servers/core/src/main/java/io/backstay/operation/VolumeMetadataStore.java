@@ -40,6 +40,9 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
   private final Map<String, CloseableLock> locks = new ConcurrentHashMap<>();
   private final Map<String, M> known = new ConcurrentSkipListMap<>();
 
+  /** Quarantined names whose {@link #unquarantine} failed between its two renames. */
+  private final Set<String> halfRestored = ConcurrentHashMap.newKeySet();
+
   /** Volumes whose last change failed. The change may still have reached the disk. */
   private final Set<String> unconfirmed = ConcurrentHashMap.newKeySet();
 
@@ -205,13 +208,28 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
       volumes.sync();
       deleteCacheDirectory(volume);
       volumes.rename(volume, quarantined);
-      volumes.sync();
-      volumes.rename(volume + NEXT, volume);
-      volumes.sync();
-      known.put(volume, next);
+      try {
+        volumes.sync();
+        volumes.rename(volume + NEXT, volume);
+      } catch (IOException e) {
+        volumes.rename(quarantined, volume); // A retry must find the files under their old name.
+        named.remove(volume);
+        throw e;
+      }
       loadQuarantined(quarantined);
+      onDirectoryReplaced(volume, next);
       return quarantined;
     }
+  }
+
+  /**
+   * Syncs the rename. Even if that fails, the previous directory's metadata must never be written
+   * to the new one. The next write then repeats the sync.
+   */
+  private void onDirectoryReplaced(String volume, M metadata) throws IOException {
+    named.remove(volume);
+    known.put(volume, metadata);
+    ensureVolumeDirectory(volume);
   }
 
   private String unusedName(String quarantined) throws IOException {
@@ -233,18 +251,27 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
       if (!isBare(volume))
         throw new IOException("found another volume's files in " + volumes.child(volume));
       M next = join.apply(get(quarantined), get(volume));
-      new MirroredFile<>(volumes.child(quarantined), FILE, type).writeDurably(next);
-      deleteCacheDirectory(quarantined);
-      deleteCacheDirectory(volume);
-      volumes.rename(quarantined, volume + BACK);
+      if (!halfRestored.contains(quarantined)) {
+        deleteCacheDirectory(quarantined);
+        deleteCacheDirectory(volume);
+        new MirroredFile<>(volumes.child(quarantined), FILE, type).writeDurably(next);
+        volumes.rename(quarantined, volume + BACK);
+        halfRestored.add(quarantined);
+      }
       volumes.sync();
+      volumes.delete(volume);
+      volumes.rename(volume + BACK, volume);
+
+      halfRestored.remove(quarantined);
       known.remove(quarantined);
-      finishUnquarantine(volume + BACK);
-      known.put(volume, next);
+      onDirectoryReplaced(volume, next);
     }
   }
 
-  /** Completes {@link #unquarantine}. If the name has since been reused, both volumes are kept. */
+  /**
+   * Completes {@link #unquarantine} after a crash. If the name has since been reused, both volumes
+   * are kept.
+   */
   private void finishUnquarantine(String back) throws IOException {
     String volume = back.substring(0, back.length() - BACK.length());
     if (isBare(volume)) {

@@ -31,6 +31,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The points of a deleted volume are kept for 7 days, space permitting (rule U13). */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
@@ -264,6 +266,23 @@ class VolumeTrashIT {
     assertThat(listing.get()).isInstanceOf(Reply.Volumes.class);
     assertThat(gids()).isEqualTo(all);
     assertThat(group.restoreAndRead("again", all.getLast(), "/restore/again")).isEqualTo(second);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"vol0~2.*", "vol0 .*~next", "vol0~back .*", "vol0 .*~back"})
+  void aFailedSyncAfterARenameLosesNoPoint(String rename) throws Exception {
+    AtomicBoolean hasFailed = new AtomicBoolean();
+    group.archive.disk.beforeEachOperation(operation -> {
+      if (operation.matches("rename to " + rename) && !hasFailed.getAndSet(true))
+        group.archive.disk.failNextFlush("/state/volumes");
+    });
+
+    deleteVolume("delete", 4);
+    bringBack("undelete", 5);
+    group.archive.killAndRestart();
+
+    assertThat(hasFailed).isTrue();
+    assertThat(group.restoreAndRead("again", gid, "/restore/again")).isEqualTo(content);
   }
 
   private void hashBackUp(String operation, long epoch) throws Exception {

@@ -72,6 +72,8 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   /** One volume name for each open handle of {@link #suspend}. */
   private final List<String> suspended = new CopyOnWriteArrayList<>();
 
+  private final Set<String> postponedCleanUps = ConcurrentHashMap.newKeySet();
+
   private final Map<String, DiffStore> stores = new ConcurrentHashMap<>();
   private final QuietTimeTracker quietTimes;
   private final ImageStore imageStore;
@@ -450,7 +452,10 @@ public final class DiffStoreRegistry implements DiffIngestStore {
    */
   public void writeNotesAndPruneFiles(String volume) {
     try (var _ = cleanUpLock.acquire()) {
-      if (suspended.contains(volume)) return;
+      if (suspended.contains(volume)) {
+        postponedCleanUps.add(volume);
+        return;
+      }
       ArchiveVolumeMetadata now = store.get(volume);
       if (now.hasNeverStoredData()) return;
       deleteOrphanedImages(now);
@@ -501,6 +506,8 @@ public final class DiffStoreRegistry implements DiffIngestStore {
     return () -> {
       quietTimes.evict(volume);
       suspended.remove(volume);
+      if (postponedCleanUps.remove(volume))
+        env.startVirtualThread("delete images", () -> writeNotesAndPruneFiles(volume));
     };
   }
 

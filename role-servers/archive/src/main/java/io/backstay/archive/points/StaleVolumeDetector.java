@@ -149,7 +149,17 @@ public final class StaleVolumeDetector {
     String name;
     try (var _ = diffStores.suspend(volume);
         var _ = diffStores.imageStore().lockVolume(volume)) {
-      name = store.quarantine(volume, label, _ -> next);
+      name =
+          store.quarantine(
+              volume,
+              label,
+              now -> {
+                if (!now.equals(before))
+                  throw ErrorCode.STARTING
+                      .exception(volume + " changed while it was being quarantined")
+                      .next("try again");
+                return next;
+              });
     }
     LOG.warn(
         "{}: the {} images on this archive belong to an earlier volume with the same name, or"
