@@ -392,10 +392,12 @@ public final class ArchiveService implements RoleService {
     rights.authorise(peer, command);
     if (PoolCommandHandler.canHandle(command))
       throw new BackstayException(PoolCommand.noPoolError(context.config().name()));
-    try {
-      return execute(peer, command);
-    } catch (DiffStoreRegistry.StillOpeningException e) {
-      throw e.error();
+    while (true) {
+      try {
+        return execute(peer, command);
+      } catch (DiffStoreRegistry.StillOpeningException e) {
+        if (!e.awaitRename()) throw e.error();
+      }
     }
   }
 

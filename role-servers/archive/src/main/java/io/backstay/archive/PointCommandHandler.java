@@ -76,8 +76,7 @@ final class PointCommandHandler {
   }
 
   Reply.Points list(Command.ListPoints list) throws BackstayException, IOException {
-    ArchiveVolumeMetadata volume = requireVolume(list.volume());
-    points.checkFilesIfDue(list.volume());
+    ArchiveVolumeMetadata volume = requireCheckedVolume(list.volume());
     RestorablePoints restorables = points.restorablePoints(volume);
     int count = restorables.points().size();
     Reply.Points page =
@@ -93,8 +92,7 @@ final class PointCommandHandler {
   }
 
   Reply.PointTimeline summarize(Command.SummarizePoints sum) throws BackstayException, IOException {
-    ArchiveVolumeMetadata volume = requireVolume(sum.volume());
-    points.checkFilesIfDue(sum.volume());
+    ArchiveVolumeMetadata volume = requireCheckedVolume(sum.volume());
     return new Reply.PointTimeline(
         timelines()
             .build(new RetentionLocker(context, points).metadataWithRequiredLocks(volume), sum));
@@ -115,6 +113,13 @@ final class PointCommandHandler {
 
   private TimelineBuilder timelines() {
     return new TimelineBuilder(context.config().name(), points, context.env().now());
+  }
+
+  /** Checks the volume's files if that is due, and returns the metadata from after the check. */
+  private ArchiveVolumeMetadata requireCheckedVolume(String volume) throws BackstayException {
+    requireVolume(volume);
+    points.checkFilesIfDue(volume);
+    return requireVolume(volume);
   }
 
   private ArchiveVolumeMetadata requireVolume(String volume) throws BackstayException {

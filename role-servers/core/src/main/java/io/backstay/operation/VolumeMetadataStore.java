@@ -40,8 +40,13 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
   private final Map<String, CloseableLock> locks = new ConcurrentHashMap<>();
   private final Map<String, M> known = new ConcurrentSkipListMap<>();
 
-  /** Quarantined names whose {@link #unquarantine} failed between its two renames. */
-  private final Set<String> halfRestored = ConcurrentHashMap.newKeySet();
+  /**
+   * Guards each volume's directory entry. No other lock of this store is acquired while it is held.
+   */
+  private final Map<String, CloseableLock> directoryLocks = new ConcurrentHashMap<>();
+
+  /** For each volume, the staged directory that still has to be renamed to the volume's name. */
+  private final Map<String, String> staged = new ConcurrentHashMap<>();
 
   /** Volumes whose last change failed. The change may still have reached the disk. */
   private final Set<String> unconfirmed = ConcurrentHashMap.newKeySet();
@@ -202,34 +207,51 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
   public String quarantine(String volume, String label, UpdateAction<M> updateAction)
       throws BackstayException, IOException {
     try (var _ = lock(volume)) {
-      M next = updateAction.apply(get(volume));
+      M before = ensureDurableAndGet(volume);
+      M next = updateAction.apply(before);
       String quarantined = unusedName(volume + QUARANTINE + label);
       new MirroredFile<>(volumes.child(volume + NEXT), FILE, type).writeDurably(next);
       volumes.sync();
       deleteCacheDirectory(volume);
-      volumes.rename(volume, quarantined);
-      try {
-        volumes.sync();
-        volumes.rename(volume + NEXT, volume);
-      } catch (IOException e) {
-        volumes.rename(quarantined, volume); // A retry must find the files under their old name.
-        named.remove(volume);
-        throw e;
+
+      try (var _ = lockDirectory(volume)) {
+        volumes.rename(volume, quarantined);
+        named.remove(quarantined);
+        before.withQuarantineName(quarantined).ifPresent(value -> known.put(quarantined, value));
+        replaceDirectory(volume, volume + NEXT, next);
       }
-      loadQuarantined(quarantined);
-      onDirectoryReplaced(volume, next);
       return quarantined;
     }
   }
 
   /**
-   * Syncs the rename. Even if that fails, the previous directory's metadata must never be written
-   * to the new one. The next write then repeats the sync.
+   * Makes a staged directory the volume's directory. This is never rolled back: after an I/O error,
+   * the next use of the volume completes it, and after a crash, {@link #loadAll} does.
    */
-  private void onDirectoryReplaced(String volume, M metadata) throws IOException {
+  private void replaceDirectory(String volume, String replacement, M metadata) throws IOException {
+    staged.put(volume, replacement);
     named.remove(volume);
-    known.put(volume, metadata);
-    ensureVolumeDirectory(volume);
+    unconfirmed.add(volume);
+    try {
+      ensureVolumeDirectory(volume);
+      unconfirmed.remove(volume);
+    } finally {
+      known.put(volume, metadata);
+    }
+  }
+
+  private void renameStagedDirectory(String volume) throws IOException {
+    String replacement = staged.get(volume);
+    if (replacement != null && volumes.exists(replacement)) {
+      volumes.sync(); // The first rename must be durable before the second.
+      volumes.delete(volume);
+      volumes.rename(replacement, volume);
+    }
+    staged.remove(volume);
+  }
+
+  private CloseableLock.Handle lockDirectory(String volume) {
+    return directoryLocks.computeIfAbsent(volume, _ -> new CloseableLock()).acquire();
   }
 
   private String unusedName(String quarantined) throws IOException {
@@ -248,23 +270,19 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
       throws IOException {
     try (var _ = lock(volume);
         var _ = lock(quarantined)) {
+      M current = ensureDurableAndGet(volume);
       if (!isBare(volume))
         throw new IOException("found another volume's files in " + volumes.child(volume));
-      M next = join.apply(get(quarantined), get(volume));
-      if (!halfRestored.contains(quarantined)) {
-        deleteCacheDirectory(quarantined);
-        deleteCacheDirectory(volume);
-        new MirroredFile<>(volumes.child(quarantined), FILE, type).writeDurably(next);
-        volumes.rename(quarantined, volume + BACK);
-        halfRestored.add(quarantined);
-      }
-      volumes.sync();
-      volumes.delete(volume);
-      volumes.rename(volume + BACK, volume);
+      M next = join.apply(get(quarantined), current);
+      deleteCacheDirectory(quarantined);
+      deleteCacheDirectory(volume);
+      new MirroredFile<>(volumes.child(quarantined), FILE, type).writeDurably(next);
 
-      halfRestored.remove(quarantined);
-      known.remove(quarantined);
-      onDirectoryReplaced(volume, next);
+      try (var _ = lockDirectory(volume)) {
+        volumes.rename(quarantined, volume + BACK);
+        known.remove(quarantined);
+        replaceDirectory(volume, volume + BACK, next);
+      }
     }
   }
 
@@ -320,11 +338,14 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
 
   /** The volume's directory, for files other than the metadata. Created durably if necessary. */
   public Directory ensureVolumeDirectory(String volume) throws IOException {
-    Directory directory = volumes.child(Names.requireValid("volume", volume));
-    if (!named.contains(volume)) {
-      volumes.sync();
-      named.add(volume);
+    try (var _ = lockDirectory(Names.requireValid("volume", volume))) {
+      renameStagedDirectory(volume);
+      Directory directory = volumes.child(volume);
+      if (!named.contains(volume)) {
+        volumes.sync();
+        named.add(volume);
+      }
+      return directory;
     }
-    return directory;
   }
 }

@@ -22,10 +22,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * A volume is deleted while an archive is offline, and a new volume takes its name. By rule R0, the
@@ -139,6 +142,26 @@ class StaleVolumeDetectorTest {
     group.record = Optional.of(SECOND);
     group.archive.start();
     while (!group.points().isEmpty()) InMemoryGroup.pause();
+    assertSecondVolumeWorks();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aRequestDuringTheQuarantineWaitsForIt(boolean isFileCheckDue) throws Exception {
+    if (!isFileCheckDue) group.points();
+    FutureTask<Integer> points = new FutureTask<>(() -> group.points().size());
+    group.archive.disk.beforeEachOperation(operation -> {
+      if (!operation.startsWith("rename to vol0~0")) return;
+      Thread request = Thread.ofPlatform().start(points);
+      // The file check waits for a lock, and the listing waits with a timeout.
+      Thread.State parked = isFileCheckDue ? Thread.State.WAITING : Thread.State.TIMED_WAITING;
+      while (request.isAlive() && request.getState() != parked) Thread.yield();
+    });
+
+    group.archive.start("add/second", 9, InMemoryGroup.addWork(SECOND));
+
+    assertThat(points.get()).isZero();
+    group.archive.await("add/second");
     assertSecondVolumeWorks();
   }
 

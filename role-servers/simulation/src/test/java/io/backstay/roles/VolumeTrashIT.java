@@ -306,6 +306,7 @@ class VolumeTrashIT {
   /** The process is killed before the first operation on its disk, before the second, and so on. */
   @Test
   @Tag("campaign")
+  @Timeout(value = 600, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
   void nothingIsLostInAnArchiveCrashAtAnyStep() throws Exception {
     int at = 0;
     boolean died = true;

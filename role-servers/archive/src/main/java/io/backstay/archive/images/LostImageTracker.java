@@ -23,7 +23,8 @@ public final class LostImageTracker {
   private final Map<String, LastCheck> lastChecks = new ConcurrentHashMap<>();
 
   /**
-   * @param lost why each image is lost, keyed by serial number
+   * @param lost why each image is lost, keyed by its ID, because a new volume with the same name
+   *     reuses serial numbers
    */
   private record LastCheck(Map<Long, String> lost, long nanos) {}
 
@@ -36,7 +37,13 @@ public final class LostImageTracker {
   /** For each lost image, the reason it is lost, keyed by serial number. */
   public Map<Long, String> lostImages(String volume) {
     LastCheck known = lastChecks.get(volume);
-    return known == null ? Map.of() : known.lost;
+    if (known == null || known.lost.isEmpty()) return Map.of();
+
+    Map<Long, String> bySerial = new TreeMap<>();
+    for (ImageRecord image : store.get(volume).images())
+      if (known.lost.containsKey(image.id()))
+        bySerial.put(image.serial(), known.lost.get(image.id()));
+    return bySerial;
   }
 
   /** Checks the files if a check is due. Returns whether the check ran. */
@@ -48,20 +55,27 @@ public final class LostImageTracker {
   }
 
   public void recheck(String volume) {
+    Map<Long, String> before = lastChecks.getOrDefault(volume, new LastCheck(Map.of(), 0)).lost;
     Map<Long, String> lost = new TreeMap<>();
     for (ImageRecord image : store.get(volume).images()) {
       try {
         images.requireUsable(store.ensureVolumeDirectory(volume), image.ref());
       } catch (CorruptImageException e) {
-        lost.put(image.serial(), e.getMessage());
+        if (isStillListed(volume, image)) lost.put(image.id(), e.getMessage());
       } catch (IOException e) {
         LOG.warn("{}: cannot check {} right now: {}", volume, image, e.toString());
-        if (lostImages(volume).containsKey(image.serial()))
-          lost.put(image.serial(), lostImages(volume).get(image.serial()));
+        if (before.containsKey(image.id())) lost.put(image.id(), before.get(image.id()));
       }
     }
-    if (!lost.isEmpty() && !lost.equals(lostImages(volume)))
-      LOG.error("{}: lost images: {}", volume, lost);
+    if (!lost.isEmpty() && !lost.equals(before))
+      LOG.error("{}: lost images: {}", volume, lost.values());
     lastChecks.put(volume, new LastCheck(lost, env.nanoTime()));
+  }
+
+  /** An image is not lost if it was deleted, or moved with its volume, during the check. */
+  private boolean isStillListed(String volume, ImageRecord image) {
+    try (var _ = store.lock(volume)) {
+      return store.get(volume).images().stream().anyMatch(listed -> listed.id() == image.id());
+    }
   }
 }

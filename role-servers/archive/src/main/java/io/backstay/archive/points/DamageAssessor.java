@@ -131,7 +131,7 @@ public final class DamageAssessor {
   /** Another archive may have the data. If a heal has already failed, only a new image helps. */
   private Optional<ReportedProblem> lostImages(ArchiveVolumeMetadata volume) {
     Map<Long, String> lost = points.lostImageTracker().lostImages(volume.volume());
-    if (lost.isEmpty()) return Optional.empty();
+    if (lost.isEmpty() || volume.images().isEmpty()) return Optional.empty();
     boolean isTried = !volume.hasOtherCopies() || isUnhealable(volume);
     boolean isReplaced = !lost.containsKey(volume.images().getLast().serial());
     if (isTried && isReplaced) return Optional.empty();

@@ -69,8 +69,8 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   private final CloseableLock openLock = new CloseableLock();
   private final CloseableLock cleanUpLock = new CloseableLock();
 
-  /** One volume name for each open handle of {@link #suspend}. */
-  private final List<String> suspended = new CopyOnWriteArrayList<>();
+  /** One entry for each open handle of {@link #suspend}. */
+  private final List<Suspension> suspensions = new CopyOnWriteArrayList<>();
 
   private final Set<String> postponedCleanUps = ConcurrentHashMap.newKeySet();
 
@@ -87,10 +87,30 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   private volatile Optional<DiffIndexMaintainer> maintainer = Optional.empty();
   private volatile int diffsPerBundle = BundlePlan.DIFFS_MAX;
 
-  /** Thrown while the volume's diffs are still being listed or indexed. Retry later. */
+  /** Thrown while the volume's diffs are still being listed, indexed or moved. Retry later. */
   public static final class StillOpeningException extends IOException {
+    private final transient Optional<Suspension> suspension;
+
     private StillOpeningException(String volume) {
       super("the restore points of %s are still being indexed".formatted(volume));
+      this.suspension = Optional.empty();
+    }
+
+    private StillOpeningException(Suspension suspension) {
+      super("the restore points of %s are being moved".formatted(suspension.volume));
+      this.suspension = Optional.of(suspension);
+    }
+
+    /**
+     * If the volume's directory is being renamed, waits a few seconds for that to finish. Hold no
+     * lock, and read the volume's metadata again afterwards.
+     *
+     * @return whether the request can be retried now
+     */
+    public boolean awaitRename() throws InterruptedException {
+      if (suspension.isEmpty() || !suspension.get().ended.await(OPENING_TIMEOUT)) return false;
+      suspension.get().ended.signal(); // wake the other waiting threads too
+      return true;
     }
 
     public BackstayException error() {
@@ -99,6 +119,8 @@ public final class DiffStoreRegistry implements DiffIngestStore {
           .next("try again shortly; runs and backups continue automatically");
     }
   }
+
+  private record Suspension(String volume, WakeSignal ended) {}
 
   private record PendingOpen(
       WakeSignal done, long deadlineNanos, AtomicReference<IOException> failure) {}
@@ -177,11 +199,11 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   @Override
   public DiffStore diffStore(String volume) throws IOException {
     DiffStore known = stores.get(volume);
-    if (known == null) {
+    while (known == null) { // Repeats only if the history was evicted right after it was opened.
       Optional<PendingOpen> slow = beginOpening(volume);
       slow.ifPresent(this::await);
       known = stores.get(volume);
-      if (known == null)
+      if (known == null && slow.isPresent())
         throw slow.map(opening -> opening.failure.get())
             .orElseGet(() -> new StillOpeningException(volume));
     }
@@ -193,7 +215,8 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   /** Starts opening a history. Returns empty for a short one, which is opened synchronously. */
   private Optional<PendingOpen> beginOpening(String volume) throws IOException {
     try (var _ = openLock.acquire()) {
-      if (suspended.contains(volume)) throw new StillOpeningException(volume);
+      Optional<Suspension> suspension = findSuspension(volume);
+      if (suspension.isPresent()) throw new StillOpeningException(suspension.get());
       if (stores.containsKey(volume)) return Optional.empty();
       if (openings.containsKey(volume)) return Optional.of(openings.get(volume));
       Directory directory = store.ensureVolumeDirectory(volume);
@@ -452,7 +475,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
    */
   public void writeNotesAndPruneFiles(String volume) {
     try (var _ = cleanUpLock.acquire()) {
-      if (suspended.contains(volume)) {
+      if (findSuspension(volume).isPresent()) {
         postponedCleanUps.add(volume);
         return;
       }
@@ -480,8 +503,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   /** Deletes the images that this metadata does not list, as soon as nobody reads them. */
   public void deleteOrphanedImages(ArchiveVolumeMetadata now) throws IOException {
     String volume = now.volume();
-    Runnable retry =
-        () -> env.startVirtualThread("delete images", () -> writeNotesAndPruneFiles(volume));
+    Runnable retry = () -> pruneInBackground(volume);
     for (String deleted : imageStore.deleteOrphans(store.ensureVolumeDirectory(volume), now, retry))
       LOG.info("{}: deleted {}, which no point uses", volume, deleted);
   }
@@ -495,20 +517,29 @@ public final class DiffStoreRegistry implements DiffIngestStore {
    *     the path, so after the rename it would read the files of the next volume with this name
    */
   public CloseableLock.Handle suspend(String volume) throws StillOpeningException {
+    Suspension suspension = new Suspension(volume, env.newSignal());
     // A clean-up that is under way has read the previous directory's metadata.
     try (var _ = cleanUpLock.acquire();
         var _ = openLock.acquire()) {
       if (openings.containsKey(volume)) throw new StillOpeningException(volume);
       evict(volume);
       quietTimes.evict(volume);
-      suspended.add(volume);
+      suspensions.add(suspension);
     }
     return () -> {
       quietTimes.evict(volume);
-      suspended.remove(volume);
-      if (postponedCleanUps.remove(volume))
-        env.startVirtualThread("delete images", () -> writeNotesAndPruneFiles(volume));
+      suspensions.remove(suspension);
+      suspension.ended.signal();
+      if (postponedCleanUps.remove(volume)) pruneInBackground(volume);
     };
+  }
+
+  private Optional<Suspension> findSuspension(String volume) {
+    return suspensions.stream().filter(suspension -> suspension.volume.equals(volume)).findAny();
+  }
+
+  private void pruneInBackground(String volume) {
+    env.startVirtualThread("delete images", () -> writeNotesAndPruneFiles(volume));
   }
 
   private void evict(String volume) {

@@ -9,6 +9,7 @@ import io.backstay.model.SignedContent;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.Work;
 import io.backstay.operation.VolumeMetadataStore;
+import io.backstay.platform.CloseableLock;
 import io.backstay.platform.ExponentialBackoff;
 import io.backstay.platform.WakeSignal;
 import io.backstay.server.ServerContext;
@@ -37,6 +38,7 @@ public final class StaleVolumeDetector {
   private final DiffStoreRegistry diffStores;
   private final PointResolver points;
   private final WakeSignal ended;
+  private final CloseableLock quarantineLock = new CloseableLock();
 
   public StaleVolumeDetector(
       ServerContext context,
@@ -135,6 +137,16 @@ public final class StaleVolumeDetector {
   }
 
   private void quarantine(ArchiveVolumeMetadata before, String label, ArchiveVolumeMetadata next)
+      throws BackstayException, IOException {
+    try (var _ = quarantineLock.acquire()) {
+      // A transfer, an operation and the check at startup may all find the same stale copy.
+      Optional<VolumeRecord> now = store.ensureDurableAndGet(before.volume()).record();
+      boolean isDone = now.equals(next.record()) && !now.equals(before.record());
+      if (!isDone) rename(before, label, next);
+    }
+  }
+
+  private void rename(ArchiveVolumeMetadata before, String label, ArchiveVolumeMetadata next)
       throws BackstayException, IOException {
     String volume = before.volume();
     boolean isUsed =
