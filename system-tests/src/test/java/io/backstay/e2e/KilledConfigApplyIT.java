@@ -70,7 +70,7 @@ class KilledConfigApplyIT {
           Files.writeString(directory.resolve("group.yaml"), FILE.formatted(directory, port))
               .toString();
 
-      // The first step replaces the supervisor, in order to add servers.
+      // To add servers, config apply restarts the supervisor. Kill it in the middle of that.
       for (String progress : List.of("supervisor stopped", "starting the supervisor"))
         assertThat(killAfter(progress, group, file, 0)).isTrue();
       int kills = 0;

@@ -335,7 +335,12 @@ public final class ScheduleClient {
   public enum Signing {
     IF_CHANGED,
     /** Replaces the stored signature, which may be that of a removed operator. */
-    ALWAYS
+    ALWAYS;
+
+    /** The stored schedules whose signatures may be kept. */
+    List<ScheduleRecord> reusableApprovals(List<ScheduleRecord> stored) {
+      return this == ALWAYS ? List.of() : stored;
+    }
   }
 
   /**
@@ -349,9 +354,7 @@ public final class ScheduleClient {
     List<String> archives =
         BucketArchiveSelector.allArchiveNames(connection.serverRpc().fetchCatalog());
     return new PolicyPreview(
-        policy,
-        policy.describeNewRetention(signing == Signing.ALWAYS ? List.of() : before, archives),
-        signing);
+        policy, policy.describeNewRetention(signing.reusableApprovals(before), archives), signing);
   }
 
   /**
@@ -364,8 +367,7 @@ public final class ScheduleClient {
       throws BackstayException, IOException, InterruptedException {
     String name = policy.name();
     List<ScheduleRecord> before = requirePolicy(name);
-    List<ScheduleRecord> wanted =
-        policy.toSchedules(connection, signing == Signing.ALWAYS ? List.of() : before);
+    List<ScheduleRecord> wanted = policy.toSchedules(connection, signing.reusableApprovals(before));
     Map<String, ScheduleRecord> stored =
         store.all().stream().collect(Collectors.toMap(ScheduleRecord::name, record -> record));
     for (ScheduleRecord part : wanted) {

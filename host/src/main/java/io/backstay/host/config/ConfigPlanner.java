@@ -28,7 +28,7 @@ import java.util.stream.Stream;
  * server.
  */
 public final class ConfigPlanner {
-  /** Settings that always have a value. If a file omits one, it is not listed as kept. */
+  /** Settings that always have a value. The plan does not report that a file omits them. */
   private static final Set<String> IMPLICIT_KEYS =
       Set.of(
           "kind",

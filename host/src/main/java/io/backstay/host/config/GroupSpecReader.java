@@ -28,7 +28,7 @@ import org.yaml.snakeyaml.error.MarkedYAMLException;
  * decides what a word means: "off" can be a lock, and 007 a name.
  */
 public final class GroupSpecReader {
-  /** SnakeYAML's default limit for a document. */
+  /** 3 MiB, because SnakeYAML refuses documents with more characters than that. */
   private static final int BYTES_MAX = 3 << 20;
 
   private final YAMLParser parser;

@@ -88,7 +88,7 @@ final class HostPlanner {
           added,
           counts,
           HostSettingsBuilder.builder(Settings.merge(current, wanted)).location(labels).build());
-    else if (state.local().unfinished().contains(UnfinishedChanges.Kind.HOST.markOf(host)))
+    else if (plan.isUnfinished(UnfinishedChanges.Kind.HOST, host))
       entry.changeOn(
           host,
           Stage.HOSTS,

@@ -19,7 +19,10 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BiConsumer;
 
-/** Collects the changes and errors that the planners find, and resolves the names in a file. */
+/**
+ * Collects the changes and errors that the planners find, and resolves the names in a configuration
+ * file.
+ */
 final class PlanBuilder {
   final GroupSpec wanted;
   final GroupState state;
@@ -93,6 +96,10 @@ final class PlanBuilder {
     return servers.keySet().stream().filter(name -> servers.get(name).role == role).toList();
   }
 
+  boolean isUnfinished(UnfinishedChanges.Kind kind, String name) {
+    return state.local().unfinished().contains(kind.markOf(name));
+  }
+
   boolean isBucket(String name) {
     return wanted.buckets().containsKey(name) || state.current().buckets().containsKey(name);
   }
@@ -139,7 +146,7 @@ final class PlanBuilder {
     }
 
     boolean isUnfinished(UnfinishedChanges.Kind kind) {
-      return state.local().unfinished().contains(kind.markOf(name));
+      return PlanBuilder.this.isUnfinished(kind, name);
     }
 
     void keep(String key, String value) {

@@ -58,7 +58,7 @@ final class VmPlanner {
       entry.error("cutInterval", "needs 'continuous: true'");
     VmSettings change = Settings.difference(vm.settings(), wanted);
     // The settings are stored before the first backup and the standby's check.
-    boolean isUnfinished = isUnfinished(vm.info().uuid());
+    boolean isUnfinished = plan.isUnfinished(UnfinishedChanges.Kind.VM, vm.info().uuid());
     Optional<String> interval =
         Optional.of(after.continuous() ? after.cutInterval() : Settings.NONE)
             .filter(_ ->
@@ -101,10 +101,6 @@ final class VmPlanner {
         isUnchanged ? "complete its setup" : description,
         new ConfigOperation.AddVm(request));
     if (entry.isPostponed()) hostsWithPostponedVms.add(vm.storage().host());
-  }
-
-  private boolean isUnfinished(String key) {
-    return state.local().unfinished().contains(UnfinishedChanges.Kind.VM.markOf(key));
   }
 
   /** After a failover, the old host may still have the VM. The one that is backed up wins. */
@@ -220,7 +216,7 @@ final class VmPlanner {
             Optional.empty(),
             Optional.empty(),
             Optional.empty());
-    if (!isOn || isUnfinished(host))
+    if (!isOn || plan.isUnfinished(UnfinishedChanges.Kind.VM, host))
       entry.change(Stage.VMS, "add all virtual machines", new ConfigOperation.AddVm(request));
   }
 }

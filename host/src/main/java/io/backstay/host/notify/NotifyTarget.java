@@ -170,7 +170,8 @@ public record NotifyTarget(NotifySettings options, Optional<String> secret) {
             .redirectError(ProcessBuilder.Redirect.INHERIT);
     builder.environment().put("BACKSTAY_SUBJECT", notification.subject());
     Process process = builder.start();
-    // Unlike a file, a pipe works on a full disk. Writing blocks if the command does not read.
+    // The input goes through a pipe, which needs no disk space. It is written in its own thread,
+    // because the command may never read it.
     env.startVirtualThread("notification input", () -> writeInput(process, input));
 
     if (!process.waitFor(TIMEOUT)) {

@@ -54,8 +54,8 @@ final class ProcessStopper {
   }
 
   /**
-   * Stops everything that the supervisor has started, and returns the processes that did not exit
-   * in time.
+   * Stops the group's servers and the supervisor's helper processes, and returns the processes that
+   * did not exit in time.
    */
   List<String> stopGroup(GroupConfigFile group, Consumer<String> onProgress)
       throws InterruptedException {
