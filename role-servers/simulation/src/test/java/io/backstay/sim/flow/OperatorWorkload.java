@@ -7,6 +7,7 @@ import io.backstay.model.Point;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.WorkResult;
 import io.backstay.sim.FakeWorkflowEngine;
+import io.backstay.sim.Fault;
 import io.backstay.sim.FaultScheduler;
 import io.backstay.sim.InvariantViolation;
 import io.backstay.sim.SimulatedGroup;
@@ -366,9 +367,17 @@ final class OperatorWorkload {
     String what = run.workflowId().substring(0, run.workflowId().indexOf('/'));
     replyChecker.count(what + " " + outcomeName(run.outcome().orElseThrow()));
     if (run.outcome().get() instanceof SimulatedRunOutcome.Refused(ErrorInfo error)
-        && NEVER.contains(error.code()))
+        && NEVER.contains(error.code())
+        && !isRefusedByFullDisk(run, error))
       throw new InvariantViolation("9", "%s ended as %s".formatted(run, error));
     return run;
+  }
+
+  /** An apply needs free space until it deletes the diffs, so a full disk may refuse it. */
+  private boolean isRefusedByFullDisk(StoredRun run, ErrorInfo error) {
+    return error.code() == ErrorCode.TOO_SMALL
+        && (run.kind() == OperationKind.APPLY || run.kind() == OperationKind.RETAIN)
+        && faultScheduler.counts().containsKey(Fault.DISK_FULL);
   }
 
   private static String outcomeName(SimulatedRunOutcome outcome) {
