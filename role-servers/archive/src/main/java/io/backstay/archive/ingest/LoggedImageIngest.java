@@ -30,11 +30,16 @@ class LoggedImageIngest extends ImageIngest {
     return old.origin().isPresent();
   }
 
-  /** True if the session is unchanged and its stored diffs have no gaps. */
+  /**
+   * True if the source and the session are unchanged, and the stored diffs have no gaps. The stamp
+   * tells a backup from a replication: a backup reads the live volume, so its data must not become
+   * part of a replicated point.
+   */
   @Override
   boolean isStillValid(PartialImage old) throws IOException {
     Message.ImageLogStart begun = old.origin().orElseThrow();
-    return begun.session().uuid().equals(origin.session().uuid())
+    return old.stamp().equals(open.stamp())
+        && begun.session().uuid().equals(origin.session().uuid())
         && archive
             .diffStores()
             .isContinuousFrom(open.volume(), origin.session(), begun.begin().gid());
