@@ -115,7 +115,7 @@ final class PointCommandHandler {
     return new TimelineBuilder(context.config().name(), points, context.env().now());
   }
 
-  /** Checks the volume's files if that is due, and returns the metadata from after the check. */
+  /** Checks the volume's files unless they were checked recently, and returns its metadata. */
   private ArchiveVolumeMetadata requireCheckedVolume(String volume) throws BackstayException {
     requireVolume(volume);
     points.checkFilesIfDue(volume);

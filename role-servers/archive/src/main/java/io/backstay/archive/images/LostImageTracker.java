@@ -57,11 +57,14 @@ public final class LostImageTracker {
   public void recheck(String volume) {
     Map<Long, String> before = lastChecks.getOrDefault(volume, new LastCheck(Map.of(), 0)).lost;
     Map<Long, String> lost = new TreeMap<>();
-    for (ImageRecord image : store.get(volume).images()) {
+    ArchiveVolumeMetadata metadata = store.get(volume);
+    for (ImageRecord image : metadata.images()) {
       try {
         images.requireUsable(store.ensureVolumeDirectory(volume), image.ref());
       } catch (CorruptImageException e) {
-        if (isStillListed(volume, image)) lost.put(image.id(), e.getMessage());
+        // An image is not lost if it was deleted, or moved with its volume, during the check.
+        if (new VolumeImage(metadata, image).isListedIn(store))
+          lost.put(image.id(), e.getMessage());
       } catch (IOException e) {
         LOG.warn("{}: cannot check {} right now: {}", volume, image, e.toString());
         if (before.containsKey(image.id())) lost.put(image.id(), before.get(image.id()));
@@ -70,12 +73,5 @@ public final class LostImageTracker {
     if (!lost.isEmpty() && !lost.equals(before))
       LOG.error("{}: lost images: {}", volume, lost.values());
     lastChecks.put(volume, new LastCheck(lost, env.nanoTime()));
-  }
-
-  /** An image is not lost if it was deleted, or moved with its volume, during the check. */
-  private boolean isStillListed(String volume, ImageRecord image) {
-    try (var _ = store.lock(volume)) {
-      return store.get(volume).images().stream().anyMatch(listed -> listed.id() == image.id());
-    }
   }
 }

@@ -28,6 +28,13 @@ public record VolumeImage(ArchiveVolumeMetadata volume, ImageRecord record) {
     return volume.volume();
   }
 
+  /** False once the image is deleted or its volume is renamed. Waits for a rename in progress. */
+  public boolean isListedIn(VolumeMetadataStore<ArchiveVolumeMetadata> store) {
+    try (var _ = store.lock(volumeName())) {
+      return store.get(volumeName()).images().stream().anyMatch(image -> image.id() == id());
+    }
+  }
+
   /**
    * Needs no writer lock. If the image is deleted or its volume is renamed, this call or a later
    * read fails.
@@ -35,7 +42,7 @@ public record VolumeImage(ArchiveVolumeMetadata volume, ImageRecord record) {
   ImageFiles open(VolumeMetadataStore<ArchiveVolumeMetadata> store) throws IOException {
     // Opening a directory that has just been deleted or renamed would create it again.
     try (var _ = store.lock(volumeName())) {
-      if (store.get(volumeName()).images().stream().noneMatch(image -> image.id() == id()))
+      if (!isListedIn(store))
         throw new NoSuchFileException(
             volumeName() + "/" + ImageFiles.directoryName(record.serial()));
       return ImageFiles.open(

@@ -67,7 +67,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   private final Env env;
   private final WakeSignal ended;
   private final CloseableLock openLock = new CloseableLock();
-  private final CloseableLock cleanUpLock = new CloseableLock();
+  private final Map<String, CloseableLock> cleanUpLocks = new ConcurrentHashMap<>();
 
   /** One entry for each open handle of {@link #suspend}. */
   private final List<Suspension> suspensions = new CopyOnWriteArrayList<>();
@@ -108,9 +108,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
      * @return whether the request can be retried now
      */
     public boolean awaitRename() throws InterruptedException {
-      if (suspension.isEmpty() || !suspension.get().ended.await(OPENING_TIMEOUT)) return false;
-      suspension.get().ended.signal(); // wake the other waiting threads too
-      return true;
+      return suspension.isPresent() && awaitAndRelay(suspension.get().ended, OPENING_TIMEOUT);
     }
 
     public BackstayException error() {
@@ -262,11 +260,18 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   private void await(PendingOpen slow) {
     try {
       long left = slow.deadlineNanos - env.nanoTime();
-      // A signal wakes only one thread, so each thread signals the next.
-      if (left > 0 && slow.done.await(Duration.ofNanos(left))) slow.done.signal();
+      if (left > 0) awaitAndRelay(slow.done, Duration.ofNanos(left));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
+  }
+
+  /** A signal wakes only one thread, so each thread wakes the next. Returns false on a timeout. */
+  private static boolean awaitAndRelay(WakeSignal signal, Duration timeout)
+      throws InterruptedException {
+    if (!signal.await(timeout)) return false;
+    signal.signal();
+    return true;
   }
 
   private void onOpened(String volume, DiffStore diffs) {
@@ -309,7 +314,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   private void retryUnreadable(String volume, DiffStore diffs) {
     try {
       for (Duration delay = RETRY_MIN;
-          !ended.await(delay);
+          !awaitAndRelay(ended, delay);
           delay = ExponentialBackoff.nextDelay(delay, RETRY_MAX)) {
         if (stores.get(volume) != diffs) return;
         if (hasUnreadable(volume, diffs)) continue;
@@ -317,7 +322,6 @@ public final class DiffStoreRegistry implements DiffIngestStore {
         writeNotesAndPruneFiles(volume);
         return;
       }
-      ended.signal(); // wake the other waiting threads too
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -474,7 +478,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
    * deleted at the next startup.
    */
   public void writeNotesAndPruneFiles(String volume) {
-    try (var _ = cleanUpLock.acquire()) {
+    try (var _ = lockCleanUp(volume)) {
       if (findSuspension(volume).isPresent()) {
         postponedCleanUps.add(volume);
         return;
@@ -519,7 +523,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   public CloseableLock.Handle suspend(String volume) throws StillOpeningException {
     Suspension suspension = new Suspension(volume, env.newSignal());
     // A clean-up that is under way has read the previous directory's metadata.
-    try (var _ = cleanUpLock.acquire();
+    try (var _ = lockCleanUp(volume);
         var _ = openLock.acquire()) {
       if (openings.containsKey(volume)) throw new StillOpeningException(volume);
       evict(volume);
@@ -532,6 +536,10 @@ public final class DiffStoreRegistry implements DiffIngestStore {
       suspension.ended.signal();
       if (postponedCleanUps.remove(volume)) pruneInBackground(volume);
     };
+  }
+
+  private CloseableLock.Handle lockCleanUp(String volume) {
+    return cleanUpLocks.computeIfAbsent(volume, _ -> new CloseableLock()).acquire();
   }
 
   private Optional<Suspension> findSuspension(String volume) {
