@@ -62,6 +62,7 @@ import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
@@ -150,6 +151,7 @@ final class InMemoryGroup implements AfterEachCallback {
     final String address;
     RoleService service;
     volatile Consumer<Message> saying = _ -> {};
+    volatile Predicate<Message> breaksAt = _ -> false;
 
     /** The servers to which this one cannot open connections. */
     volatile Set<String> blocked = Set.of();
@@ -246,7 +248,9 @@ final class InMemoryGroup implements AfterEachCallback {
       try {
         while (true) {
           Channel channel = listener.accept();
-          Channel overheard = new ObservedChannel(channel, message -> saying.accept(message));
+          Channel overheard =
+              new ObservedChannel(
+                  channel, message -> saying.accept(message), message -> breaksAt.test(message));
           time.startVirtualThread("conversation", () -> converse(overheard));
         }
       } catch (IOException | InterruptedException e) {

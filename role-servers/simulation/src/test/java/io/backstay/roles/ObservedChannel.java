@@ -6,9 +6,16 @@ import io.backstay.wire.Message;
 import io.backstay.wire.Peer;
 import java.io.IOException;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
-/** A server's end of a conversation; a test sees each message before it is sent. */
-record ObservedChannel(Channel channel, Consumer<Message> observer) implements Channel {
+/**
+ * A server's end of a conversation.
+ *
+ * @param observer sees each message before it is sent
+ * @param breaksAt the connection breaks instead of delivering a received message that matches
+ */
+record ObservedChannel(Channel channel, Consumer<Message> observer, Predicate<Message> breaksAt)
+    implements Channel {
   @Override
   public Peer peer() {
     return channel.peer();
@@ -22,7 +29,10 @@ record ObservedChannel(Channel channel, Consumer<Message> observer) implements C
 
   @Override
   public Frame receive() throws IOException, InterruptedException {
-    return channel.receive();
+    Frame frame = channel.receive();
+    if (!breaksAt.test(frame.message())) return frame;
+    frame.payload().close();
+    throw new IOException("the test broke the connection");
   }
 
   @Override

@@ -21,6 +21,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -407,6 +408,44 @@ class ReplicationIT extends ReplicationFixture {
 
   private long diffsAtTheOtherArchive() throws Exception {
     return volumeAt(group.otherArchive).archive().orElseThrow().chain().orElseThrow().diffs();
+  }
+
+  /** The backup reads newer data than the replicated point, so none of it may stay in the image. */
+  @Test
+  void aReplicationDiscardsWhatABackupAddedToItsPartialImage() throws Exception {
+    setUp();
+    long oldestGid = group.points().getFirst().gid();
+    // If later diffs reached a1, the gap before them would force a comparison anyway.
+    group.proxy.kill();
+    applyRecord(record.withAddedArchive("a1"));
+    source.fill();
+
+    interruptImageTransfer(group.archive, RecordFixtures.replicate("a1", 0), 0, 4 * MIB);
+    interruptImageTransfer(
+        group.storage, new Work.FullBackup("a1", group.otherArchive.address, 0), 20, 8 * MIB);
+    group.archive.start();
+
+    assertThat(group.archive.await("transfer").state()).isEqualTo(OperationReport.State.DONE);
+    assertThat(gids(replicas())).contains(oldestGid);
+    assertReplicasMatch();
+  }
+
+  /** Kills the sender once the other archive has stored the image up to the limit. */
+  private void interruptImageTransfer(
+      InMemoryGroup.Server sender, Work work, long epoch, int limitBytes) throws Exception {
+    CountDownLatch stored = new CountDownLatch(1);
+    group.otherArchive.saying =
+        message -> {
+          if (message instanceof Message.ImageResume resume && resume.offset() == limitBytes)
+            stored.countDown();
+        };
+    group.otherArchive.breaksAt =
+        message -> message instanceof Message.ImageChunk chunk && chunk.offset() >= limitBytes;
+    sender.start("transfer", epoch, work);
+    stored.await();
+    sender.kill();
+    group.otherArchive.killAndRestart();
+    group.otherArchive.breaksAt = _ -> false;
   }
 
   private void write() {

@@ -58,6 +58,7 @@ public abstract class GroupFaultInjector implements FaultScheduler.Injector {
       case READ_ERROR, WRITE_ERROR -> badRange(fault, host, anyPath(host));
       case DISK_FULL -> {
         long capacity = host.usedBytes() + random.nextLong(4 << 20);
+        host.onDiskFilled();
         injectDiskFault(
             fault,
             host,
@@ -106,6 +107,7 @@ public abstract class GroupFaultInjector implements FaultScheduler.Injector {
   protected void repairDisk(SimulatedHost host) {
     host.disk().clearFaults();
     host.disk().capacity(PLENTY);
+    host.onDiskRepaired(group.scheduler().nanos());
     host.pool().ifPresent(SimulatedPool::repairDisks);
   }
 

@@ -38,6 +38,7 @@ public final class SimulatedHost {
   private boolean inspecting;
   private long clockAheadNanos;
   private int losses;
+  private long fullUntilNanos = Long.MIN_VALUE;
 
   /**
    * @param hook called before each operation of a server
@@ -108,6 +109,19 @@ public final class SimulatedHost {
 
   public void jumpClock(long nanos) {
     clockAheadNanos += nanos;
+  }
+
+  void onDiskFilled() {
+    fullUntilNanos = Long.MAX_VALUE;
+  }
+
+  void onDiskRepaired(long nowNanos) {
+    fullUntilNanos = Math.min(fullUntilNanos, nowNanos);
+  }
+
+  /** Whether a fault has limited the disk's capacity at or after this simulated time. */
+  public boolean wasFullSince(long nanos) {
+    return fullUntilNanos >= nanos;
   }
 
   /** Number of power losses on this host. */

@@ -4,10 +4,10 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationKind;
 import io.backstay.model.Point;
+import io.backstay.model.Role;
 import io.backstay.model.VolumeRecord;
 import io.backstay.model.WorkResult;
 import io.backstay.sim.FakeWorkflowEngine;
-import io.backstay.sim.Fault;
 import io.backstay.sim.FaultScheduler;
 import io.backstay.sim.InvariantViolation;
 import io.backstay.sim.SimulatedGroup;
@@ -377,7 +377,9 @@ final class OperatorWorkload {
   private boolean isRefusedByFullDisk(StoredRun run, ErrorInfo error) {
     return error.code() == ErrorCode.TOO_SMALL
         && (run.kind() == OperationKind.APPLY || run.kind() == OperationKind.RETAIN)
-        && faultScheduler.counts().containsKey(Fault.DISK_FULL);
+        && group.servers().stream()
+            .filter(server -> server.self().role() == Role.ARCHIVE)
+            .anyMatch(archive -> archive.host().wasFullSince(run.beganNanos()));
   }
 
   private static String outcomeName(SimulatedRunOutcome outcome) {
