@@ -130,7 +130,7 @@ class HostMistakesIT {
         "mount -t tmpfs -o size=$(($(du -sm /a2 | cut -f1) + 120))m,mode=700 tmpfs " + archive,
         "cp -a /a2/. " + archive,
         "backstay up",
-        // The archive has shrunk its reserve file to fit this disk, so remove the space it freed.
+        // The archive shrank its reserve file at startup. Shrink the disk, to leave 120 MiB free.
         "mount -o remount,size=$(($(du -sm %1$s | cut -f1) + 120))m %1$s".formatted(archive));
     on(
         "h1",

@@ -337,7 +337,7 @@ public final class ScheduleClient {
     /** Replaces the stored signature, which may be that of a removed operator. */
     ALWAYS;
 
-    /** The stored schedules whose signatures may be kept. */
+    /** The stored schedules that need no new signature if they are unchanged. */
     List<ScheduleRecord> reusableApprovals(List<ScheduleRecord> stored) {
       return this == ALWAYS ? List.of() : stored;
     }

@@ -28,7 +28,7 @@ import java.util.stream.Stream;
  * server.
  */
 public final class ConfigPlanner {
-  /** Settings that always have a value. The plan does not report that a file omits them. */
+  /** Settings that always have a value, and so are not reported as missing from the file. */
   private static final Set<String> IMPLICIT_KEYS =
       Set.of(
           "kind",

@@ -45,7 +45,7 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
    */
   private final Map<String, CloseableLock> directoryLocks = new ConcurrentHashMap<>();
 
-  /** For each volume, the staged directory that still has to be renamed to the volume's name. */
+  /** Unfinished renames: the temporary name of each volume's new directory, keyed by volume. */
   private final Map<String, String> staged = new ConcurrentHashMap<>();
 
   /** Volumes whose last change failed. The change may still have reached the disk. */
@@ -225,8 +225,8 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
   }
 
   /**
-   * Makes a staged directory the volume's directory. This is never rolled back: after an I/O error,
-   * the next use of the volume completes it, and after a crash, {@link #loadAll} does.
+   * Renames {@code replacement} to the volume's name. This is never rolled back: after an I/O
+   * error, the next use of the volume completes it, and after a crash, {@link #loadAll} does.
    */
   private void replaceDirectory(String volume, String replacement, M metadata) throws IOException {
     staged.put(volume, replacement);

@@ -89,7 +89,7 @@ class VolumeMetadataStoreTest {
     assertThat(loaded().get("vol0").bytes()).isEqualTo(2);
   }
 
-  /** The disk fails at each step in turn, and keeps failing, so a rollback would fail too. */
+  /** The disk starts to fail at each step in turn, and stays broken until the rename returns. */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void renamesOnAFailingDiskKeepFilesWithTheirMetadata(boolean losesPower) throws Exception {
