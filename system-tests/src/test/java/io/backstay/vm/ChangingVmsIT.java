@@ -92,6 +92,22 @@ class ChangingVmsIT {
   }
 
   @Test
+  void aConfigurationFileWithAllVmsCoversLaterVms() throws Exception {
+    define("present", disk(image("present", 1)));
+    String file =
+        Files.writeString(directory.resolve("all.yaml"), "hosts:\n  n0: {allVms: true}\n")
+            .toString();
+
+    group.backstay("config", "apply", file).successJson("config-apply");
+    define("future", disk(image("future", 2)));
+
+    assertThat(backUp("vm:*")).contains("present-vda", "future-vda");
+    group.backstay("config", "diff", file).successJson("config-diff");
+    group.backstay("vm", "remove", "--all").successJson("vm-remove");
+    assertThat(group.backstay("config", "diff", file).exitCode()).isEqualTo(10);
+  }
+
+  @Test
   void uefiVariablesTpmAndCdComeBackAfterAllFilesAreLost() throws Exception {
     assertTrue(Files.exists(FIRMWARE) && programRunner.isInstalled("swtpm"), "ovmf and swtpm");
     Path variables =
