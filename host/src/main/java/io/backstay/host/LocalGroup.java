@@ -289,11 +289,20 @@ public final class LocalGroup implements Closeable {
     controller.storeServerSettings(server, change, onProgress);
     if (store.needsRestart(server) && !isStopped(readGroupFile()))
       try {
-        controller.restartServers(List.of(server), connection(), onProgress);
+        // Mounted volumes wait while their server is down, so roll back after the first failure.
+        controller.restartServerOnce(server, connection(), onProgress);
       } catch (BackstayException e) {
         controller.storeServerSettings(server, before, onProgress);
-        onProgress.accept("the previous settings of %s were restored".formatted(server));
-        throw e;
+        onProgress.accept("rolling back the settings of " + server);
+        controller.restartServers(List.of(server), connection(), onProgress);
+        store.markRestarted(server);
+        throw e.error()
+            .code()
+            .exception(
+                "could not restart %s with the new settings, so they were rolled back"
+                    .formatted(server))
+            .found(e.error().found())
+            .next("see %s, and correct the settings".formatted(layout.logFile(server)));
       }
     store.markRestarted(server);
     return store.read(server);

@@ -17,7 +17,7 @@ import java.util.Objects;
  * @param restoreRoots directories in which a restore may create files without an operator's
  *     signature
  * @param volumeRoots directories in which volumes may be added without an operator's signature
- * @param buffers number of 1 MiB buffers for transfers; at least 4
+ * @param buffers number of 1 MiB buffers for transfers, from 4 to 1024
  * @param compressors number of compression threads in a proxy; 1 to 16
  */
 public record ServerSettings(

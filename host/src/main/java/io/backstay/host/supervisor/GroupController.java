@@ -255,7 +255,7 @@ public final class GroupController {
       // The supervisor restarts the workers, which read Temporal's address only at startup.
       List<String> workers = group.servers(Role.WORKER).stream().map(ServerRecord::name).toList();
       new ProcessStopper(processes, env).stopInOrder(workers, onProgress);
-      for (String worker : workers) awaitServing(group, worker, connector, onProgress);
+      for (String worker : workers) awaitServing(group, worker, true, connector, onProgress);
       return group;
     }
   }
@@ -562,6 +562,21 @@ public final class GroupController {
   public void restartServers(
       Collection<String> servers, Connector connector, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
+    restartServers(servers, true, connector, onProgress);
+  }
+
+  /** Like {@link #restartServers}, but fails as soon as the new process exits. */
+  public void restartServerOnce(String server, Connector connector, Consumer<String> onProgress)
+      throws IOException, InterruptedException, BackstayException {
+    restartServers(List.of(server), false, connector, onProgress);
+  }
+
+  private void restartServers(
+      Collection<String> servers,
+      boolean waitsForRestart,
+      Connector connector,
+      Consumer<String> onProgress)
+      throws IOException, InterruptedException, BackstayException {
     try (DirectoryLock change = acquireChangeLock(onProgress)) {
       GroupConfigFile group = GroupConfigFile.read(layout);
       startSupervisor(Optional.empty(), onProgress);
@@ -575,13 +590,17 @@ public final class GroupController {
               .attempted("restart " + name)
               .found("still running: " + String.join(", ", left))
               .next("see %s, and run the command again".formatted(layout.logFile(name)));
-        awaitServing(group, name, connector, onProgress);
+        awaitServing(group, name, waitsForRestart, connector, onProgress);
       }
     }
   }
 
   private void awaitServing(
-      GroupConfigFile group, String server, Connector connector, Consumer<String> onProgress)
+      GroupConfigFile group,
+      String server,
+      boolean waitsForRestart,
+      Connector connector,
+      Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     GroupConfigFile alone =
         group.with(
@@ -589,7 +608,7 @@ public final class GroupController {
     ReadinessWaiter readiness =
         new ReadinessWaiter(
             layout, alone, connector.serverRpc(group), () -> connector.runClient(group), env);
-    readiness.awaitServers(_ -> true, onProgress);
+    readiness.awaitServers(_ -> true, waitsForRestart, onProgress);
     if (!alone.servers(Role.WORKER).isEmpty()) readiness.awaitWorkerPolling(_ -> {});
   }
 

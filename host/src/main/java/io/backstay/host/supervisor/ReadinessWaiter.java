@@ -122,10 +122,18 @@ final class ReadinessWaiter {
 
   void awaitServers(Predicate<Role> roles, Consumer<String> onProgress)
       throws BackstayException, InterruptedException {
+    awaitServers(roles, true, onProgress);
+  }
+
+  /**
+   * @param waitsForRestart whether to keep waiting after a server has exited
+   */
+  void awaitServers(Predicate<Role> roles, boolean waitsForRestart, Consumer<String> onProgress)
+      throws BackstayException, InterruptedException {
     await(
         group.servers().stream()
             .filter(server -> roles.test(server.role()))
-            .map(server -> new Check(server.name(), () -> describe(server)))
+            .map(server -> new Check(server.name(), () -> describe(server), waitsForRestart))
             .toList(),
         onProgress);
   }

@@ -135,6 +135,11 @@ public record ServerConfig(
    */
   public record TransferLimits(
       int buffers, long durableEveryBytes, long durableEveryMillis, Integer compressors) {
+    private static final int BUFFERS_MIN = 4;
+
+    /** Buffers are allocated on demand, so an excessive number would only fail under load. */
+    private static final int BUFFERS_MAX = 1024;
+
     private static final int COMPRESSORS_MAX = 16;
     private static final int COMPRESSORS = Math.min(4, Runtime.getRuntime().availableProcessors());
 
@@ -146,11 +151,14 @@ public record ServerConfig(
       if (compressors < 1 || compressors > COMPRESSORS_MAX)
         throw new IllegalArgumentException(
             "1 to %d compressors, not %d".formatted(COMPRESSORS_MAX, compressors));
-      if (buffers < 4 || durableEveryBytes < 1 << 20 || durableEveryMillis < 1) {
+      if (buffers < BUFFERS_MIN || buffers > BUFFERS_MAX)
         throw new IllegalArgumentException(
-            "transfers need at least 4 buffers, 1 MiB and 1 ms; got %d, %d, %d"
-                .formatted(buffers, durableEveryBytes, durableEveryMillis));
-      }
+            "the number of buffers must be between %d and %d, not %d"
+                .formatted(BUFFERS_MIN, BUFFERS_MAX, buffers));
+      if (durableEveryBytes < 1 << 20 || durableEveryMillis < 1)
+        throw new IllegalArgumentException(
+            "the flush interval must be at least 1 MiB and 1 ms, not %d bytes and %d ms"
+                .formatted(durableEveryBytes, durableEveryMillis));
     }
   }
 
