@@ -77,8 +77,8 @@ final class DiskStateChecker {
       Optional<JsonNode> found = metadata(group.archive(), volume.name());
       JsonNode meta = found.orElse(null);
       if (meta == null) {
-        if (!volume.reportedGids().isEmpty())
-          vanished(volume, volume.reportedGids().firstKey(), List.of());
+        // A deletion renames two directories, and in between none has the volume's name.
+        requireUndeletedPoints(volume, List.of());
         continue;
       }
       points(volume, meta);
@@ -112,9 +112,7 @@ final class DiskStateChecker {
     }
     if (!gids.equals(gids.stream().sorted().distinct().toList()))
       throw new InvariantViolation("3", "gids of %s are %s".formatted(volume.name(), gids));
-    for (long gid : volume.reportedGids().keySet()) {
-      if (!gids.contains(gid) && !volume.deletableGids().contains(gid)) vanished(volume, gid, gids);
-    }
+    requireUndeletedPoints(volume, gids);
     long next = meta.get("nextGid").asLong();
     if (!volume.reportedGids().isEmpty() && next <= volume.reportedGids().lastKey())
       throw new InvariantViolation(
@@ -128,11 +126,13 @@ final class DiskStateChecker {
     }
   }
 
-  private static void vanished(VolumeModel volume, long gid, List<Long> left) {
-    throw new InvariantViolation(
-        "3",
-        "gid %d of %s, made by %s, is lost; there are %s"
-            .formatted(gid, volume.name(), volume.reportedGids().get(gid), left));
+  private static void requireUndeletedPoints(VolumeModel volume, List<Long> left) {
+    for (long gid : volume.reportedGids().keySet())
+      if (!left.contains(gid) && !volume.deletableGids().contains(gid))
+        throw new InvariantViolation(
+            "3",
+            "gid %d of %s, made by %s, is lost; there are %s"
+                .formatted(gid, volume.name(), volume.reportedGids().get(gid), left));
   }
 
   /** Adds a new point. It must have the data that the source had during the backup (rule L10). */
