@@ -15,12 +15,6 @@ import org.slf4j.LoggerFactory;
 public final class ReservationActivitiesImpl implements ReservationActivities {
   private static final Logger LOG = LoggerFactory.getLogger(ReservationActivitiesImpl.class);
 
-  /**
-   * Limits immediate attempts when other runs reserve the volume first. After that, Temporal
-   * retries the activity.
-   */
-  private static final int ATTEMPTS_MAX = 3;
-
   private final ActivityRpcClient calls;
   private final RunLiveness liveness;
 
@@ -33,10 +27,11 @@ public final class ReservationActivitiesImpl implements ReservationActivities {
   public Reservation reserve(ReservationRequest request) {
     if (request.operation().needsVolumeRecord()) calls.lookUpVolume(request.volume());
     Optional<Long> supersedes = Optional.empty();
-    for (int attempt = 1; ; attempt++) {
+    // A takeover fails only if yet another run has reserved the volume in the meantime.
+    while (true) {
       Reply reply = calls.callAllowingErrorReply(ServerRpc.CATALOG, command(request, supersedes));
       if (reply instanceof Reply.Reserved reserved) return reserved.reservation();
-      supersedes = Optional.of(supersedeHolder(request, reply, attempt).epoch());
+      supersedes = Optional.of(supersedeHolder(request, reply).epoch());
     }
   }
 
@@ -55,12 +50,12 @@ public final class ReservationActivitiesImpl implements ReservationActivities {
    * Returns the holder if its run has finished, or is the requesting run. Fails if another run is
    * open, or on any other reply.
    */
-  private Reservation supersedeHolder(ReservationRequest request, Reply reply, int attempt) {
+  private Reservation supersedeHolder(ReservationRequest request, Reply reply) {
     if (!(reply instanceof Reply.Refused refused)) {
       throw new IllegalStateException("unexpected reply to a reservation request: " + reply);
     }
     boolean conflict = refused.error().code() == ErrorCode.ALREADY_RUNNING;
-    if (!conflict || refused.holder().isEmpty() || attempt == ATTEMPTS_MAX) {
+    if (!conflict || refused.holder().isEmpty()) {
       throw ActivityRpcClient.toFailure(refused);
     }
     Reservation holder = refused.holder().get();

@@ -29,7 +29,6 @@ public final class RunAttempt {
   private static final Duration HEARTBEAT_INTERVAL = Duration.ofSeconds(8);
   private static final Duration HOLD_FOR = Duration.ofHours(24);
   private static final Duration RETRY_MAX = Duration.ofSeconds(10);
-  private static final int TURNS_MAX = 3;
 
   private final SimulatedGroup group;
   private final FakeWorkflowEngine engine;
@@ -171,7 +170,7 @@ public final class RunAttempt {
   private Reservation reserve(OperationKind kind)
       throws IOException, BackstayException, InterruptedException {
     Optional<Long> supersedes = Optional.empty();
-    for (int turn = 1; ; turn++) {
+    while (true) {
       Reply reply =
           call(
               "c0",
@@ -180,7 +179,7 @@ public final class RunAttempt {
       if (reply instanceof Reply.Reserved reserved) return reserved.reservation();
       Reply.Refused refused = (Reply.Refused) reply;
       boolean over = refused.holder().filter(holder -> !engine.isOpen(holder)).isPresent();
-      if (!over || turn == TURNS_MAX) throw new BackstayException(refused.error());
+      if (!over) throw new BackstayException(refused.error());
       supersedes = Optional.of(refused.holder().get().epoch());
     }
   }
