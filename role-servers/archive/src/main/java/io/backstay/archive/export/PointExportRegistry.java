@@ -10,6 +10,7 @@ import io.backstay.platform.CloseableLock;
 import io.backstay.platform.DeviceProvider;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
+import io.backstay.platform.ExponentialBackoff;
 import io.backstay.platform.SharedMemoryStore;
 import io.backstay.server.CrashLoopBreaker;
 import io.backstay.wire.Command;
@@ -17,8 +18,10 @@ import io.backstay.wire.CrashStatus;
 import io.backstay.wire.ExportInfo;
 import io.backstay.wire.ReportedProblem;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
@@ -39,6 +42,9 @@ public final class PointExportRegistry {
   private static final Logger LOG = LoggerFactory.getLogger(PointExportRegistry.class);
 
   static final int EXPORTS_MAX = 16;
+
+  private static final Duration RETRY_MIN = Duration.ofMillis(250);
+  private static final Duration RETRY_MAX = Duration.ofSeconds(10);
 
   /** Maximum number of threads that read one point in parallel. */
   private static final int READERS_MAX = 8;
@@ -68,6 +74,7 @@ public final class PointExportRegistry {
   private final Map<String, String> problems = new ConcurrentHashMap<>();
   private final Map<String, CrashLoopBreaker.TrackedWork> reopening = new ConcurrentHashMap<>();
   private volatile ExportList list = ExportList.EMPTY;
+  private volatile boolean isStopped;
 
   private record ActiveExport(ExportedPoint point, String nbdUri) {}
 
@@ -174,30 +181,36 @@ public final class PointExportRegistry {
             CrashStatus.ResumableWork.EXPORT, entry.volume(), entry.name());
     CrashLoopBreaker.TrackedWork opening = crashes.trackResumed(entry.holder(), work, 0);
     reopening.put(entry.name(), opening);
-    env.startVirtualThread(
-        "open " + entry.name(),
-        () -> {
-          try {
-            for (Optional<CrashLoopBreaker.RunDelay> wait;
-                (wait = opening.beginAttemptOrGetDelay()).isPresent(); )
-              env.sleep(wait.get().duration());
-            reopen(entry);
-          } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-          }
-        });
+    env.startVirtualThread("open " + entry.name(), () -> reopenWithRetries(entry, opening));
   }
 
-  /** Does nothing if the export was closed meanwhile. */
-  private void reopen(ExportEntry entry) {
-    lock.lock();
+  /** Retries because a long history may still be being indexed, or a disk may be unavailable. */
+  private void reopenWithRetries(ExportEntry entry, CrashLoopBreaker.TrackedWork opening) {
     try {
-      if (list.find(entry.name()).equals(Optional.of(entry)) && !served.containsKey(entry.name()))
-        serveOnceMore(entry);
+      for (Duration delay = RETRY_MIN; ; delay = ExponentialBackoff.nextDelay(delay, RETRY_MAX)) {
+        if (isStopped) return;
+        Optional<CrashLoopBreaker.RunDelay> crashDelay = opening.beginAttemptOrGetDelay();
+        if (crashDelay.isEmpty() && tryReopen(entry)) return;
+        opening.endAttempt();
+        env.sleep(crashDelay.map(CrashLoopBreaker.RunDelay::duration).orElse(delay));
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** Returns true if the export is served now, or is no longer wanted. */
+  private boolean tryReopen(ExportEntry entry) {
+    String name = entry.name();
+    String previousProblem = problems.get(name);
+    try (var _ = lock.acquire()) {
+      if (!isStopped && list.find(name).equals(Optional.of(entry)) && !served.containsKey(name))
+        serve(entry);
+      return true;
     } catch (IOException | BackstayException | RuntimeException e) {
-      LOG.error("export {} of {} is not being served", entry.name(), entry.description(), e);
-    } finally {
-      lock.unlock();
+      if (!Objects.equals(previousProblem, problems.get(name)))
+        LOG.warn("cannot serve export {} of {} yet; retrying", name, entry.description(), e);
+      return false;
     }
   }
 
@@ -205,6 +218,7 @@ public final class PointExportRegistry {
   public void stop() throws InterruptedException {
 
     try (var _ = lock.acquireInterruptibly()) {
+      isStopped = true;
       for (String name : List.copyOf(served.keySet())) {
         ExportedPoint point = withdraw(name).orElseThrow();
         flush(name, point);
@@ -228,7 +242,7 @@ public final class PointExportRegistry {
       Optional<ExportEntry> known = list.find(wanted.name());
       if (known.isEmpty()) return info(openNew(wanted));
       ExportEntry same = requireSame(known.get(), wanted);
-      if (!served.containsKey(same.name())) serveOnceMore(same);
+      if (!served.containsKey(same.name())) serve(same);
       return info(same);
     }
   }
@@ -292,18 +306,8 @@ public final class PointExportRegistry {
     }
   }
 
-  private void serveOnceMore(ExportEntry entry) throws BackstayException, IOException {
-    try {
-      serve(entry);
-    } finally {
-      onReopened(entry);
-    }
-  }
-
-  /**
-   * Records that the attempt to reopen the export, successful or not, did not crash the process.
-   */
-  private void onReopened(ExportEntry entry) {
+  /** Stops attributing crashes of the archive to the reopening of this export. */
+  private void finishReopening(ExportEntry entry) {
     Optional.ofNullable(reopening.remove(entry.name()))
         .ifPresent(CrashLoopBreaker.TrackedWork::finish);
   }
@@ -321,6 +325,7 @@ public final class PointExportRegistry {
       }
       served.put(name, new ActiveExport(point, openEndpoint(point)));
       problems.remove(name);
+      finishReopening(entry);
       LOG.info("serving export {} of {}", name, entry.description());
     } catch (BackstayException | IOException | RuntimeException e) {
       problems.put(name, "it is not being served: " + e.getMessage());
@@ -357,7 +362,7 @@ public final class PointExportRegistry {
     factory.delete(entry);
     points.releaseHold(entry.volume(), entry.holder());
     publish(list.without(entry.name()));
-    onReopened(entry);
+    finishReopening(entry);
     problems.remove(entry.name());
   }
 

@@ -3,6 +3,7 @@ package io.backstay.archive.export;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.Await;
 import io.backstay.fake.FileDamage;
 import io.backstay.fake.MemoryDisk;
 import io.backstay.fake.ProcessDiedError;
@@ -210,6 +211,20 @@ class PointExportRegistryTest {
     assertThatThrownBy(() -> exports.openExport(READ_ONLY)).isInstanceOf(IOException.class);
     archive.damaged = false;
     assertThat(exports.openExport(READ_ONLY).error()).isEmpty();
+    assertThat(client("reading").read(0, 512)).isEqualTo(archive.point.bytes(0, 512));
+  }
+
+  @Test
+  void anExportIsServedAgainAsSoonAsItsPointIsReadable() throws Exception {
+    exports.openExport(READ_ONLY);
+    disk.killProcess();
+    archive.damaged = true;
+    start();
+    Await.until("the first attempt fails", () -> exports.findProblemForVolume("vol0").isPresent());
+
+    archive.damaged = false;
+
+    Await.until("the export is served", () -> exports.findProblemForVolume("vol0").isEmpty());
     assertThat(client("reading").read(0, 512)).isEqualTo(archive.point.bytes(0, 512));
   }
 
