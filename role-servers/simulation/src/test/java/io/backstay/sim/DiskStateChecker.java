@@ -77,8 +77,9 @@ final class DiskStateChecker {
       Optional<JsonNode> found = metadata(group.archive(), volume.name());
       JsonNode meta = found.orElse(null);
       if (meta == null) {
-        // A deletion renames two directories, and in between none has the volume's name.
-        requireUndeletedPoints(volume, List.of());
+        // Metadata may be missing only between the two directory renames of a volume's deletion.
+        if (!volume.reportedGids().isEmpty() && volume.pendingDeletions().isEmpty())
+          throw new InvariantViolation("3", "the metadata of %s is lost".formatted(volume.name()));
         continue;
       }
       points(volume, meta);

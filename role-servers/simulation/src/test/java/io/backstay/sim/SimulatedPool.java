@@ -77,6 +77,10 @@ public final class SimulatedPool {
   private int faults;
 
   private int faultsRepaired;
+
+  /** Whether a disk besides the weak ones has been missing since the pool was last found intact. */
+  private boolean extraDiskMayBeStale;
+
   private boolean created;
   private boolean looking;
 
@@ -175,9 +179,11 @@ public final class SimulatedPool {
   private void replace(Pool pool) throws BackstayException, IOException {
     // A pool that is being opened lists no disks, which does not mean that they were given up.
     if (pool.info().disks().isEmpty()) return;
-    // Half of the disks or fewer cannot know that the others have not gone on alone (rule Q15).
+    // The pool cannot prove that it has the newest data if half of its disks are lost, or if
+    // another
+    // disk is stale (rule Q15). The operator overrides it; the invariants still allow no loss.
     Pool.DataLossPolicy lossPolicy =
-        scheme.data() <= scheme.parity()
+        scheme.data() <= scheme.parity() || extraDiskMayBeStale
             ? Pool.DataLossPolicy.ACCEPTED
             : Pool.DataLossPolicy.REFUSED;
     for (String path : List.copyOf(lost)) {
@@ -204,6 +210,7 @@ public final class SimulatedPool {
       next = step.next();
     }
     if (isHealthy(pool)) faultsRepaired = before;
+    if (faults == faultsRepaired) extraDiskMayBeStale = false;
   }
 
   private boolean isHealthy(Pool pool) {
@@ -239,6 +246,7 @@ public final class SimulatedPool {
         lost.add(path);
       }
       case TOO_MANY_UNREACHABLE -> {
+        extraDiskMayBeStale = true;
         paths.removeAll(weak);
         mounts.unplug(paths.getFirst());
         weak.forEach(mounts::unplug);

@@ -45,6 +45,12 @@ class SimulationIT {
 
   @Test
   @Tag("campaign")
+  void aPoolRecoversWhenTwoDisksAreLostWhileAThirdIsStale() {
+    live(100_000_755);
+  }
+
+  @Test
+  @Tag("campaign")
   void theSameSeedGivesTheSameSimulationBitForBit() {
     for (long seed = 1; seed <= 10; seed++) {
       Simulation.Result once = live(seed);
