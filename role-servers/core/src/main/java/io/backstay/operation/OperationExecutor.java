@@ -8,6 +8,7 @@ import io.backstay.model.OperationKind;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
 import io.backstay.platform.Env;
+import io.backstay.platform.KeyedLock;
 import io.backstay.platform.PeriodicTask;
 import io.backstay.server.CrashLoopBreaker;
 import io.backstay.server.DestroyAuthoriser;
@@ -22,11 +23,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -62,7 +61,7 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
   private final CrashLoopBreaker crashes;
   private final OperationRetryLoop<M> attempts;
   private final Map<String, RunningOperation> running = new ConcurrentSkipListMap<>();
-  private final Map<String, ReentrantLock> admissionLocks = new ConcurrentHashMap<>();
+  private final KeyedLock admissionLocks = new KeyedLock();
   private final PeriodicTask parking;
   private volatile Optional<PeriodicTask> meters = Optional.empty();
   private final AtomicBoolean stopped = new AtomicBoolean();
@@ -123,16 +122,11 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
   /** Starts the work, attaches to it if it is running, or returns its result if it has finished. */
   public OperationReport startOrAttachOperation(Command.StartOperation start)
       throws BackstayException, IOException, InterruptedException {
-    ReentrantLock admissionLock =
-        admissionLocks.computeIfAbsent(start.volume(), name -> new ReentrantLock());
-    admissionLock.lock();
-    try {
+    try (var _ = admissionLocks.acquire(start.volume())) {
       Optional<LedgerEntry> known = store.get(start.volume()).ledger().find(start.operation());
       return known.filter(entry -> !entry.isFailureOfEarlierRun(start.requester())).isPresent()
           ? attach(start, known.get())
           : begin(start);
-    } finally {
-      admissionLock.unlock();
     }
   }
 
@@ -261,18 +255,13 @@ public final class OperationExecutor<M extends VolumeMetadata<M>> {
   }
 
   private void addTombstone(String volume, String operation) throws IOException {
-    ReentrantLock admissionLock =
-        admissionLocks.computeIfAbsent(volume, name -> new ReentrantLock());
-    admissionLock.lock();
-    try {
+    try (var _ = admissionLocks.acquire(volume)) {
       store.update(
           volume,
           before ->
               before.ledger().find(operation).isPresent()
                   ? before
                   : before.withLedger(before.ledger().withTombstone(operation, env.now())));
-    } finally {
-      admissionLock.unlock();
     }
   }
 

@@ -5,6 +5,7 @@ import io.backstay.model.BackstayException;
 import io.backstay.model.Names;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Directory;
+import io.backstay.platform.KeyedLock;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -37,13 +38,13 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
   private final Optional<Directory> caches;
   private final Class<M> type;
   private final Function<String, M> unknown;
-  private final Map<String, CloseableLock> locks = new ConcurrentHashMap<>();
+  private final KeyedLock locks = new KeyedLock();
   private final Map<String, M> known = new ConcurrentSkipListMap<>();
 
   /**
    * Guards each volume's directory entry. No other lock of this store is acquired while it is held.
    */
-  private final Map<String, CloseableLock> directoryLocks = new ConcurrentHashMap<>();
+  private final KeyedLock directoryLocks = new KeyedLock();
 
   /** Unfinished renames: the temporary name of each volume's new directory, keyed by volume. */
   private final Map<String, String> staged = new ConcurrentHashMap<>();
@@ -160,7 +161,7 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
    * Prevents changes to a volume's metadata, and renames of its directory. Hold it only briefly.
    */
   public CloseableLock.Handle lock(String volume) {
-    return locks.computeIfAbsent(volume, _ -> new CloseableLock()).acquire();
+    return locks.acquire(volume);
   }
 
   public List<M> all() {
@@ -214,7 +215,7 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
       volumes.sync();
       deleteCacheDirectory(volume);
 
-      try (var _ = lockDirectory(volume)) {
+      try (var _ = directoryLocks.acquire(volume)) {
         volumes.rename(volume, quarantined);
         named.remove(quarantined);
         before.withQuarantineName(quarantined).ifPresent(value -> known.put(quarantined, value));
@@ -250,10 +251,6 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
     staged.remove(volume);
   }
 
-  private CloseableLock.Handle lockDirectory(String volume) {
-    return directoryLocks.computeIfAbsent(volume, _ -> new CloseableLock()).acquire();
-  }
-
   private String unusedName(String quarantined) throws IOException {
     String name = quarantined;
     for (int i = 2; volumes.exists(name); i++) name = quarantined + "-" + i;
@@ -278,7 +275,7 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
       deleteCacheDirectory(volume);
       new MirroredFile<>(volumes.child(quarantined), FILE, type).writeDurably(next);
 
-      try (var _ = lockDirectory(volume)) {
+      try (var _ = directoryLocks.acquire(volume)) {
         volumes.rename(quarantined, volume + BACK);
         known.remove(quarantined);
         replaceDirectory(volume, volume + BACK, next);
@@ -338,7 +335,7 @@ public final class VolumeMetadataStore<M extends VolumeMetadata<M>> {
 
   /** The volume's directory, for files other than the metadata. Created durably if necessary. */
   public Directory ensureVolumeDirectory(String volume) throws IOException {
-    try (var _ = lockDirectory(Names.requireValid("volume", volume))) {
+    try (var _ = directoryLocks.acquire(Names.requireValid("volume", volume))) {
       renameStagedDirectory(volume);
       Directory directory = volumes.child(volume);
       if (!named.contains(volume)) {

@@ -9,6 +9,7 @@ import io.backstay.nbd.ContentId;
 import io.backstay.nbd.ExportPublisher;
 import io.backstay.operation.RunningOperation;
 import io.backstay.operation.VolumeMetadataStore;
+import io.backstay.platform.KeyedLock;
 import io.backstay.platform.SharedMemoryStore;
 import io.backstay.platform.WakeSignal;
 import io.backstay.server.ServerContext;
@@ -31,7 +32,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.locks.ReentrantLock;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -57,7 +57,9 @@ final class LoggedVolumeService {
   private final Map<String, String> hideFailures = new ConcurrentHashMap<>();
   private final VolumeErrorTracker errors = new VolumeErrorTracker();
   private final PeriodicVolumeChecker maintenance;
-  private final Map<String, ReentrantLock> locks = new ConcurrentHashMap<>();
+
+  /** Only one thread at a time opens or closes a volume. */
+  private final KeyedLock locks = new KeyedLock();
 
   LoggedVolumeService(
       ServerContext context,
@@ -112,17 +114,13 @@ final class LoggedVolumeService {
    * device works.
    */
   void reopenFailed(String name) throws InterruptedException {
-    ReentrantLock lock = lock(name);
-    lock.lockInterruptibly();
-    try {
+    try (var _ = locks.acquireInterruptibly(name)) {
       ServedVolume volume = served.get(name);
       boolean failed = volume != null && volume.volume().failure().isPresent();
       if (failed) stopFailed(name);
       if (failed || volume == null && errors.isTransient(name)) serveIfReady(name);
     } catch (RuntimeException e) {
       LOG.error("volume {} could not be reopened", name, e);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -148,19 +146,10 @@ final class LoggedVolumeService {
 
   /** Does nothing if the volume has since been stopped or is already being served. */
   void serveIfReady(String name) {
-    ReentrantLock lock = lock(name);
-    lock.lock();
-    try {
+    try (var _ = locks.acquire(name)) {
       StorageVolumeMetadata volume = store.get(name);
       if (volume.state().isServed()) serve(volume.record().orElseThrow());
-    } finally {
-      lock.unlock();
     }
-  }
-
-  /** Only one thread at a time opens or closes a volume. */
-  private ReentrantLock lock(String volume) {
-    return locks.computeIfAbsent(volume, _ -> new ReentrantLock());
   }
 
   /**
@@ -177,12 +166,8 @@ final class LoggedVolumeService {
   }
 
   private void serve(VolumeRecord record, boolean lossAccepted) {
-    ReentrantLock lock = lock(record.volume());
-    lock.lock();
-    try {
+    try (var _ = locks.acquire(record.volume())) {
       if (!served.containsKey(record.volume())) open(record, lossAccepted);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -306,16 +291,12 @@ final class LoggedVolumeService {
    */
   void resize(StorageVolumeMetadata known, VolumeRecord record)
       throws BackstayException, IOException, InterruptedException {
-    ReentrantLock lock = lock(record.volume());
-    lock.lockInterruptibly();
-    try {
+    try (var _ = locks.acquireInterruptibly(record.volume())) {
       LoggedVolume volume = requireServed(record.volume(), known);
       if (hasManagedDataFile(record)) volume.extendDataDevice(record.sizeBytes());
       volume.resize(record.sizeBytes());
       LOG.info("volume {} has {} bytes", record.volume(), record.sizeBytes());
       attachments.reconnectAndResize(record.volume());
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -352,9 +333,7 @@ final class LoggedVolumeService {
 
   /** Disconnects all clients and stops the volume cleanly. */
   void stopServing(String volume) throws IOException, InterruptedException {
-    ReentrantLock lock = lock(volume);
-    lock.lockInterruptibly();
-    try {
+    try (var _ = locks.acquireInterruptibly(volume)) {
       Optional.ofNullable(served.get(volume))
           .ifPresent(open -> open.volume().rejectBlockedWrites());
       endpoint.close(volume);
@@ -364,8 +343,6 @@ final class LoggedVolumeService {
       if (was == null) return;
       was.stop(data -> rescuer.rescue(volume, data));
       recordClosed(volume);
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -478,8 +455,7 @@ final class LoggedVolumeService {
   void drainAndApplyLog(VolumeRecord record, RunningOperation operation)
       throws BackstayException, IOException, InterruptedException {
     String name = record.volume();
-    ReentrantLock lock = lock(name);
-    lock.lockInterruptibly();
+    var lock = locks.acquireInterruptibly(name); // Also held while a failure is recorded.
     try {
       stopServing(name);
       LogContext context = files.logContext(record);
@@ -496,7 +472,7 @@ final class LoggedVolumeService {
       errors.put(name, new IOException("it was about to be deleted", e));
       throw e;
     } finally {
-      lock.unlock();
+      lock.close();
     }
   }
 

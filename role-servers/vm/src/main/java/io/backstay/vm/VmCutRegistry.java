@@ -8,6 +8,7 @@ import io.backstay.platform.CloseableLock;
 import io.backstay.platform.DeviceProvider;
 import io.backstay.platform.Env;
 import io.backstay.platform.FrozenDisk;
+import io.backstay.platform.KeyedLock;
 import io.backstay.platform.PeriodicTask;
 import io.backstay.platform.UnusablePathException;
 import io.backstay.vm.Libvirt.VmDescription;
@@ -44,7 +45,7 @@ final class VmCutRegistry {
   private final VmSettingsStore settings;
 
   /** One for each VM, so that a VM that hangs does not hold up the others. */
-  private final Map<String, CloseableLock> locks = new ConcurrentHashMap<>();
+  private final KeyedLock locks = new KeyedLock();
 
   private final Map<String, VmCut> open = new ConcurrentHashMap<>();
 
@@ -65,7 +66,7 @@ final class VmCutRegistry {
 
   /** Also held during a {@link CaptureCycle}, which must not overlap with a cut. */
   CloseableLock.Handle lock(String uuid) {
-    return locks.computeIfAbsent(uuid, _ -> new CloseableLock()).acquire();
+    return locks.acquire(uuid);
   }
 
   StoppedVmFingerprint fingerprint(VmDescription described) {

@@ -5,6 +5,7 @@ import io.backstay.operation.VolumeMetadataStore;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
+import io.backstay.platform.KeyedLock;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;
@@ -50,7 +51,7 @@ public final class ImageStore {
 
   private final SharedCache<Long, ImageUsage> usages = new SharedCache<>(USAGES_MAX, _ -> 1);
   private final ImageReadTracker readTracker = new ImageReadTracker();
-  private final Map<String, CloseableLock> writerLocks = new ConcurrentHashMap<>();
+  private final KeyedLock writerLocks = new KeyedLock();
   private final AtomicLong transferredRanges = new AtomicLong();
   private final AtomicLong changeCount = new AtomicLong();
   private final Set<SuspectSection> suspects = ConcurrentHashMap.newKeySet();
@@ -84,7 +85,7 @@ public final class ImageStore {
   }
 
   public CloseableLock.Handle lockVolume(String volume) {
-    return writerLocks.computeIfAbsent(volume, _ -> new CloseableLock()).acquire();
+    return writerLocks.acquire(volume);
   }
 
   public StoredImageReader openReader(ImageFiles files) {

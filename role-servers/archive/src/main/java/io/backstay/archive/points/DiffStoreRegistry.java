@@ -25,6 +25,7 @@ import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
 import io.backstay.platform.ExponentialBackoff;
+import io.backstay.platform.KeyedLock;
 import io.backstay.platform.WakeSignal;
 import io.backstay.wdiff.DiffSidecar;
 import io.backstay.wire.Message.WdiffVerdict.Verdict;
@@ -67,7 +68,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   private final Env env;
   private final WakeSignal ended;
   private final CloseableLock openLock = new CloseableLock();
-  private final Map<String, CloseableLock> cleanUpLocks = new ConcurrentHashMap<>();
+  private final KeyedLock cleanUpLocks = new KeyedLock();
 
   /** One entry for each open handle of {@link #suspend}. */
   private final List<Suspension> suspensions = new CopyOnWriteArrayList<>();
@@ -266,7 +267,11 @@ public final class DiffStoreRegistry implements DiffIngestStore {
     }
   }
 
-  /** A signal wakes only one thread, so each thread wakes the next. Returns false on a timeout. */
+  /**
+   * Waits for the signal and passes it on, because a signal wakes only one thread.
+   *
+   * @return false on a timeout
+   */
   private static boolean awaitAndRelay(WakeSignal signal, Duration timeout)
       throws InterruptedException {
     if (!signal.await(timeout)) return false;
@@ -478,7 +483,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
    * deleted at the next startup.
    */
   public void writeNotesAndPruneFiles(String volume) {
-    try (var _ = lockCleanUp(volume)) {
+    try (var _ = cleanUpLocks.acquire(volume)) {
       if (findSuspension(volume).isPresent()) {
         postponedCleanUps.add(volume);
         return;
@@ -523,7 +528,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
   public CloseableLock.Handle suspend(String volume) throws StillOpeningException {
     Suspension suspension = new Suspension(volume, env.newSignal());
     // A clean-up that is under way has read the previous directory's metadata.
-    try (var _ = lockCleanUp(volume);
+    try (var _ = cleanUpLocks.acquire(volume);
         var _ = openLock.acquire()) {
       if (openings.containsKey(volume)) throw new StillOpeningException(volume);
       evict(volume);
@@ -536,10 +541,6 @@ public final class DiffStoreRegistry implements DiffIngestStore {
       suspension.ended.signal();
       if (postponedCleanUps.remove(volume)) pruneInBackground(volume);
     };
-  }
-
-  private CloseableLock.Handle lockCleanUp(String volume) {
-    return cleanUpLocks.computeIfAbsent(volume, _ -> new CloseableLock()).acquire();
   }
 
   private Optional<Suspension> findSuspension(String volume) {
