@@ -22,6 +22,7 @@ import io.backstay.host.group.ServerSettings;
 import io.backstay.host.group.ServerSettingsStore;
 import io.backstay.host.group.SystemdSlices;
 import io.backstay.host.group.TemporalServerSetup;
+import io.backstay.host.supervisor.ReadinessWaiter.OnExit;
 import io.backstay.model.BackstayException;
 import io.backstay.model.CatalogNodeList;
 import io.backstay.model.ConsoleEndpoint;
@@ -255,7 +256,8 @@ public final class GroupController {
       // The supervisor restarts the workers, which read Temporal's address only at startup.
       List<String> workers = group.servers(Role.WORKER).stream().map(ServerRecord::name).toList();
       new ProcessStopper(processes, env).stopInOrder(workers, onProgress);
-      for (String worker : workers) awaitServing(group, worker, true, connector, onProgress);
+      for (String worker : workers)
+        awaitServing(group, worker, OnExit.WAIT_FOR_RESTART, connector, onProgress);
       return group;
     }
   }
@@ -562,20 +564,17 @@ public final class GroupController {
   public void restartServers(
       Collection<String> servers, Connector connector, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
-    restartServers(servers, true, connector, onProgress);
+    restartServers(servers, OnExit.WAIT_FOR_RESTART, connector, onProgress);
   }
 
   /** Like {@link #restartServers}, but fails as soon as the new process exits. */
   public void restartServerOnce(String server, Connector connector, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
-    restartServers(List.of(server), false, connector, onProgress);
+    restartServers(List.of(server), OnExit.FAIL, connector, onProgress);
   }
 
   private void restartServers(
-      Collection<String> servers,
-      boolean waitsForRestart,
-      Connector connector,
-      Consumer<String> onProgress)
+      Collection<String> servers, OnExit onExit, Connector connector, Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
     try (DirectoryLock change = acquireChangeLock(onProgress)) {
       GroupConfigFile group = GroupConfigFile.read(layout);
@@ -590,7 +589,7 @@ public final class GroupController {
               .attempted("restart " + name)
               .found("still running: " + String.join(", ", left))
               .next("see %s, and run the command again".formatted(layout.logFile(name)));
-        awaitServing(group, name, waitsForRestart, connector, onProgress);
+        awaitServing(group, name, onExit, connector, onProgress);
       }
     }
   }
@@ -598,7 +597,7 @@ public final class GroupController {
   private void awaitServing(
       GroupConfigFile group,
       String server,
-      boolean waitsForRestart,
+      OnExit onExit,
       Connector connector,
       Consumer<String> onProgress)
       throws IOException, InterruptedException, BackstayException {
@@ -608,7 +607,7 @@ public final class GroupController {
     ReadinessWaiter readiness =
         new ReadinessWaiter(
             layout, alone, connector.serverRpc(group), () -> connector.runClient(group), env);
-    readiness.awaitServers(_ -> true, waitsForRestart, onProgress);
+    readiness.awaitServers(_ -> true, onExit, onProgress);
     if (!alone.servers(Role.WORKER).isEmpty()) readiness.awaitWorkerPolling(_ -> {});
   }
 

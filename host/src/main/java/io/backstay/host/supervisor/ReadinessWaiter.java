@@ -40,9 +40,15 @@ final class ReadinessWaiter {
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
 
-  private record Check(String name, Probe attempt, boolean waitsForRestart) {
+  /** What to do if a process exits before it is ready. */
+  enum OnExit {
+    WAIT_FOR_RESTART,
+    FAIL
+  }
+
+  private record Check(String name, Probe attempt, OnExit onExit) {
     Check(String name, Probe probe) {
-      this(name, probe, true);
+      this(name, probe, OnExit.WAIT_FOR_RESTART);
     }
 
     interface Probe {
@@ -113,7 +119,7 @@ final class ReadinessWaiter {
             : () ->
                 connector.requireReachable(
                     group, gateway.withAddress(localAddress(group, gateway)));
-    readiness.await(List.of(new Check(gateway.name(), probe, false)), onProgress);
+    readiness.await(List.of(new Check(gateway.name(), probe, OnExit.FAIL)), onProgress);
   }
 
   private static String localAddress(GroupConfigFile group, ServerRecord server) {
@@ -122,18 +128,15 @@ final class ReadinessWaiter {
 
   void awaitServers(Predicate<Role> roles, Consumer<String> onProgress)
       throws BackstayException, InterruptedException {
-    awaitServers(roles, true, onProgress);
+    awaitServers(roles, OnExit.WAIT_FOR_RESTART, onProgress);
   }
 
-  /**
-   * @param waitsForRestart whether to keep waiting after a server has exited
-   */
-  void awaitServers(Predicate<Role> roles, boolean waitsForRestart, Consumer<String> onProgress)
+  void awaitServers(Predicate<Role> roles, OnExit onExit, Consumer<String> onProgress)
       throws BackstayException, InterruptedException {
     await(
         group.servers().stream()
             .filter(server -> roles.test(server.role()))
-            .map(server -> new Check(server.name(), () -> describe(server), waitsForRestart))
+            .map(server -> new Check(server.name(), () -> describe(server), onExit))
             .toList(),
         onProgress);
   }
@@ -194,7 +197,7 @@ final class ReadinessWaiter {
           throw notReadyError(
               check, "is not ready after %d s".formatted(TIMEOUT.toSeconds()), words, e);
         if (words.isPresent()
-            && !check.waitsForRestart()
+            && check.onExit() == OnExit.FAIL
             && new ProcessRegistry(layout, ProcessTable.ofThisHost()).find(check.name()).isEmpty())
           throw notReadyError(check, "does not start", words, e);
         if (words.isPresent()) requireStartable(check.name());
