@@ -27,7 +27,7 @@ public final class ReservationActivitiesImpl implements ReservationActivities {
   public Reservation reserve(ReservationRequest request) {
     if (request.operation().needsVolumeRecord()) calls.lookUpVolume(request.volume());
     Optional<Long> supersedes = Optional.empty();
-    // A takeover fails only if yet another run has reserved the volume in the meantime.
+    // Retry until the reservation is granted. Each refusal names a new holder to take over from.
     while (true) {
       Reply reply = calls.callAllowingErrorReply(ServerRpc.CATALOG, command(request, supersedes));
       if (reply instanceof Reply.Reserved reserved) return reserved.reservation();

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.backstay.fake.Await;
+import io.backstay.fake.FreePorts;
 import io.backstay.fake.Prerequisites;
 import io.backstay.fake.SchemaValidator;
 import io.backstay.gateway.api.ApiRoutes;
@@ -17,7 +18,6 @@ import io.backstay.nbd.RawClient;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
 import java.io.RandomAccessFile;
-import java.net.ServerSocket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -142,10 +142,7 @@ class ServingCommandsIT {
   private void serveOverTls() throws IOException, InterruptedException {
     Path file = group.layout().serverConfigFile("s0");
     ObjectNode config = (ObjectNode) Cbor.jsonMapper().readTree(file.toFile());
-    int port;
-    try (ServerSocket any = new ServerSocket(0)) {
-      port = any.getLocalPort();
-    }
+    int port = FreePorts.next();
     Files.writeString(file, config.put("nbdListen", "0.0.0.0:" + port).toString());
     group.up(); // This adds the host name to the storage's certificate.
     group.killAndAwaitNext("s0");

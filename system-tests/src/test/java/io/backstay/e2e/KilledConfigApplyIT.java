@@ -3,7 +3,7 @@ package io.backstay.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.cli.LiveGroup;
-import java.net.ServerSocket;
+import io.backstay.fake.FreePorts;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -59,10 +59,7 @@ class KilledConfigApplyIT {
       for (String policy : List.of("changed", "pruned"))
         group.runChecked(
             "policy", "add", policy, "--volumes", "old", "--every", "365d", "--keep", "60d");
-      int port;
-      try (ServerSocket free = new ServerSocket(0)) {
-        port = free.getLocalPort();
-      }
+      int port = FreePorts.next();
       Files.writeString(directory.resolve("pass"), "walnut orbit candle fjord");
       Files.createDirectory(directory.resolve("usb"));
       Files.write(directory.resolve("disk.img"), new byte[1 << 20]);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
+import io.backstay.fake.FreePorts;
 import io.backstay.host.LocalGroup;
 import io.backstay.host.group.ServerSettings;
 import java.io.IOException;
@@ -27,20 +28,14 @@ class ServerSettingsIT {
       JsonNode before = group.runChecked("config", "export");
       assertThat(group.run("server", "set", "s0", "--buffers", "1000000").exitCode()).isEqualTo(2);
 
-      int port = freePort();
+      int port = FreePorts.next();
       var change = new ServerSettings("127.0.0.1:" + port, null, null, null, null);
-      // The first progress report comes after the port was checked, and before s0 starts again.
+      // Occupy the port from the progress callback: after it was checked, but before s0 restarts.
       assertThatThrownBy(() -> local.configureServer("s0", change, _ -> bind(competitor, port)))
           .hasMessageContaining("rolled back");
 
       // An export fails unless s0 is running.
       assertThat(group.runChecked("config", "export")).isEqualTo(before);
-    }
-  }
-
-  private static int freePort() throws IOException {
-    try (ServerSocket socket = new ServerSocket(0)) {
-      return socket.getLocalPort();
     }
   }
 

@@ -4,13 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.cli.LiveGroup;
+import io.backstay.fake.FreePorts;
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -40,10 +39,7 @@ class TemporalMoveIT {
     Path trusted = directory.resolve("trusted.crt");
     Files.writeString(
         trusted, Files.readString(directory.resolve("ca.crt")) + "\n" + Files.readString(group));
-    String address;
-    try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      address = "127.0.0.1:" + free.getLocalPort();
-    }
+    String address = "127.0.0.1:" + FreePorts.next();
     Map<String, String> settings =
         Map.of(
             "state", directory.resolve("temporal.db").toString(),

@@ -5,14 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.backstay.activity.FastForwardEnv;
 import io.backstay.activity.MemoryServers;
 import io.backstay.activity.TemporalRunLiveness;
+import io.backstay.fake.FreePorts;
 import io.backstay.platform.Env;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.temporal.serviceclient.WorkflowServiceStubs;
 import io.temporal.testserver.TestServer;
-import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -27,20 +25,12 @@ class BackstayWorkerIT {
 
   private final FastForwardEnv time = new FastForwardEnv();
   private final MemoryServers servers = new MemoryServers(time);
-  private final int port = freePort();
+  private final int port = FreePorts.next();
   private final TemporalClientConfig access =
       TemporalClientConfig.unauthenticated("127.0.0.1:" + port);
   private final TestServer.PortBoundTestServer temporal = TestServer.createPortBoundServer(port);
   private final TemporalRunClient runs =
       TemporalRunClient.create(access, "demo", "g0", Env.system());
-
-  private static int freePort() {
-    try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      return socket.getLocalPort();
-    } catch (IOException e) {
-      throw new AssertionError(e);
-    }
-  }
 
   @BeforeEach
   void protect() {
@@ -115,7 +105,7 @@ class BackstayWorkerIT {
     assertThat(holders.isOpen("full-backup/vol9", started.run().runId())).isFalse();
     stubs.shutdownNow();
     WorkflowServiceStubs unreachable =
-        stubs(TemporalClientConfig.unauthenticated("127.0.0.1:" + freePort()));
+        stubs(TemporalClientConfig.unauthenticated("127.0.0.1:" + FreePorts.next()));
     assertThat(new TemporalRunLiveness(unreachable, "demo").isOpen("x", "y")).isTrue();
     unreachable.shutdownNow();
   }

@@ -2,15 +2,13 @@ package io.backstay.worker;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.backstay.fake.FreePorts;
 import io.backstay.model.Role;
 import io.backstay.pki.CertificateAuthority;
 import io.backstay.platform.Env;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.UnreachableException;
 import java.io.IOException;
-import java.net.BindException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -20,16 +18,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 
 /** The Temporal server of deployment/temporal in a separate process, and its command line. */
 final class TemporalProcess implements AutoCloseable {
-  private static final int PORT_MIN = 61_000;
-  private static final int PORTS = 4500;
-
-  /** Concurrent test processes start at different ports. */
-  private static final AtomicLong NEXT_PORT = new AtomicLong(ProcessHandle.current().pid() * 97);
 
   private final Path binary;
   private final Path directory;
@@ -45,30 +37,16 @@ final class TemporalProcess implements AutoCloseable {
   }
 
   static TemporalProcess start(Path binary, Path directory) throws Exception {
-    TemporalProcess server = new TemporalProcess(binary, directory, freePort(), freePort());
+    TemporalProcess server =
+        new TemporalProcess(binary, directory, FreePorts.next(), FreePorts.next());
     server.configure();
     server.start();
     return server;
   }
 
-  /**
-   * A port above the range that Linux gives to outgoing connections. Otherwise one of them could
-   * take it while the server is restarted.
-   */
-  private static int freePort() throws IOException {
-    for (int tries = 1; ; tries++) {
-      int port = PORT_MIN + (int) (NEXT_PORT.getAndIncrement() % PORTS);
-      try (var _ = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
-        return port;
-      } catch (BindException e) {
-        if (tries == PORTS) throw e;
-      }
-    }
-  }
-
   /** Creates a state file with namespace "old" where {@link #start} will open it. */
   static void makeStateOfDevelopmentServer(Path binary, Path directory) throws Exception {
-    String port = Integer.toString(freePort());
+    String port = Integer.toString(FreePorts.next());
     Process server =
         new ProcessBuilder(
                 binary.toString(),

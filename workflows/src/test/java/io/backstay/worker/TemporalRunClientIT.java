@@ -4,14 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
 
+import io.backstay.fake.FreePorts;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.platform.Env;
 import io.backstay.wire.UnreachableException;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.backstay.workflow.restore.RestoreWorkflow;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.time.Duration;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
@@ -172,10 +171,7 @@ class TemporalRunClientIT {
 
   @Test
   void anUnreachableTemporalIsReportedImmediately() throws Exception {
-    int port;
-    try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      port = socket.getLocalPort();
-    }
+    int port = FreePorts.next();
     try (TemporalRunClient unreachable =
         TemporalRunClient.create(
             TemporalClientConfig.unauthenticated("127.0.0.1:" + port), "g", "g", Env.system())) {

@@ -7,6 +7,7 @@ import io.backstay.activity.FastForwardEnv;
 import io.backstay.activity.MemoryServers;
 import io.backstay.authority.Signer;
 import io.backstay.client.connection.ClientConnection;
+import io.backstay.fake.FreePorts;
 import io.backstay.model.BackstayException;
 import io.backstay.model.OpenRun;
 import io.backstay.platform.Env;
@@ -21,9 +22,6 @@ import io.backstay.worker.WorkerSettings;
 import io.backstay.workflow.backup.FullBackupWorkflow;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.temporal.testserver.TestServer;
-import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -66,7 +64,7 @@ class LostRunIT {
 
   @BeforeEach
   void aRunIsStartedAndLost() throws Exception {
-    int port = freePort();
+    int port = FreePorts.next();
     temporal = TestServer.createPortBoundServer(port);
     access = TemporalClientConfig.unauthenticated("127.0.0.1:" + port);
     servers.protect("vol0", 1);
@@ -77,12 +75,6 @@ class LostRunIT {
     connection =
         new EmptyTemporalConnection(
             servers, TemporalRunClient.create(access, EMPTY, "g", Env.system()), time);
-  }
-
-  private static int freePort() throws IOException {
-    try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      return socket.getLocalPort();
-    }
   }
 
   @AfterEach

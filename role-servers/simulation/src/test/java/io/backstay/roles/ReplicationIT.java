@@ -410,7 +410,7 @@ class ReplicationIT extends ReplicationFixture {
     return volumeAt(group.otherArchive).archive().orElseThrow().chain().orElseThrow().diffs();
   }
 
-  /** The backup reads newer data than the replicated point, so none of it may stay in the image. */
+  /** The replica must not keep the backup's blocks, which are newer than the replicated point. */
   @Test
   void aReplicationDiscardsWhatABackupAddedToItsPartialImage() throws Exception {
     setUp();

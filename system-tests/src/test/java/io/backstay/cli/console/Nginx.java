@@ -4,10 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.authority.Pem;
 import io.backstay.fake.Await;
+import io.backstay.fake.FreePorts;
 import io.backstay.nbd.NbdTools;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -44,9 +43,7 @@ final class Nginx implements AutoCloseable {
   /** Chooses the port, which the gateways must know before they start. */
   Nginx(Path directory) throws IOException, InterruptedException {
     this.directory = Files.createDirectories(directory);
-    try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      port = free.getLocalPort();
-    }
+    port = FreePorts.next();
     NbdTools.run(
         "openssl",
         "req",

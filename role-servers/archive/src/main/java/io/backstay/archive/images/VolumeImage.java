@@ -28,7 +28,10 @@ public record VolumeImage(ArchiveVolumeMetadata volume, ImageRecord record) {
     return volume.volume();
   }
 
-  /** False once the image is deleted or its volume is renamed. Waits for a rename in progress. */
+  /**
+   * Returns whether the volume's metadata still lists this image. It does not after the image was
+   * deleted or the volume was renamed. Waits for a rename in progress.
+   */
   public boolean isListedIn(VolumeMetadataStore<ArchiveVolumeMetadata> store) {
     try (var _ = store.lock(volumeName())) {
       return store.get(volumeName()).images().stream().anyMatch(image -> image.id() == id());
