@@ -12,7 +12,7 @@ Usage: backstay bench WHAT [--size 4G] [--rounds 3] [--seconds 6] [--volumes 500
   attach       an attached volume beside nbdkit, with fio, and beside a plain disk, with pgbench; needs root
   files        single files from XFS on LVM, beside guestfish
   hash-backup  after 1 percent of the blocks changed, beside restic and rsync
-  continuous   what continuous backup costs clients, and how far behind an archive is
+  continuous   what continuous backup costs clients, and how far behind an archive is at --rate (50) MiB/s
   vm           continuous backup of a Linux guest that runs SQLite: delay, cost for the guest, data sent
   vm-many      the CPU time for --guests continuous guests, also after all have been restarted
   many         a group of --volumes, a tenth of them logged and written, with 96 MiB of heap
@@ -263,9 +263,9 @@ continuous() {
   alone=$(add_logged alone --server s1)
   for i in "$protected" "$alone"; do client "$i" --rw=write --bs=1m --iodepth=4 >/dev/null; done
   bs backup full protected >/dev/null
-  say "50 MiB/s of random writes for $seconds_each s"
+  say "$rate MiB/s of random writes for $seconds_each s"
   # shellcheck disable=SC2086 # a list of words
-  client "$protected" $writes --rate=50m --time_based --runtime="$seconds_each" >/dev/null
+  client "$protected" $writes --rate="${rate}m" --time_based --runtime="$seconds_each" >/dev/null
   bs snapshot take protected >/dev/null # This waits for the points that are still on their way.
   delays protected | sort -n | awk '{ s[NR] = $1 } END {
     printf "delay until a new point is restorable: median %.2f s, longest %.2f s (%d points)\n", s[int((NR + 1) / 2)], s[NR], NR }'
@@ -400,7 +400,7 @@ run_bench() {
   [[ $what == [a-z]* ]] || { bench_help; return; }
   shift
   size=4G rounds=3 seconds_each=6 volumes=500 writer= work=$app_root/bench names=() commands=() checks=()
-  points=120960 guests=10 days=30 scale=1 independent=
+  rate=50 points=120960 guests=10 days=30 scale=1 independent=
   case $what in
     thin) size=8T ;;
     age | age-pool | age-real) size=1G volumes=1 ;;
@@ -409,6 +409,7 @@ run_bench() {
     case $1 in
       --size) size=$2 ;;
       --rounds) rounds=$2 ;;
+      --rate) rate=$2 ;;
       --seconds) seconds_each=$2 ;;
       --volumes) volumes=$2 ;;
       --points) points=$2 ;;
