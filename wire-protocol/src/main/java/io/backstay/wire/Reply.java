@@ -4,11 +4,13 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import io.backstay.model.AccessToken;
 import io.backstay.model.ActiveTemporalHost;
 import io.backstay.model.AuditEntry;
+import io.backstay.model.BackstayException;
 import io.backstay.model.Bytes;
 import io.backstay.model.CaptureStatus;
 import io.backstay.model.CatalogNodeList;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.Cut;
+import io.backstay.model.ErrorCode;
 import io.backstay.model.ErrorInfo;
 import io.backstay.model.Names;
 import io.backstay.model.OpenRun;
@@ -306,9 +308,44 @@ public sealed interface Reply {
       return log.map(LogInfo::clients).orElse(List.of());
     }
 
-    /** The newest restorable point, if the server is an archive. */
+    /**
+     * The newest restorable point, if the server is an archive. Also empty if {@link
+     * #hasUnknownPoints}, so check that before concluding that there is no backup.
+     */
     public Optional<Point> newestPoint() {
       return archive.flatMap(ArchiveVolumeInfo::newest);
+    }
+
+    /**
+     * Whether the archive cannot list its points, because it is indexing them or cannot read them.
+     */
+    public boolean hasUnknownPoints() {
+      return newestPoint().isEmpty()
+          && findProblem(ReportedProblem.Kind.INDEXING, ReportedProblem.Kind.UNREADABLE)
+              .isPresent();
+    }
+
+    /** Whether the archive is still indexing the volume's points, as it does after a restart. */
+    public boolean awaitsIndex() {
+      return findProblem(ReportedProblem.Kind.INDEXING).isPresent();
+    }
+
+    /** Whether the archive has restore points, including those that it is still indexing. */
+    public boolean hasHistory() {
+      return newestPoint().isPresent() || awaitsIndex();
+    }
+
+    /**
+     * Postpones a decision that depends on the archive's points until they are known.
+     *
+     * @throws BackstayException {@code starting}, which runs and operations retry
+     */
+    public void requireIndexed() throws BackstayException {
+      Optional<ReportedProblem> indexing = findProblem(ReportedProblem.Kind.INDEXING);
+      if (indexing.isPresent())
+        throw ErrorCode.STARTING
+            .exception("%s: %s".formatted(volume, indexing.get().found()))
+            .next("wait; Backstay will continue when indexing has finished");
     }
 
     public Optional<DiffChainInfo> diffChainInfo() {

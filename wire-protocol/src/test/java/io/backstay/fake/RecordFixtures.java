@@ -27,6 +27,7 @@ import io.backstay.wire.Reply;
 import io.backstay.wire.Reply.DiffChainInfo;
 import io.backstay.wire.Reply.RetentionInfo;
 import io.backstay.wire.Reply.ShippingInfo;
+import io.backstay.wire.ReportedProblem;
 import io.backstay.wire.VolumeSpaceUsage;
 import java.time.Instant;
 import java.util.List;
@@ -222,5 +223,23 @@ public final class RecordFixtures {
         List.of(),
         List.of(),
         RevocationList.NONE);
+  }
+
+  /** What an archive reports instead of {@code info} while it cannot list the volume's points. */
+  public static Reply.VolumeInfo withUnknownPoints(
+      Reply.VolumeInfo info, ReportedProblem.Kind cause) {
+    return new Reply.VolumeInfo(
+        info.volume(),
+        info.kind(),
+        info.sizeBytes(),
+        info.state(),
+        info.recordVersion(),
+        info.epoch(),
+        info.running(),
+        List.of(new ReportedProblem(cause, "the points cannot be listed")),
+        Optional.empty(),
+        Optional.empty(),
+        Optional.of(
+            archiveInfo(Optional.empty(), Optional.empty(), Optional.empty(), Optional.empty())));
   }
 }

@@ -121,7 +121,7 @@ final class RemedyBuilder {
   private Optional<Remedy> fetch() {
     if (record().allArchives().stream()
         .anyMatch(archive ->
-            evidence.infoFromServer(archive).flatMap(Reply.VolumeInfo::newestPoint).isPresent()))
+            evidence.infoFromServer(archive).filter(Reply.VolumeInfo::hasHistory).isPresent()))
       return Optional.empty();
     // If the volume's own archives are lost with their hosts, any other archive will do.
     return Stream.of(

@@ -205,7 +205,7 @@ public final class ForEachVolumePlanActivitiesImpl implements ForEachVolumePlanA
             replies
                 .get(record.primary())
                 .find(record.volume())
-                .flatMap(Reply.VolumeInfo::newestPoint)
+                .filter(Reply.VolumeInfo::hasHistory)
                 .isEmpty())
         .map(VolumeRecord::volume)
         .collect(Collectors.toSet());

@@ -164,6 +164,7 @@ public record OverdueChecker(
       Optional<Reply.VolumeInfo> volumeInfo = infoLookup.infoFromServer(archive);
       boolean isReplica = schedule.run().equals("Replicate");
       if (volumeInfo.isEmpty() && !isReplica) continue;
+      if (volumeInfo.filter(Reply.VolumeInfo::awaitsIndex).isPresent()) continue;
       if (isReplica && hasAll(volumeInfo, infoLookup.infoFromServer(record.primary()))) continue;
       boolean verifies = VERIFYING.contains(schedule.run());
       // Continuous points must not hide that a VM's application-consistent backups have stopped.

@@ -83,7 +83,7 @@ public record RetentionScheduleResolver(List<ScheduleRecord> schedules) {
       String archive, Collection<VolumeRecord> records, Reply.Volumes there, Instant now) {
     Set<String> due =
         there.volumes().stream()
-            .filter(info -> info.newestPoint().isPresent())
+            .filter(Reply.VolumeInfo::hasHistory)
             .filter(info -> info.retention().automaticFrom().filter(now::isAfter).isPresent())
             .map(Reply.VolumeInfo::volume)
             .collect(Collectors.toSet());

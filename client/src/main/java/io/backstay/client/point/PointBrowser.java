@@ -169,7 +169,7 @@ public final class PointBrowser {
     return servers
         .query(archive, new ListVolumes(volume), Reply.Volumes.class)
         .find(volume)
-        .flatMap(Reply.VolumeInfo::newestPoint)
+        .filter(Reply.VolumeInfo::hasHistory)
         .isEmpty();
   }
 

@@ -131,8 +131,7 @@ record VolumeStatusBuilder(
             .flatMap(spool -> spool.deliveries().stream())
             .filter(delivery -> delivery.archive().equals(server))
             .toList();
-    boolean isIndexing =
-        info(server).flatMap(info -> info.findProblem(ReportedProblem.Kind.INDEXING)).isPresent();
+    boolean isIndexing = info(server).filter(Reply.VolumeInfo::awaitsIndex).isPresent();
     return new PipelineStatus.ArchiveStage(
         server,
         isIndexing ? StatusReport.ProcessState.UNKNOWN : replies.state(server),

@@ -102,7 +102,7 @@ public final class GroupStateCollector {
         view.volumes().values().stream()
             .filter(record ->
                 info(replies, record.primary(), record)
-                    .flatMap(Reply.VolumeInfo::newestPoint)
+                    .filter(Reply.VolumeInfo::hasHistory)
                     .isPresent())
             .map(VolumeRecord::volume)
             .collect(Collectors.toSet());

@@ -109,6 +109,9 @@ final class InMemoryGroup implements AfterEachCallback {
   /** The catalog's answer to servers that ask about a run. All other requests fail. */
   volatile Function<Command.CheckDestroyAllowed, Reply> catalog = _ -> new Reply.Done();
 
+  /** May replace one server's reply to another. */
+  volatile UnaryOperator<Reply> replyInterceptor = reply -> reply;
+
   /** Cancellations that runs have left with the catalog. */
   volatile List<Command.CheckResumeAllowed> cancelled = List.of();
 

@@ -41,7 +41,7 @@ record InMemoryServerRpc(Peer self, InMemoryGroup group) implements ServerRpc {
     for (InMemoryGroup.Server server : group.servers()) {
       if (server.self.name().equals(name) && server.service != null) {
         try {
-          return server.service.handle(self, command);
+          return group.replyInterceptor.apply(server.service.handle(self, command));
         } catch (BackstayException e) {
           return new Reply.Refused(e.error());
         }

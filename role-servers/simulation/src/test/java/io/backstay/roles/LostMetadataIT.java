@@ -3,6 +3,7 @@ package io.backstay.roles;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.fake.FileDamage;
+import io.backstay.fake.RecordFixtures;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.OperationReport;
 import io.backstay.model.ShippingSettings;
@@ -17,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -237,6 +239,30 @@ class LostMetadataIT extends LogGapFixture {
     runs++;
     catchUp();
     assertAllRestored();
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"INDEXING", "UNREADABLE"})
+  void olderDataIsDetectedEvenIfTheArchiveCannotListItsPointsAtFirst(ReportedProblem.Kind cause)
+      throws Exception {
+    byte[] old = source.model.clone();
+    writeAndTakeASnapshot();
+    loseDirectory();
+    putDevice(old);
+    group.storage.start();
+    AtomicBoolean isFirstListing = new AtomicBoolean(true);
+    group.replyInterceptor =
+        reply ->
+            reply instanceof Reply.Volumes listed
+                    && listed.find("vol0").flatMap(Reply.VolumeInfo::archive).isPresent()
+                    && isFirstListing.getAndSet(false)
+                ? new Reply.Volumes(
+                    List.of(RecordFixtures.withUnknownPoints(listed.volumes().getFirst(), cause)))
+                : reply;
+
+    addAgain();
+
+    assertThat(source.logInfo().rolledBack()).isPresent();
   }
 
   /** Regression test: this waited forever. */

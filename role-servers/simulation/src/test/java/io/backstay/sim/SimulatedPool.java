@@ -180,8 +180,7 @@ public final class SimulatedPool {
     // A pool that is being opened lists no disks, which does not mean that they were given up.
     if (pool.info().disks().isEmpty()) return;
     // The pool cannot prove that it has the newest data if half of its disks are lost, or if
-    // another
-    // disk is stale (rule Q15). The operator overrides it; the invariants still allow no loss.
+    // another disk is stale (rule Q15). The operator overrides it, but still no data may be lost.
     Pool.DataLossPolicy lossPolicy =
         scheme.data() <= scheme.parity() || extraDiskMayBeStale
             ? Pool.DataLossPolicy.ACCEPTED

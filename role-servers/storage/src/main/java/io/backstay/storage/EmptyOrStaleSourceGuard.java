@@ -45,7 +45,7 @@ final class EmptyOrStaleSourceGuard {
 
   /**
    * @param newest newest point of each archive, if it has one
-   * @param unreachable unreachable archives
+   * @param unreachable archives that do not respond, or cannot read the volume's files
    */
   private record NewestPoints(Map<String, Point> newest, List<String> unreachable) {}
 
@@ -103,12 +103,15 @@ final class EmptyOrStaleSourceGuard {
     for (String archive : record.allArchives()) {
       Optional<Reply.Volumes> answer = queryVolumes(archive);
       if (answer.isEmpty()) unreachable.add(archive);
-      answer
-          .flatMap(volumes -> volumes.find(record.volume()))
-          // A record older than createdVersion belongs to an earlier volume with this name.
-          .filter(info -> info.recordVersion() >= record.createdVersion().orElse(0L))
-          .flatMap(Reply.VolumeInfo::newestPoint)
-          .ifPresent(point -> newest.put(archive, point));
+      Optional<Reply.VolumeInfo> copy =
+          answer
+              .flatMap(volumes -> volumes.find(record.volume()))
+              // A record older than createdVersion belongs to an earlier volume with this name.
+              .filter(info -> info.recordVersion() >= record.createdVersion().orElse(0L));
+      if (copy.isEmpty()) continue;
+      copy.get().requireIndexed();
+      if (copy.get().hasUnknownPoints()) unreachable.add(archive);
+      copy.get().newestPoint().ifPresent(point -> newest.put(archive, point));
     }
     return new NewestPoints(newest, unreachable);
   }
@@ -191,7 +194,7 @@ final class EmptyOrStaleSourceGuard {
     return ErrorCode.WRONG_STATE
         .exception("an unreachable archive may have newer data for the volume")
         .attempted(attempted.formatted(record.volume()))
-        .found("no response from " + String.join(", ", unreachable))
-        .next("start the archive ('backstay doctor' shows how), then retry the command");
+        .found("cannot list the restore points on " + String.join(", ", unreachable))
+        .next("start or repair the archive ('backstay doctor' shows how), then retry the command");
   }
 }

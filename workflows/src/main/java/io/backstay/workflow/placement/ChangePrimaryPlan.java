@@ -31,7 +31,7 @@ public record ChangePrimaryPlan(
    * @param info the volume's facts by server name, from the new primary archive, the storage server
    *     and, for a plain volume, the other reachable archives
    * @param acceptGap whether to proceed if the archive lacks points that another archive has
-   * @throws BackstayException {@code wrong-state}
+   * @throws BackstayException {@code wrong-state}, or {@code starting} while an archive is indexing
    */
   public static ChangePrimaryPlan choose(
       Head head,
@@ -40,18 +40,23 @@ public record ChangePrimaryPlan(
       Map<String, Reply.VolumeInfo> info,
       boolean acceptGap)
       throws BackstayException {
+    for (Reply.VolumeInfo reply : info.values()) reply.requireIndexed();
     Optional<Instant> there =
         Optional.ofNullable(info.get(to)).flatMap(OverdueChecker::newestRestorableTime);
     if (there.isEmpty())
       throw errorFactory(record, to, "that archive has no restorable point for the volume")
           .create("backstay replicate %s --to %s".formatted(record.volume(), to));
     Optional<Duration> gap = gap(record, to, there.get(), info);
-    boolean isKnown = record.primary().equals(to) || info.containsKey(record.primary());
+    boolean isKnown =
+        record.primary().equals(to)
+            || (info.containsKey(record.primary())
+                && !info.get(record.primary()).hasUnknownPoints());
     if (!acceptGap && !isKnown && record.kind() == VolumeKind.PLAIN)
       throw errorFactory(
               record,
               to,
-              "%s does not answer and may have newer points".formatted(record.primary()))
+              "%s is unreachable or unreadable, and may have newer points"
+                  .formatted(record.primary()))
           .create("use --accept-gap to change the primary archive anyway; no point is deleted");
     if (!acceptGap
         && gap.filter(duration -> duration.compareTo(PointFinder.defaultMaxGap(record)) > 0)

@@ -71,7 +71,8 @@ public record DrainPlan(
 
   /**
    * @param replies the volume's facts by server; empty for a server that does not know the volume
-   * @throws BackstayException {@code wrong-state} if the volume cannot leave the server now
+   * @throws BackstayException {@code wrong-state} if the volume cannot leave the server now, or
+   *     {@code starting} if the decision has to wait
    */
   public static DrainPlan chooseNextStep(
       Head head,
@@ -170,6 +171,8 @@ public record DrainPlan(
         throw error(
             "no other archive has a copy or can receive one",
             "add an archive: backstay up --archives N");
+      for (String archive : List.of(leaving, to))
+        if (info(archive).isPresent()) info(archive).get().requireIndexed();
       boolean isReady = getsLog ? record.archives().contains(to) : hasAll(to);
       if (isReady && isPrimary) return step(Step.CHANGE_PRIMARY, to);
       // For a logged volume, a new point proves that the archive has everything. For a plain
@@ -216,7 +219,11 @@ public record DrainPlan(
 
     /** Whether the archive has the drained archive's newest point, as far as is known. */
     private boolean hasAll(String archive) {
-      long least = replies.containsKey(request.leaving()) ? newest(request.leaving()) : 0;
+      String leaving = request.leaving();
+      boolean isKnown =
+          replies.containsKey(leaving)
+              && info(leaving).filter(Reply.VolumeInfo::hasUnknownPoints).isEmpty();
+      long least = isKnown ? newest(leaving) : 0;
       return record.allArchives().contains(archive)
           && info(archive).isPresent()
           && newest(archive) >= least;

@@ -201,6 +201,9 @@ public final class NewCopyPolicy {
         sources.stream()
             .filter(archive -> usable.test(archive) && !unfinished.contains(archive))
             .findFirst();
+    if (from.isEmpty() && isBeingIndexed(record))
+      return new Deferred(
+          volume, DelayReason.NO_SOURCE, "an archive is still indexing the restore points to copy");
     if (from.isEmpty())
       return new Deferred(
           volume,
@@ -241,6 +244,12 @@ public final class NewCopyPolicy {
     return record.allArchives().stream()
         .filter(archive -> !groupState.copies().containsKey(archive))
         .toList();
+  }
+
+  private boolean isBeingIndexed(VolumeRecord record) {
+    return record.allArchives().stream()
+        .flatMap(archive -> volumeInfo(record, archive).stream())
+        .anyMatch(Reply.VolumeInfo::awaitsIndex);
   }
 
   /** The reachable copies that have a point, best first. */
@@ -328,8 +337,11 @@ public final class NewCopyPolicy {
   }
 
   private Optional<Reply.ArchiveVolumeInfo> archiveInfo(VolumeRecord record, String archive) {
+    return volumeInfo(record, archive).flatMap(Reply.VolumeInfo::archive);
+  }
+
+  private Optional<Reply.VolumeInfo> volumeInfo(VolumeRecord record, String archive) {
     return Optional.ofNullable(
-            groupState.copies().getOrDefault(archive, Map.of()).get(record.volume()))
-        .flatMap(Reply.VolumeInfo::archive);
+        groupState.copies().getOrDefault(archive, Map.of()).get(record.volume()));
   }
 }

@@ -81,7 +81,7 @@ public record SwitchTargetPlan(
         to,
         record.storage(),
         !isTarget && !accept,
-        archive != null && archive.newestPoint().isEmpty()
+        archive != null && !archive.hasHistory()
             ? OperationKind.FULL_BACKUP
             : OperationKind.HASH_BACKUP);
   }

@@ -1,6 +1,7 @@
 package io.backstay.archive.bucket;
 
 import io.backstay.archive.points.ArchiveContext;
+import io.backstay.archive.points.DiffStoreRegistry.StillOpeningException;
 import io.backstay.bucket.BucketException;
 import io.backstay.bucket.EncryptedBucket;
 import io.backstay.bucket.ObjectLockPolicy;
@@ -194,13 +195,17 @@ final class BucketMonitor {
    * all its records; otherwise, the time of the last upload stands in for that of the newest point.
    */
   private boolean mayBeFetched(VolumeRecord record) throws IOException {
-    return (!attached.isWritable()
-            || record.allArchives().contains(archive.context().config().name()))
-        && archive
-            .points()
-            .restorablePoints(archive.store().get(record.volume()))
-            .newest()
-            .isEmpty();
+    try {
+      return (!attached.isWritable()
+              || record.allArchives().contains(archive.context().config().name()))
+          && archive
+              .points()
+              .restorablePoints(archive.store().get(record.volume()))
+              .newest()
+              .isEmpty();
+    } catch (StillOpeningException e) {
+      return false; // The archive has its own history of the volume.
+    }
   }
 
   private Optional<Instant> newestPoint(VolumeRecord record)

@@ -3,6 +3,7 @@ package io.backstay.archive.files;
 import io.backstay.archive.export.PointExportRegistry;
 import io.backstay.archive.export.PointProvider;
 import io.backstay.archive.images.PointImage;
+import io.backstay.archive.points.DiffStoreRegistry.StillOpeningException;
 import io.backstay.files.FileEntry;
 import io.backstay.model.AccessToken;
 import io.backstay.model.AuditEntry;
@@ -186,6 +187,7 @@ public final class FileDownloadService {
     } catch (ExecutionException e) {
       if (e.getCause() instanceof BackstayException refused) throw refused;
       if (e.getCause() instanceof ChannelClosedException closed) throw closed;
+      if (e.getCause() instanceof StillOpeningException opening) throw opening.error();
       if (e.getCause() instanceof IOException failed)
         throw ErrorCode.OTHER
             .exception("the files cannot be read")

@@ -530,7 +530,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
     // A clean-up that is under way has read the previous directory's metadata.
     try (var _ = cleanUpLocks.acquire(volume);
         var _ = openLock.acquire()) {
-      if (openings.containsKey(volume)) throw new StillOpeningException(volume);
+      requireNotOpening(volume);
       evict(volume);
       quietTimes.evict(volume);
       suspensions.add(suspension);
@@ -541,6 +541,11 @@ public final class DiffStoreRegistry implements DiffIngestStore {
       suspension.ended.signal();
       if (postponedCleanUps.remove(volume)) pruneInBackground(volume);
     };
+  }
+
+  /** Fails if a background thread is still reading the volume's directory. */
+  public void requireNotOpening(String volume) throws StillOpeningException {
+    if (openings.containsKey(volume)) throw new StillOpeningException(volume);
   }
 
   private Optional<Suspension> findSuspension(String volume) {

@@ -278,6 +278,8 @@ public final class VolumeTrash {
     String name = volume.volume();
     try (var _ = deleteLock.acquire()) {
       if (!store.get(name).isDeleted()) return false;
+      // Keep the points if their space cannot be freed yet.
+      diffStores.requireNotOpening(name);
       store.updateOrRefuse(
           name,
           before -> {
