@@ -10,8 +10,8 @@ import java.nio.ByteOrder;
 /**
  * Buffers in huge pages, for faster direct IO. A disk gets a list of the physically contiguous
  * pieces of a buffer. With pages of 4 KiB, a write of 1 MiB has 256 pieces, which a virtual disk
- * processes one by one. With pages of 2 MiB, the write has one piece. (The VM in
- * docs/reference/benchmarks.md reaches 580 MiB/s with small pages and 1400 with huge ones.)
+ * processes one by one. With pages of 2 MiB, the write has one piece. (In one VM, fio wrote 580
+ * MiB/s with small pages and 1400 with huge ones.)
  *
  * <p>Most hosts provide huge pages only on request, and the JDK requests them only for its heap. If
  * there are none, small pages are used. The memory is unmapped only once none of its buffers is

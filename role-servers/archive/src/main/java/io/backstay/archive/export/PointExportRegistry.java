@@ -184,7 +184,7 @@ public final class PointExportRegistry {
     env.startVirtualThread("open " + entry.name(), () -> reopenWithRetries(entry, opening));
   }
 
-  /** Retries because a long history may still be being indexed, or a disk may be unavailable. */
+  /** Retries because the archive may still be indexing, or a disk may be unavailable. */
   private void reopenWithRetries(ExportEntry entry, CrashLoopBreaker.TrackedWork opening) {
     try {
       for (Duration delay = RETRY_MIN; ; delay = ExponentialBackoff.nextDelay(delay, RETRY_MAX)) {
