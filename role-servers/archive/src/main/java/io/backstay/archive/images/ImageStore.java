@@ -80,7 +80,8 @@ public final class ImageStore {
     return transferredRanges.get();
   }
 
-  void countTransferredRange() {
+  /** Records that up to 1 MiB of an image or a large diff was received or read. */
+  public void countTransferredRange() {
     transferredRanges.incrementAndGet();
   }
 

@@ -28,6 +28,7 @@ import io.backstay.platform.ExponentialBackoff;
 import io.backstay.platform.KeyedLock;
 import io.backstay.platform.WakeSignal;
 import io.backstay.wdiff.DiffSidecar;
+import io.backstay.wire.Message.ImageChunk;
 import io.backstay.wire.Message.WdiffVerdict.Verdict;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -436,6 +437,8 @@ public final class DiffStoreRegistry implements DiffIngestStore {
     return new IncomingDiff() {
       @Override
       public void write(ByteBuffer bytes) throws IOException {
+        // A trickle of small diffs must not slow down the compaction of images for ever.
+        if (offered.fileBytes() >= ImageChunk.RANGE_BYTES) imageStore.countTransferredRange();
         draft.write(bytes);
       }
 
