@@ -283,6 +283,11 @@ class RetainTest {
                 new ScheduleRecord.Recurrence.Every(Duration.ofDays(1)),
                 false,
                 Instant.EPOCH));
+    Command preview =
+        new Command.PreviewRetention("vol0", Optional.empty(), Optional.of(LAST_TWO), 0);
+    assertThat(group.decisions(group.archive.service.handle(InMemoryGroup.WORKER, preview)))
+        .hasSize(5)
+        .allMatch(PointRemovalDecision::isRetained);
 
     done("short", retaining("*", LAST_TWO));
 

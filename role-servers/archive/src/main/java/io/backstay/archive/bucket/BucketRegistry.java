@@ -24,6 +24,7 @@ import io.backstay.model.Point;
 import io.backstay.model.PointBuilder;
 import io.backstay.model.PointRemovalDecision;
 import io.backstay.model.PointRemovalPreview;
+import io.backstay.model.RetentionPolicy;
 import io.backstay.model.VolumeRecord;
 import io.backstay.platform.CloseableLock;
 import io.backstay.server.CatalogCopy;
@@ -34,6 +35,7 @@ import io.backstay.wire.BucketInfo;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
+import io.backstay.wire.SharedRetentionLookup;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -154,7 +156,7 @@ public final class BucketRegistry {
       case BucketCommand.ListBucketPoints(String bucket, Command.ListPoints list) ->
           slowCommands.execute(command, bucket, () -> list(require(bucket), list));
       case BucketCommand.PreviewBucketRetention(String bucket, Command.PreviewRetention plan) ->
-          plan(require(bucket), plan);
+          plan(bucket, plan);
     };
   }
 
@@ -254,9 +256,9 @@ public final class BucketRegistry {
         Optional.of(all.size()));
   }
 
-  private Reply plan(AttachedBucket bucket, Command.PreviewRetention plan)
+  private Reply plan(String bucket, Command.PreviewRetention plan)
       throws BackstayException, IOException, InterruptedException {
-    Optional<SeriesMetadataStore> series = bucket.findSeries(volumeRecord(plan.volume()));
+    Optional<SeriesMetadataStore> series = require(bucket).findSeries(volumeRecord(plan.volume()));
     if (series.isEmpty()) return new Reply.RemovalDecisionList(PointRemovalPreview.NONE);
     Instant now = context.env().now();
     SeriesState known = series.get().state();
@@ -266,7 +268,12 @@ public final class BucketRegistry {
             ? SeriesState.initial(
                     known.name(), known.volume(), known.createdVersion(), known.history())
                 .withPolicy(plan.policy(), now)
-            : plan.shared().map(shared -> known.withSharedPolicy(shared, now)).orElse(known);
+            : known;
+    if (plan.shared().isPresent())
+      for (RetentionPolicy policy :
+          SharedRetentionLookup.withOverlapping(
+              context.servers(), plan.shared().get(), plan.volume(), Optional.of(bucket)))
+        state = state.withSharedPolicy(policy, now);
     if (state.effectivePolicy().isEmpty())
       return new Reply.RemovalDecisionList(PointRemovalPreview.NONE);
     Optional<RansomwareAlert> rewrite = findRansomwareAlert(plan.volume());

@@ -161,7 +161,7 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
 
   /** Shows the effect of a policy, without changing anything. */
   public Reply.RemovalDecisionList previewRetention(Command.PreviewRetention plan)
-      throws IOException {
+      throws BackstayException, IOException, InterruptedException {
     ArchiveVolumeMetadata volume = asPlanned(plan);
     Optional<RetentionPolicy> policy = volume.retention().or(plan::shared);
     if (policy.isEmpty()) return new Reply.RemovalDecisionList(PointRemovalPreview.NONE);
@@ -175,13 +175,17 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
   }
 
   /** The metadata as it would be with the plan's policies. The result is not stored. */
-  private ArchiveVolumeMetadata asPlanned(Command.PreviewRetention plan) {
+  private ArchiveVolumeMetadata asPlanned(Command.PreviewRetention plan)
+      throws BackstayException, IOException, InterruptedException {
     ArchiveVolumeMetadata volume = store.get(plan.volume());
     if (plan.policy().isPresent())
       return volume.withOwnRetentionPolicy(plan.policy(), context.env().now());
-    return plan.shared()
-        .map(value -> volume.withFallbackRetention(value, context.env().now()))
-        .orElse(volume);
+    if (plan.shared().isEmpty()) return volume;
+    for (RetentionPolicy policy :
+        SharedRetentionLookup.withOverlapping(
+            context.servers(), plan.shared().get(), plan.volume(), Optional.empty()))
+      volume = volume.withFallbackRetention(policy, context.env().now());
+    return volume;
   }
 
   private List<FormerPolicy> formerPolicies(ArchiveVolumeMetadata volume) {
