@@ -78,6 +78,7 @@ const KINDS = {
   'proxy-unreachable': ['Proxy S does not answer', 'Proxy unreachable'],
   'replicas-rebuilding': ['Copies on S are replaced elsewhere'],
   'restore-incomplete': ['The restore of V was not completed', 'Half restored'],
+  'retention-failing': ['A schedule fails to remove old points'],
   'retention-unscheduled': ['Nothing removes the old points of V'],
   'run-blocked': ['A run of X is blocked', 'Blocked'],
   'run-paused': ['A run is paused', 'Paused'],

@@ -208,6 +208,7 @@ public sealed interface Reply {
   /**
    * @param error why the worker cannot process Temporal tasks
    * @param stuck runs that will not continue without intervention
+   * @param failingRetention the latest error of each retention schedule that keeps failing
    * @param newCopies empty if the worker cannot tell, because the catalog or Temporal is down
    * @param generation that of the Temporal server it uses; empty for generation 0
    * @param isDiskFull whether its host has no disk space left for Temporal's database
@@ -215,6 +216,7 @@ public sealed interface Reply {
   record WorkerInfo(
       Optional<String> error,
       List<StuckRun> stuck,
+      Map<String, String> failingRetention,
       Boolean isCutOff,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<ReplicaReplacementInfo> newCopies,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) Optional<Long> generation,
@@ -227,6 +229,7 @@ public sealed interface Reply {
     public WorkerInfo {
       isCutOff = Boolean.TRUE.equals(isCutOff);
       stuck = List.copyOf(stuck);
+      failingRetention = Map.copyOf(failingRetention);
     }
   }
 

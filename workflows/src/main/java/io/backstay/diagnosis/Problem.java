@@ -134,6 +134,8 @@ public record Problem(
     SCHEDULE_IDLE(false),
     /** A copy has a retention policy, but no schedule applies it. */
     RETENTION_UNSCHEDULED(false),
+    /** The last two rounds of a retention schedule failed. */
+    RETENTION_FAILING(false),
     /** A run will not continue without intervention. */
     RUN_STUCK(false),
     /** Somebody paused a run in Temporal. */

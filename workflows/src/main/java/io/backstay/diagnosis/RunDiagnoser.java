@@ -16,6 +16,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
+import java.util.TreeMap;
 
 /** Finds problems with Temporal runs and with schedules. */
 public final class RunDiagnoser {
@@ -40,6 +41,24 @@ public final class RunDiagnoser {
         .filter(entry -> !entry.getValue().stuck().isEmpty())
         .findFirst()
         .ifPresent(entry -> problems.addAll(ofRuns(entry.getKey(), entry.getValue())));
+    problems.addAll(failingRetention(workers.values()));
+    return problems;
+  }
+
+  /** Ignores workers that cannot use Temporal, because their reports are stale. */
+  private static List<Problem> failingRetention(Collection<Reply.WorkerInfo> workers) {
+    SortedMap<String, String> errors = new TreeMap<>();
+    for (Reply.WorkerInfo worker : workers)
+      if (!worker.isCutOff() && worker.error().isEmpty()) errors.putAll(worker.failingRetention());
+    List<Problem> problems = new ArrayList<>();
+    errors.forEach((schedule, error) ->
+        problems.add(
+            new Problem(
+                Kind.RETENTION_FAILING,
+                Subject.schedule(schedule),
+                "schedule %s keeps failing, so old points may accumulate: %s"
+                    .formatted(schedule, error),
+                Remedy.manual("fix the cause; then run: backstay schedule trigger " + schedule))));
     return problems;
   }
 

@@ -28,6 +28,7 @@ import io.temporal.worker.WorkerOptions;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
@@ -81,6 +82,7 @@ public final class BackstayWorker implements AutoCloseable {
   private final SearchAttributeRegistrar attributes;
   private final ScheduleReconciler schedules;
   private final LateVolumeGauge late;
+  private final RetentionMonitor retention;
   private final GapBackupScheduler gaps;
   private final VmGapScheduler vmGaps;
   private final SourceVerifyScheduler sources;
@@ -93,6 +95,7 @@ public final class BackstayWorker implements AutoCloseable {
   private volatile boolean closed;
   private volatile boolean hasSearchAttributes;
   private volatile List<StuckRun> stuckRuns = List.of();
+  private volatile Map<String, String> failingRetention = Map.of();
   private volatile Optional<String> notPollingReason = Optional.of("not connected yet");
 
   private BackstayWorker(
@@ -122,6 +125,7 @@ public final class BackstayWorker implements AutoCloseable {
     this.sources =
         new SourceVerifyScheduler(servers, TemporalRunClient.forNamespace(namespace, env)::start);
     TemporalRunClient runs = TemporalRunClient.forNamespace(namespace, env);
+    this.retention = new RetentionMonitor(new CatalogScheduleStore(servers), schedules, runs);
     this.gaps = new GapBackupScheduler(servers, runs);
     this.vmGaps =
         new VmGapScheduler(servers, runs::start, id -> runs.findOpen(id).isPresent(), env);
@@ -208,6 +212,8 @@ public final class BackstayWorker implements AutoCloseable {
         "find stuck runs",
         () -> stuckRuns = new RunLister(temporal, settings.namespace(), env).listStuck());
     inOwnNamespace("find late backups", late::update);
+    inOwnNamespace(
+        "check the retention schedules", () -> failingRetention = retention.findFailing());
     inOwnNamespace("close gaps in the backups", gaps::startDue);
     schedulePeriodic(
         VmGapScheduler.POLL_INTERVAL, "close gaps in the continuous backup of VMs", vmGaps::poll);
@@ -314,6 +320,11 @@ public final class BackstayWorker implements AutoCloseable {
   /** Runs that were stuck at the last check, at most a minute ago. */
   public List<StuckRun> stuckRuns() {
     return stuckRuns;
+  }
+
+  /** The latest error of each retention schedule that keeps failing; refreshed every minute. */
+  public Map<String, String> failingRetention() {
+    return failingRetention;
   }
 
   /** The progress of new copies; empty if it is not known now. */

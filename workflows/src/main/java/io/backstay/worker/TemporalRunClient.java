@@ -412,6 +412,12 @@ public final class TemporalRunClient implements AutoCloseable {
         : Optional.of(failed);
   }
 
+  /** Empty if the run is still open, or if its history has expired or was deleted. */
+  public Optional<RunOutcome> findOutcome(RunKey run) throws UnreachableException {
+    Optional<LatestRunInfo> found = latest(run.workflowId(), run.runId());
+    return found.isEmpty() || found.get().isOpen() ? Optional.empty() : await(run, RPC_TIMEOUT);
+  }
+
   /**
    * Like {@link #await(StartResult, Duration)}, but never switches to the run holding the volume.
    */

@@ -65,7 +65,7 @@ public final class TemporalScheduleStore {
    * The state of a schedule in Temporal.
    *
    * @param last start of its last run
-   * @param lastRun its last run; empty if there was none
+   * @param recentRuns up to ten runs, newest first
    * @param missed number of runs that were never started, because Temporal was unreachable for too
    *     long
    */
@@ -73,8 +73,13 @@ public final class TemporalScheduleStore {
       boolean paused,
       Optional<Instant> next,
       Optional<Instant> last,
-      Optional<RunKey> lastRun,
-      long missed) {}
+      List<RunKey> recentRuns,
+      long missed) {
+
+    public Optional<RunKey> lastRun() {
+      return recentRuns.stream().findFirst();
+    }
+  }
 
   /**
    * @throws BackstayException {@code not-found}, {@code already-exists}, {@code bad-input}
@@ -223,9 +228,11 @@ public final class TemporalScheduleStore {
         found.getSchedule().getState().getPaused(),
         found.getInfo().getFutureActionTimesList().stream().findFirst().map(RunLister::toInstant),
         last.map(result -> RunLister.toInstant(result.getActualTime())),
-        last.map(ScheduleActionResult::getStartWorkflowResult)
+        recent.reversed().stream()
+            .map(ScheduleActionResult::getStartWorkflowResult)
             .filter(run -> !run.getWorkflowId().isEmpty())
-            .map(TemporalScheduleStore::key),
+            .map(TemporalScheduleStore::key)
+            .toList(),
         found.getInfo().getMissedCatchupWindow());
   }
 

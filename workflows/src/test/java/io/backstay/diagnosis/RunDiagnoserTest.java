@@ -19,8 +19,18 @@ class RunDiagnoserTest {
   }
 
   private static Reply.WorkerInfo worker(boolean isCutOff) {
+    return worker(isCutOff, Map.of());
+  }
+
+  private static Reply.WorkerInfo worker(boolean isCutOff, Map<String, String> failingRetention) {
     return new Reply.WorkerInfo(
-        Optional.empty(), List.of(), isCutOff, Optional.empty(), Optional.empty(), false);
+        Optional.empty(),
+        List.of(),
+        failingRetention,
+        isCutOff,
+        Optional.empty(),
+        Optional.empty(),
+        false);
   }
 
   @Test
@@ -31,6 +41,19 @@ class RunDiagnoserTest {
           assertThat(problem.kind()).isEqualTo(Problem.Kind.WORKER_UNREACHABLE);
           assertThat(problem.subject().server()).contains("w1");
         });
+  }
+
+  @Test
+  void failingRetentionIsReportedOnceAndOnlyByWorkersThatReachTemporal() {
+    Reply.WorkerInfo current = worker(false, Map.of("retain-a0", "the disk is full"));
+    Reply.WorkerInfo stale = worker(true, Map.of("retain-a1", "an old error"));
+
+    assertThat(
+            RunDiagnoser.diagnose(new TreeMap<>(Map.of("w0", current, "w1", current, "w2", stale))))
+        .filteredOn(problem -> problem.kind() == Problem.Kind.RETENTION_FAILING)
+        .singleElement()
+        .asString()
+        .contains("the disk is full", "backstay schedule trigger retain-a0");
   }
 
   @Test

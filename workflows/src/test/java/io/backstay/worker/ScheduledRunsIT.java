@@ -23,6 +23,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -148,6 +149,54 @@ class ScheduledRunsIT {
     group.until(() -> notified("just").getNumActions() > 0);
     assertThat(notified("just").getRecentActions().getFirst().getScheduledAt())
         .isBetween(Instant.ofEpochSecond(due), Instant.ofEpochSecond(due + 30));
+  }
+
+  @Test
+  void retentionIsReportedFromItsSecondFailureUntilItSucceeds() throws Exception {
+    group.startWorker();
+    group.until(() -> group.worker().notPollingReason().isEmpty());
+    CatalogScheduleStore catalog = new CatalogScheduleStore(group.servers);
+    // Rounds are due at multiples of the interval since 1970, so none is due during the test.
+    Recurrence never =
+        new Recurrence.Every(Duration.ofSeconds(Instant.now().getEpochSecond() * 2 / 3));
+    catalog.writeIfVersionMatches(
+        new ScheduleRecord(
+            "prune", 0, "log0,log1", "Retain", Map.of(), never, false, Instant.now()));
+    ScheduleReconciler schedules = group.runs.scheduleReconciler(group.servers);
+    schedules.reconcile();
+    RetentionMonitor monitor = new RetentionMonitor(catalog, schedules, group.runs);
+
+    runRound(schedules, "prune");
+    runRound(schedules, "prune");
+    assertThat(monitor.findFailing()).as("no volume matches").isEmpty();
+
+    group.servers.protectLogged("log1", 10);
+    group.servers.retainFrom("log1", Instant.EPOCH);
+    assertThat(runRound(schedules, "prune")).isInstanceOf(RunOutcome.Failed.class);
+    assertThat(monitor.findFailing()).isEmpty();
+    runRound(schedules, "prune");
+    assertThat(monitor.findFailing().get("prune")).contains("log0");
+
+    group.servers.protectLogged("log0", 10);
+    group.servers.retainFrom("log0", Instant.EPOCH);
+    assertThat(runRound(schedules, "prune")).isInstanceOf(RunOutcome.Completed.class);
+    assertThat(monitor.findFailing()).isEmpty();
+  }
+
+  private RunOutcome runRound(ScheduleReconciler schedules, String name) throws Exception {
+    long rounds = notified(name).getNumActions();
+    // A round's id contains its time in seconds, and cannot be reused.
+    long second = Instant.now().getEpochSecond();
+    group.until(() -> Instant.now().getEpochSecond() > second);
+    schedules.trigger(name);
+    group.until(() -> notified(name).getNumActions() > rounds);
+    return group.await(schedules.findState(name).orElseThrow().lastRun().orElseThrow());
+  }
+
+  @Test
+  void aRoundWithoutHistoryHasNoOutcome() throws Exception {
+    assertThat(group.runs.findOutcome(new RunKey("expired", UUID.randomUUID().toString())))
+        .isEmpty();
   }
 
   /** Rule G7. The first round never ends, because it waits for s1. */

@@ -34,6 +34,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -210,6 +211,7 @@ final class WorkerService implements RoleService {
       return new Reply.WorkerInfo(
           assignment.mismatch().or(() -> worker.flatMap(BackstayWorker::notPollingReason)),
           worker.map(BackstayWorker::stuckRuns).orElse(List.of()),
+          worker.map(BackstayWorker::failingRetention).orElse(Map.of()),
           worker.filter(BackstayWorker::canReachTemporal).isEmpty(),
           worker.flatMap(BackstayWorker::replicaRepairProgress),
           Optional.of(assignment.generation()).filter(generation -> generation > 0),

@@ -11,7 +11,6 @@ import io.backstay.worker.RunOutcome;
 import io.backstay.worker.TemporalRunClient;
 import io.backstay.worker.TemporalScheduleStore.ScheduleStatus;
 import io.backstay.workflow.batch.ForEachVolumeWorkflow;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
@@ -23,7 +22,8 @@ import java.util.TreeMap;
  * @param with options passed to each run
  * @param concurrency maximum number of volumes processed concurrently on each server
  * @param next empty if the schedule is paused, or Temporal is unreachable
- * @param outcome outcome of the last run: running, completed, or why it failed
+ * @param outcome outcome of the last run: running, completed, or why it failed; empty if there was
+ *     none, or if its history has expired
  * @param missed number of runs that never started because Temporal was down for too long
  */
 public record ScheduleSummary(
@@ -70,9 +70,7 @@ public record ScheduleSummary(
         known.paused(),
         known.paused() ? Optional.empty() : known.next(),
         known.last(),
-        known.lastRun().isPresent()
-            ? Optional.of(outcome(runs, known.lastRun().get()))
-            : Optional.empty(),
+        known.lastRun().isPresent() ? outcome(runs, known.lastRun().get()) : Optional.empty(),
         known.missed());
   }
 
@@ -82,8 +80,10 @@ public record ScheduleSummary(
     return shown;
   }
 
-  private static String outcome(TemporalRunClient runs, RunKey run) throws UnreachableException {
-    return runs.await(run, Duration.ofMillis(1))
+  private static Optional<String> outcome(TemporalRunClient runs, RunKey run)
+      throws UnreachableException {
+    if (runs.findOpen(run.workflowId()).isPresent()) return Optional.of("running");
+    return runs.findOutcome(run)
         .map(outcome ->
             switch (outcome) {
               case RunOutcome.Completed done ->
@@ -92,8 +92,7 @@ public record ScheduleSummary(
                   "%s: %s".formatted(failed.error().message(), failed.error().found());
               case RunOutcome.Cancelled _ -> "cancelled";
               case RunOutcome.Terminated _ -> "terminated";
-            })
-        .orElse("running");
+            });
   }
 
   private static String completed(ForEachVolumeWorkflow.Result result) {

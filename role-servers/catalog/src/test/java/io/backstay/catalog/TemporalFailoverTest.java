@@ -14,6 +14,7 @@ import io.backstay.wire.Reply;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -109,6 +110,7 @@ class TemporalFailoverTest {
         return new Reply.WorkerInfo(
             Optional.empty(),
             List.of(),
+            Map.of(),
             !isTemporalUp,
             Optional.empty(),
             Optional.of(1L),
