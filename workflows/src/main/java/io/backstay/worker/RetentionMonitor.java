@@ -17,7 +17,7 @@ import java.util.TreeMap;
  * verifications that they leave at an archive, but a successful retention run may change nothing.
  */
 final class RetentionMonitor {
-  /** As for late backups, one failed round is tolerated. */
+  /** A single failure may be transient, so a schedule is reported only after its second. */
   private static final int FAILED_ROUNDS_MIN = 2;
 
   private final CatalogScheduleStore catalog;
@@ -46,7 +46,7 @@ final class RetentionMonitor {
     return failing;
   }
 
-  /** Counts the failures since the last completed round. */
+  /** Returns the newest error if at least two runs have failed since the last successful one. */
   private Optional<String> findRepeatedFailure(List<RunKey> newestFirst)
       throws UnreachableException {
     List<String> errors = new ArrayList<>();
@@ -54,7 +54,7 @@ final class RetentionMonitor {
       RunOutcome outcome = runs.findOutcome(round).orElse(null);
       if (outcome instanceof RunOutcome.Completed) break;
       if (!(outcome instanceof RunOutcome.Failed failed)) continue;
-      // A schedule that matches no volume has a finding of its own.
+      // A schedule that matches no volume is already reported as "schedule-idle".
       if (failed.error().code() == ErrorCode.UNKNOWN_VOLUME) break;
       errors.add("%s: %s".formatted(failed.error().message(), failed.error().found()));
       if (errors.size() == FAILED_ROUNDS_MIN) return Optional.of(errors.getFirst());

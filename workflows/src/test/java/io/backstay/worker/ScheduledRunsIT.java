@@ -156,7 +156,7 @@ class ScheduledRunsIT {
     group.startWorker();
     group.until(() -> group.worker().notPollingReason().isEmpty());
     CatalogScheduleStore catalog = new CatalogScheduleStore(group.servers);
-    // Rounds are due at multiples of the interval since 1970, so none is due during the test.
+    // Temporal counts intervals from 1970, so the next scheduled run is many years away.
     Recurrence never =
         new Recurrence.Every(Duration.ofSeconds(Instant.now().getEpochSecond() * 2 / 3));
     catalog.writeIfVersionMatches(
@@ -185,7 +185,7 @@ class ScheduledRunsIT {
 
   private RunOutcome runRound(ScheduleReconciler schedules, String name) throws Exception {
     long rounds = notified(name).getNumActions();
-    // A round's id contains its time in seconds, and cannot be reused.
+    // Wait for the next second, because Temporal derives the workflow id from the start time.
     long second = Instant.now().getEpochSecond();
     group.until(() -> Instant.now().getEpochSecond() > second);
     schedules.trigger(name);

@@ -80,7 +80,7 @@ public final class ImageStore {
     return transferredRanges.get();
   }
 
-  /** Records that up to 1 MiB of an image or a large diff was received or read. */
+  /** Records backup or restore activity, which throttles the background compaction of images. */
   public void countTransferredRange() {
     transferredRanges.incrementAndGet();
   }

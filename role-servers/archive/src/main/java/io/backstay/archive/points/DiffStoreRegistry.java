@@ -437,7 +437,7 @@ public final class DiffStoreRegistry implements DiffIngestStore {
     return new IncomingDiff() {
       @Override
       public void write(ByteBuffer bytes) throws IOException {
-        // A trickle of small diffs must not slow down the compaction of images for ever.
+        // Throttle image compaction only for large diffs, because small ones arrive all the time.
         if (offered.fileBytes() >= ImageChunk.RANGE_BYTES) imageStore.countTransferredRange();
         draft.write(bytes);
       }
