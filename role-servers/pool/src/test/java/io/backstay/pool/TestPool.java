@@ -12,6 +12,7 @@ import io.backstay.platform.BlockDevice;
 import io.backstay.platform.Directory;
 import io.backstay.platform.Env;
 import io.backstay.platform.ForwardingEnv;
+import io.backstay.platform.PeriodicTask;
 import io.backstay.platform.WakeSignal;
 import io.backstay.wire.PoolInfo;
 import java.io.IOException;
@@ -215,10 +216,23 @@ public final class TestPool implements AutoCloseable {
       delegate.sleep(duration.dividedBy(HASTE));
     }
 
+    /** Disk timeouts keep their length, or a busy host would make healthy disks look hung. */
     @Override
     public WakeSignal newSignal() {
+      if (isCalledByPeriodicTask())
+        return new AdjustedTimeoutSignal(delegate.newSignal(), pause -> pause.dividedBy(HASTE));
       return new AdjustedTimeoutSignal(
           delegate.newSignal(), atMost -> impatient ? atMost.dividedBy(10) : atMost);
+    }
+
+    private static boolean isCalledByPeriodicTask() {
+      return StackWalker.getInstance(StackWalker.Option.RETAIN_CLASS_REFERENCE)
+          .walk(frames ->
+              frames
+                  .map(StackWalker.StackFrame::getDeclaringClass)
+                  .dropWhile(Env.class::isAssignableFrom)
+                  .limit(1)
+                  .anyMatch(PeriodicTask.class::equals));
     }
   }
 }
