@@ -1,6 +1,7 @@
 package io.backstay.host.notify;
 
 import io.backstay.client.status.Finding;
+import io.backstay.diagnosis.Problem;
 import io.backstay.model.Names;
 import io.backstay.platform.Env;
 import io.backstay.platform.TaskFailure;
@@ -91,7 +92,9 @@ public final class NotificationComposer {
   private static String describe(Finding finding) {
     List<String> lines = new ArrayList<>();
     lines.add("Cause: " + String.join("\n       ", finding.evidence()));
-    finding.since().ifPresent(since -> lines.add("Since: " + TIME.format(since)));
+    // A server may have failed at any time after its last response.
+    String label = finding.hasKind(Problem.Kind::isUnreachable) ? "Last seen: " : "Since: ";
+    finding.since().ifPresent(since -> lines.add(label + TIME.format(since)));
     // A message may be read hours later, so it never suggests a command that loses data.
     if (finding.needsApproval() || finding.loses().isPresent())
       lines.add("Next:  the repair may lose data; see what 'backstay doctor' proposes");

@@ -73,7 +73,7 @@ class NotifierTest {
         kind,
         Optional.empty(),
         Optional.of(server),
-        Optional.empty(),
+        Optional.of(Instant.parse("2026-11-20T12:00:00Z")),
         List.of(server + " does not answer"),
         "restart",
         false,
@@ -140,6 +140,16 @@ class NotifierTest {
             "[Backstay h1] resolved: archive unreachable (a0)");
     assertThat(received("ops", "text").getFirst())
         .contains("Cause: a0 does not answer", "Next:  backstay up");
+  }
+
+  @Test
+  void theLastResponseOfAServerIsNotReportedAsTheStartOfItsOutage() throws Exception {
+    round(CRITICAL, finding("disk-full", "a1", Optional.empty()));
+
+    assertThat(received("ops", "text"))
+        .satisfiesExactly(
+            unreachable -> assertThat(unreachable).contains("Last seen: ").doesNotContain("Since"),
+            full -> assertThat(full).contains("Since: "));
   }
 
   @Test
