@@ -100,8 +100,7 @@ public final class DamageAssessor {
     } catch (DiffStoreRegistry.StillOpeningException e) {
       return List.of(
           new ReportedProblem(
-              ReportedProblem.Kind.INDEXING,
-              "%s is still indexing its restore points".formatted(archive)));
+              ReportedProblem.Kind.INDEXING, "%s on %s".formatted(e.getMessage(), archive)));
     } catch (IOException | UncheckedIOException e) {
       return List.of(
           new ReportedProblem(
