@@ -129,7 +129,8 @@ class GuestfsApplianceIT {
     // Damages a file on partition 4, and formats partition 5 over old data.
     String script =
         """
-        cd "$1" && LIBGUESTFS_BACKEND=direct LIBGUESTFS_CACHEDIR=$1 guestfish -f guest &&
+        cd "$1" &&
+        LIBGUESTFS_BACKEND=direct LIBGUESTFS_BACKEND_SETTINGS=force_tcg LIBGUESTFS_CACHEDIR=$1 guestfish -f guest &&
         at=$(dd if=disk bs=512 skip=1157120 count=409600 | grep -abo -m 1 DAMAGE-HERE | head -n 1 | cut -d : -f 1) &&
         printf x | dd of=disk bs=1 seek=$((1157120 * 512 + at + 20000)) conv=notrunc &&
         yes | head -c 32M >used && "$2" -q -E nodiscard,lazy_itable_init=1 used &&

@@ -106,7 +106,9 @@ final class AppliancePool {
       try (var _ = starting.acquireInterruptibly()) {
         Optional<GuestfsAppliance> known = occupy();
         if (known.isPresent()) return known.get();
-        GuestfsAppliance started = GuestfsAppliance.start(env, user, build(), disk, sectorBytes);
+        GuestfsAppliance started =
+            GuestfsAppliance.start(
+                env, user, build(), disk, sectorBytes, GuestfsAppliance.Accelerator.detect());
         try (var _ = lock.acquire()) {
           running = Optional.of(started);
           if (!occupied.contains(this)) close(); // The point was closed meanwhile.

@@ -1,8 +1,10 @@
 package io.backstay.archive.guestfs;
 
 import io.backstay.files.GuestPaths;
+import io.backstay.platform.BackgroundTask;
 import io.backstay.platform.CloseableLock;
 import io.backstay.platform.Env;
+import io.backstay.platform.WakeSignal;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -12,12 +14,15 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A running libguestfs appliance: a small virtual machine whose kernel mounts the file systems of
@@ -36,6 +41,11 @@ final class GuestfsAppliance implements Closeable {
 
   /** Scripts see this directory where the commands of guestfish see "/". */
   static final String ROOT = "/sysroot";
+
+  private static final Logger LOG = LoggerFactory.getLogger(GuestfsAppliance.class);
+
+  /** A boot with working KVM takes a few seconds. */
+  private static final Duration KVM_BOOT_TIMEOUT = Duration.ofSeconds(30);
 
   private static final int MEMORY_MIB = 768;
   private static final int PIECE_BYTES = 4 << 20;
@@ -82,39 +92,99 @@ final class GuestfsAppliance implements Closeable {
     this.boundary = boundary;
   }
 
+  /** How QEMU runs the appliance: on the host's processor, or emulated. */
+  enum Accelerator {
+    KVM,
+    TCG;
+
+    static Accelerator detect() {
+      return Files.isWritable(ProcessSandbox.KVM) ? KVM : TCG;
+    }
+  }
+
   /**
+   * Boots an appliance, and falls back to emulation if it hangs with KVM. Some hosts that are VMs
+   * themselves have /dev/kvm, but cannot run an ordinary kernel with it.
+   *
    * @param disk is written to when a journal is replayed
    */
   static GuestfsAppliance start(
-      Env env, ProcessSandbox user, Path image, Path disk, int sectorBytes)
+      Env env, ProcessSandbox user, Path image, Path disk, int sectorBytes, Accelerator preferred)
+      throws IOException, InterruptedException {
+    if (preferred == Accelerator.KVM) {
+      GuestfsAppliance appliance = launch(env, user, image, Accelerator.KVM);
+      if (appliance.bootWithin(KVM_BOOT_TIMEOUT, env, disk, sectorBytes)) return appliance;
+      LOG.warn(
+          "the libguestfs appliance did not boot with KVM in {} s; falling back to emulation",
+          KVM_BOOT_TIMEOUT.toSeconds());
+    }
+    GuestfsAppliance appliance = launch(env, user, image, Accelerator.TCG);
+    appliance.boot(disk, sectorBytes);
+    return appliance;
+  }
+
+  private static GuestfsAppliance launch(
+      Env env, ProcessSandbox user, Path image, Accelerator accelerator)
       throws IOException, InterruptedException {
     String scratch = user.createScratchDirectory().toString();
     Map<String, String> environment =
         Map.of(
             "LIBGUESTFS_BACKEND",
             "direct",
+            "LIBGUESTFS_BACKEND_SETTINGS",
+            accelerator == Accelerator.KVM ? "" : "force_tcg",
             "LIBGUESTFS_PATH",
             image.toString(),
             "LIBGUESTFS_MEMSIZE",
             Integer.toString(MEMORY_MIB),
             "LIBGUESTFS_APPEND",
-            Files.isWritable(ProcessSandbox.KVM) ? "" : EMULATED,
+            accelerator == Accelerator.KVM ? "" : EMULATED,
             "LIBGUESTFS_CACHEDIR",
             scratch,
             "TMPDIR",
             scratch,
             "XDG_RUNTIME_DIR",
             scratch);
-    GuestfsAppliance appliance =
-        new GuestfsAppliance(
-            user.startVm(env, "guestfish", environment),
-            "%016x%016x".formatted(env.random().nextLong(), env.random().nextLong()));
-    appliance.call(
+    return new GuestfsAppliance(
+        user.startVm(env, "guestfish", environment),
+        "%016x%016x".formatted(env.random().nextLong(), env.random().nextLong()));
+  }
+
+  /** Returns false if the boot timed out, in which case the appliance has been killed. */
+  private boolean bootWithin(Duration timeout, Env env, Path disk, int sectorBytes)
+      throws IOException, InterruptedException {
+    WakeSignal ended = env.newSignal();
+    BackgroundTask booting =
+        new BackgroundTask(
+            "boot the appliance",
+            () -> {
+              try {
+                boot(disk, sectorBytes);
+              } catch (InterruptedException e) {
+                throw interrupted();
+              } finally {
+                ended.signal();
+              }
+            },
+            env);
+    boolean isBooted = false;
+    try {
+      if (ended.await(timeout)) {
+        booting.await();
+        isBooted = true;
+      }
+      return isBooted;
+    } finally {
+      if (!isBooted) close();
+    }
+  }
+
+  private void boot(Path disk, int sectorBytes) throws IOException, InterruptedException {
+    call(
         "add-drive %s format:raw label:point cachemode:unsafe blocksize:%d"
             .formatted(literal(disk.toString()), sectorBytes),
         "run",
         "debug sh \"mount -t tmpfs none %s\"".formatted(ROOT));
-    return appliance;
   }
 
   /** Mounts a file system unless that has been done, and returns its directory below the root. */
@@ -254,11 +324,11 @@ final class GuestfsAppliance implements Closeable {
         throw interrupted();
       }
     }
+  }
 
-    private static InterruptedIOException interrupted() {
-      Thread.currentThread().interrupt();
-      return new InterruptedIOException("reading from the libguestfs appliance");
-    }
+  private static InterruptedIOException interrupted() {
+    Thread.currentThread().interrupt();
+    return new InterruptedIOException("reading from the libguestfs appliance");
   }
 
   /** Returns what the commands print. If one of them fails, the appliance ends. */
