@@ -6,6 +6,7 @@ import io.backstay.wire.Payload;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
@@ -19,7 +20,7 @@ public final class ChainReadCache {
   /** 64 KiB reads have only half the throughput of 256 KiB reads. */
   private static final int READ_AHEAD_BLOCKS_MAX = 8;
 
-  private static final int READ_AHEAD_CONCURRENCY = 8;
+  static final int READ_AHEAD_CONCURRENCY = 8;
 
   /** Maximum number of blocks that are being read, or have been read and are still in use. */
   private static final int BLOCKS_IN_FLIGHT = READ_AHEAD_CONCURRENCY * READ_AHEAD_BLOCKS_MAX + 32;
@@ -99,6 +100,12 @@ public final class ChainReadCache {
   final BounceBufferReader readAheads =
       new BounceBufferReader(
           READ_AHEAD_CONCURRENCY, READ_AHEAD_BLOCKS_MAX * Payload.CHECKSUM_BLOCK);
+
+  /**
+   * A read-ahead takes a permit before it takes its blocks. Otherwise, those that queue for a slow
+   * disk would exhaust the pool of blocks, and then the heap.
+   */
+  final Semaphore readAheadPermits = new Semaphore(READ_AHEAD_CONCURRENCY, true);
 
   /** A key together with its owner, which is compared by identity. */
   record OwnedKey<K>(Object owner, K key) {}

@@ -178,8 +178,16 @@ final class DiffBlockReader implements Closeable {
     int number = Math.min(ahead - (first.rank + first.block) % ahead, blocks - first.block);
     List<OwnedKey<BlockId>> run = new ArrayList<>();
     for (int i = 0; i < number; i++) run.add(cacheKey(new BlockId(first.rank, first.block + i)));
-    chainCache.blocks.prefetch(
-        run, claimed -> load(first.rank, first.block, claimed, chainCache.readAheads));
+    chainCache.blocks.prefetch(run, claimed -> readAhead(first, claimed));
+  }
+
+  private List<ByteBuffer> readAhead(BlockId first, int blocks) throws IOException {
+    chainCache.readAheadPermits.acquireUninterruptibly();
+    try {
+      return load(first.rank, first.block, blocks, chainCache.readAheads);
+    } finally {
+      chainCache.readAheadPermits.release();
+    }
   }
 
   /** Like {@link #fetch}, but ignores errors: the thread that needs the data will report them. */

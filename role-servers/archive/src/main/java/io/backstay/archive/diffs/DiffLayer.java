@@ -10,6 +10,8 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 
 /**
  * Presents a chain of diffs as one layer over an image. The layer reports which ranges the diffs
@@ -228,11 +230,19 @@ public final class DiffLayer implements Closeable {
       List<BackgroundTask> reads = new ArrayList<>();
       if (isLong && staging.prepare(offset / LogLayout.SECTOR_BYTES, extents.size(), env))
         return new Prefetch(reads);
+      Queue<DiffBlockReader.BlockId> missing = new ConcurrentLinkedQueue<>();
       for (DiffBlockReader.BlockId blockId : payloads.requiredBlocks(extents)) {
         if (files.isCached(blockId)) files.continueReadAhead(blockId, env);
-        else reads.add(new BackgroundTask("fetch", () -> files.tryToFetch(blockId), env));
+        else missing.add(blockId);
       }
+      int threads = Math.min(missing.size(), ChainReadCache.READ_AHEAD_CONCURRENCY);
+      for (int i = 0; i < threads; i++)
+        reads.add(new BackgroundTask("fetch", () -> fetchAll(missing), env));
       return new Prefetch(reads);
+    }
+
+    private void fetchAll(Queue<DiffBlockReader.BlockId> blocks) {
+      for (DiffBlockReader.BlockId next; (next = blocks.poll()) != null; ) files.tryToFetch(next);
     }
 
     /**

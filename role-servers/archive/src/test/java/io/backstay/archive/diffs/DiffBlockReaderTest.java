@@ -4,14 +4,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.archive.diffs.DiffBlockReader.BlockId;
+import io.backstay.fake.Await;
 import io.backstay.fake.MemoryDisk;
 import io.backstay.platform.Env;
+import io.backstay.platform.ForwardingEnv;
 import io.backstay.wdiff.DiffRecord.Kind;
 import io.backstay.wire.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -72,6 +76,51 @@ class DiffBlockReaderTest {
     files.fetch(new BlockId(0, blocks() - 1));
     readOn(blocks() - 1);
     assertThat(isThere(blocks() - 1)).isTrue();
+  }
+
+  /** Each block once got its own thread and buffer, which ran an archive out of memory. */
+  @Test
+  void prefetchesThatWaitForASlowDiskUseFewThreadsAndBuffers() throws IOException {
+    int ranges = 4;
+    int diffs = 120;
+    int rangeBytes = Payload.CHECKSUM_BLOCK;
+    int sectors = ranges * rangeBytes / 512;
+    DiffStore store = DiffStore.open(disk.directory("/scattered"));
+    DiffGenerator history = new DiffGenerator(new Random(1), sectors, 1, 0);
+    List<StoredDiff> chain = new ArrayList<>();
+    for (int i = 0; i < diffs; i++) {
+      history.write(i * (sectors / diffs), 1, Kind.NORMAL);
+      chain.add(DiffGenerator.store(store, history.cut()));
+    }
+    List<Thread> threads = new ArrayList<>();
+    Env env =
+        new ForwardingEnv(Env.system()) {
+          @Override
+          public Thread startVirtualThread(String name, Runnable task) {
+            threads.add(delegate.startVirtualThread(name, task));
+            return threads.getLast();
+          }
+        };
+    CompletableFuture<Void> diskResumes = new CompletableFuture<>();
+
+    try (DiffLayer layer = DiffLayer.open(store.pin(chain).orElseThrow(), chain, memory)) {
+      disk.beforeEachOperation(operation -> {
+        if (operation.contains(".wdiff")) diskResumes.join();
+      });
+      List<DiffLayer.Prefetch> prefetches = new ArrayList<>();
+      for (long range = 0; range < ranges; range++)
+        prefetches.add(layer.overlayForRange(range * rangeBytes, rangeBytes).prefetch(env));
+      Await.until(
+          "all prefetches to wait",
+          () -> threads.stream().allMatch(thread -> thread.getState() == Thread.State.WAITING));
+      int buffersWhileWaiting = memory.blocksInUse();
+      diskResumes.complete(null);
+      prefetches.forEach(DiffLayer.Prefetch::close);
+
+      assertThat(buffersWhileWaiting).isLessThanOrEqualTo(8);
+      assertThat(threads).hasSizeLessThanOrEqualTo(8 * ranges);
+      assertThat(memory.blocksInUse()).as("cached blocks").isEqualTo(diffs);
+    }
   }
 
   @Test
