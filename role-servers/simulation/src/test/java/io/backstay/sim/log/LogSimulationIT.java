@@ -28,6 +28,11 @@ class LogSimulationIT {
   }
 
   @Test
+  void aVolumeMayBeClosedWhileItsLogIsBeingRead() {
+    live(1_021_291);
+  }
+
+  @Test
   @Tag("campaign")
   void theSameSeedGivesTheSameSimulationBitForBit() {
     for (long seed = 1; seed <= 20; seed++) {

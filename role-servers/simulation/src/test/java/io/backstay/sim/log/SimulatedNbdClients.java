@@ -372,7 +372,8 @@ public final class SimulatedNbdClients {
       world.trace("the log was discarded while it was read");
     } catch (IOException e) {
       world.trace("the log cannot be read: " + e.getMessage());
-      if (!world.mayFail()) throw new InvariantViolation("6", "the log cannot be read: " + e);
+      if (!stopping && !world.mayFail())
+        throw new InvariantViolation("6", "the log cannot be read: " + e);
     }
   }
 
