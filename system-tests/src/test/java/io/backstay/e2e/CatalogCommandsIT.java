@@ -25,8 +25,8 @@ class CatalogCommandsIT {
   @Test
   void changesSurviveALockoutNewNodesAndTheReturnToOneNode() throws Exception {
     Prerequisites.requireTemporal();
-    try (LiveGroup first = new LiveGroup(directory.resolve("group"))) {
-      ThreeHostGroup hosts = ThreeHostGroup.start(first, System.out::println);
+    try (LiveGroup first = new LiveGroup(directory.resolve("group"));
+        ThreeHostGroup hosts = ThreeHostGroup.start(first, System.out::println)) {
       hosts.awaitHealthyLeader();
       assertThat(first.backstay("catalog", "status").successJson("catalog-status").path("nodes"))
           .hasSize(3);

@@ -35,8 +35,8 @@ class LeaderDeathIT {
   @Test
   void oneCallOutlastsEachElectionAndNoEpochIsIssuedTwice(@TempDir Path scratch) throws Exception {
     Prerequisites.requireTemporal();
-    try (LiveGroup first = new LiveGroup(scratch.resolve("group"))) {
-      ThreeHostGroup hosts = ThreeHostGroup.start(first, System.out::println);
+    try (LiveGroup first = new LiveGroup(scratch.resolve("group"));
+        ThreeHostGroup hosts = ThreeHostGroup.start(first, System.out::println)) {
       try (LocalGroup local = LocalGroup.of(first.directory())) {
         ServerRpc servers = local.connection().serverRpc(local.requireRunning());
         List<Long> killed = new ArrayList<>();

@@ -2,6 +2,8 @@ package io.backstay.cli.harness;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.client.status.SimulatedFailure;
+import io.backstay.host.group.ProcessLauncher;
+import io.backstay.host.supervisor.GroupController;
 import io.backstay.host.supervisor.ProcessIdentity;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
@@ -19,7 +21,7 @@ import java.util.function.Predicate;
  * A test group with catalog nodes on three hosts. Each host is a directory on this computer, with a
  * loopback address of its own. All of them stop when this process exits.
  */
-public final class ThreeHostGroup {
+public final class ThreeHostGroup implements AutoCloseable {
   private static final String SECOND = "drill2";
   private static final String THIRD = "drill3";
   private static final Duration SETTLE_TIMEOUT = Duration.ofMinutes(2);
@@ -117,6 +119,13 @@ public final class ThreeHostGroup {
           JsonNode leader = status.json().path("leader");
           return leader.isTextual() && !leader.asText().equals(former);
         });
+  }
+
+  /** Kills the processes of the two joined hosts. The first host belongs to the caller. */
+  @Override
+  public void close() throws IOException, InterruptedException {
+    for (ScratchGroup host : hosts.subList(1, hosts.size()))
+      new GroupController(host.layout(), ProcessLauncher.fromCurrentProcess(), env).killProcess();
   }
 
   private String awaitLeader(String expected, Predicate<CliResult> isExpected)
