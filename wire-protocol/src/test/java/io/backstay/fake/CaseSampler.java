@@ -1,6 +1,7 @@
 package io.backstay.fake;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
@@ -10,7 +11,8 @@ import java.util.stream.LongStream;
 
 /**
  * Chooses the cases or seeds of a test that has too many to run on every commit. The choice depends
- * only on the arguments and on the properties {@code backstay.samples} and {@code backstay.seed}.
+ * only on the arguments and on the properties {@code backstay.samples}, {@code backstay.seed} and
+ * {@code backstay.shard}.
  */
 public final class CaseSampler {
   private static final int FULL_SEED_FACTOR = 13;
@@ -63,10 +65,12 @@ public final class CaseSampler {
   /**
    * Returns {@code count} consecutive seeds, more in the system profile, and {@code soakCount} in
    * the soak profile. They start at {@code first}; {@code -Dbackstay.seed=N} selects the Nth such
-   * range instead.
+   * range instead. {@code -Dbackstay.shard=2/10} keeps only the second tenth of them.
    */
   public static LongStream ofSeeds(long first, int count, int soakCount) {
-    return ofSeeds(size(), seed(), first, count, soakCount);
+    return shard(
+        ofSeeds(size(), seed(), first, count, soakCount),
+        System.getProperty("backstay.shard", "1/1"));
   }
 
   static LongStream ofSeeds(Size size, long range, long first, int count, int soakCount) {
@@ -77,5 +81,21 @@ public final class CaseSampler {
           case SOAK -> soakCount;
         };
     return LongStream.range(first + (range - 1) * length, first + range * length);
+  }
+
+  /**
+   * Returns one of N consecutive parts, which together contain each seed exactly once.
+   *
+   * @param shard "K/N", with K from 1 to N
+   * @throws IllegalArgumentException if there is no such shard, or it would test nothing
+   */
+  static LongStream shard(LongStream seeds, String shard) {
+    long[] all = seeds.toArray();
+    int[] numbers = Arrays.stream(shard.split("/")).mapToInt(Integer::parseInt).toArray();
+    if (numbers.length != 2 || numbers[0] < 1 || numbers[0] > numbers[1] || numbers[1] > all.length)
+      throw new IllegalArgumentException(
+          "backstay.shard=%s: expected K/N, with 1 <= K <= N <= %d".formatted(shard, all.length));
+    return Arrays.stream(
+        all, all.length * (numbers[0] - 1) / numbers[1], all.length * numbers[0] / numbers[1]);
   }
 }
