@@ -76,12 +76,19 @@ class BucketSimulationIT {
       this.policy =
           new RetentionPolicy(
               2, Duration.ZERO, 0, random.nextInt(5), 0, random.nextInt(4), 0, ZoneOffset.UTC);
-      Bytes key = BucketEncryptionKey.generate();
+      // The key determines the names of the objects, and therefore which of them expire.
+      byte[] key = new byte[BucketEncryptionKey.generate().size()];
+      new Random(seed).nextBytes(key);
       for (int i = 0; i < 2; i++) {
         var volume = new ModelVolume(RANGES, 1024, i * GroupHistory.ABOVE_PARENT);
         archives.add(
             new ModelArchive(
-                store, key, Duration.ofDays(isLocked ? 30 : 0), "0000000" + i, volume, time));
+                store,
+                Bytes.of(key),
+                Duration.ofDays(isLocked ? 30 : 0),
+                "0000000" + i,
+                volume,
+                time));
         archives.get(i).setRetention(policy);
         volume.cut(time.now(), true);
       }
@@ -97,7 +104,7 @@ class BucketSimulationIT {
         if (step % 20 == 19) assertRetainedPointsRestoreOrAreReported(archive);
       }
       for (ModelArchive archive : archives) {
-        archive.upload();
+        finishUploading(archive);
         assertRetainedPointsRestoreOrAreReported(archive);
       }
       time.sleep(Duration.ofDays(41));
@@ -166,6 +173,16 @@ class BucketSimulationIT {
       store.faults = (_, _) -> {};
       archive.disk.powerLoss(random);
       archive.restart();
+    }
+
+    /** If the store has expired a piece of an interrupted upload, the first attempt reports it. */
+    private void finishUploading(ModelArchive archive) throws Exception {
+      try {
+        archive.upload();
+      } catch (BucketException e) {
+        assertThat(expired).as("the cause of %s", e).anyMatch(e.getMessage()::contains);
+        archive.upload();
+      }
     }
 
     private void assertRetainedPointsRestoreOrAreReported(ModelArchive archive) throws Exception {

@@ -121,11 +121,7 @@ class SeriesMetadataStoreIT {
   void anInterruptedUploadResumesAfterAPowerLoss() throws Exception {
     begin(LOCK);
     AtomicInteger puts = new AtomicInteger();
-    store.faults =
-        (request, name) -> {
-          if (request.equals("put") && name.startsWith(EncryptedBucket.RECORDS)) throw outage();
-        };
-    assertThatThrownBy(archive::upload).hasMessage("down");
+    uploadAllButTheRecord();
     assertThat(archive.listPoints()).isEmpty();
     archive.disk.powerLoss(new Random(1));
     archive.restart();
@@ -133,6 +129,28 @@ class SeriesMetadataStoreIT {
     archive.upload();
     assertThat(puts).as("only the record is left to upload").hasValue(1);
     archive.assertRestores(archive.listPoints().getFirst());
+  }
+
+  @Test
+  void aPieceThatExpiresDuringAnInterruptionIsReportedAndUploadedAgain() throws Exception {
+    begin(Duration.ZERO);
+    uploadAllButTheRecord();
+    store.expire(aPiece());
+
+    assertThatThrownBy(archive::upload).hasMessageContaining("did not keep an uploaded piece");
+    assertThat(archive.listPoints()).isEmpty();
+
+    archive.upload();
+    archive.assertRestores(archive.listPoints().getFirst());
+  }
+
+  private void uploadAllButTheRecord() {
+    store.faults =
+        (request, name) -> {
+          if (request.equals("put") && name.startsWith(EncryptedBucket.RECORDS)) throw outage();
+        };
+    assertThatThrownBy(archive::upload).hasMessage("down");
+    store.faults = (_, _) -> {};
   }
 
   @Test
