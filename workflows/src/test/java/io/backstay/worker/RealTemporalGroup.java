@@ -64,6 +64,18 @@ final class RealTemporalGroup implements AutoCloseable {
     throw new AssertionError("the condition was not met within a minute");
   }
 
+  /** After Temporal has restarted, each client reconnects in its own time. */
+  void awaitReconnected() {
+    until(() -> {
+      try {
+        runs.requireTemporalUp();
+        return true;
+      } catch (UnreachableException e) {
+        return false;
+      }
+    });
+  }
+
   /** Like the command line, it continues to wait while Temporal is temporarily unreachable. */
   RunOutcome await(RunKey run) {
     AtomicReference<RunOutcome> outcome = new AtomicReference<>();

@@ -241,6 +241,7 @@ class ScheduledRunsIT {
     group.until(() -> Instant.now().isAfter(due));
     Instant back = Instant.now();
     temporal.start();
+    group.awaitReconnected();
     group.until(() -> !madeUp(back).isEmpty());
     assertThat(madeUp(back)).hasSize(1);
     TemporalScheduleStore.ScheduleStatus scheduleStatus =
