@@ -92,10 +92,11 @@ public final class CaseSampler {
   static LongStream shard(LongStream seeds, String shard) {
     long[] all = seeds.toArray();
     int[] numbers = Arrays.stream(shard.split("/")).mapToInt(Integer::parseInt).toArray();
-    if (numbers.length != 2 || numbers[0] < 1 || numbers[0] > numbers[1] || numbers[1] > all.length)
+    int part = numbers[0];
+    int parts = numbers[numbers.length - 1];
+    if (numbers.length != 2 || part < 1 || part > parts || parts > all.length)
       throw new IllegalArgumentException(
           "backstay.shard=%s: expected K/N, with 1 <= K <= N <= %d".formatted(shard, all.length));
-    return Arrays.stream(
-        all, all.length * (numbers[0] - 1) / numbers[1], all.length * numbers[0] / numbers[1]);
+    return Arrays.stream(all, all.length * (part - 1) / parts, all.length * part / parts);
   }
 }

@@ -64,7 +64,7 @@ final class RealTemporalGroup implements AutoCloseable {
     throw new AssertionError("the condition was not met within a minute");
   }
 
-  /** After Temporal has restarted, each client reconnects in its own time. */
+  /** Waits until this group's client can reach Temporal again after a restart. */
   void awaitReconnected() {
     until(() -> {
       try {

@@ -76,7 +76,8 @@ class BucketSimulationIT {
       this.policy =
           new RetentionPolicy(
               2, Duration.ZERO, 0, random.nextInt(5), 0, random.nextInt(4), 0, ZoneOffset.UTC);
-      // The key determines the names of the objects, and therefore which of them expire.
+      // Derive the key from the seed: object names depend on it, and the simulation picks the
+      // objects to expire from a list that is sorted by name.
       byte[] key = new byte[BucketEncryptionKey.generate().size()];
       new Random(seed).nextBytes(key);
       for (int i = 0; i < 2; i++) {
@@ -175,7 +176,10 @@ class BucketSimulationIT {
       archive.restart();
     }
 
-    /** If the store has expired a piece of an interrupted upload, the first attempt reports it. */
+    /**
+     * Uploads the remaining points. One attempt may fail, but only because the store has deleted an
+     * object that belongs to an interrupted upload.
+     */
     private void finishUploading(ModelArchive archive) throws Exception {
       try {
         archive.upload();
