@@ -41,6 +41,10 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Two histories of a group write to one store for a year. The store loses answers, lists too little
  * and expires objects, and the archives die at any request. No kept point may be lost unnoticed,
  * and no garbage may stay (rules Q4, Q5, Q8, Q10, Q11).
+ *
+ * <p>Pieces are uploaded by real threads, whose timing decides which request fails and what each
+ * object is named. Two runs of one seed can therefore differ. To reproduce a failure, repeat its
+ * seed in {@link #seeds}.
  */
 @Tag("campaign")
 class BucketSimulationIT {
@@ -76,20 +80,12 @@ class BucketSimulationIT {
       this.policy =
           new RetentionPolicy(
               2, Duration.ZERO, 0, random.nextInt(5), 0, random.nextInt(4), 0, ZoneOffset.UTC);
-      // Derive the key from the seed: object names depend on it, and the simulation picks the
-      // objects to expire from a list that is sorted by name.
-      byte[] key = new byte[BucketEncryptionKey.generate().size()];
-      new Random(seed).nextBytes(key);
+      Bytes key = BucketEncryptionKey.generate();
       for (int i = 0; i < 2; i++) {
         var volume = new ModelVolume(RANGES, 1024, i * GroupHistory.ABOVE_PARENT);
         archives.add(
             new ModelArchive(
-                store,
-                Bytes.of(key),
-                Duration.ofDays(isLocked ? 30 : 0),
-                "0000000" + i,
-                volume,
-                time));
+                store, key, Duration.ofDays(isLocked ? 30 : 0), "0000000" + i, volume, time));
         archives.get(i).setRetention(policy);
         volume.cut(time.now(), true);
       }
