@@ -12,7 +12,7 @@ on_host() {
   backstay down --yes
   drop_device "$volume"
   cp "$BACKSTAY_DIR/servers/s0/attachments/$volume.json" attachment.json
-  in_guest with_kernel_driver 600M
+  guest_minutes=30 in_guest with_kernel_driver 600M
 }
 
 with_kernel_driver() {

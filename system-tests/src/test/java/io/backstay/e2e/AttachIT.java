@@ -74,6 +74,7 @@ class AttachIT {
 
   /** Rules AT1 and AT7. */
   @Test
+  @Timeout(value = 40, unit = TimeUnit.MINUTES)
   void writingFourTimesTheMemoryCompletes() throws Exception {
     run("kernel.sh", Map.of());
   }
