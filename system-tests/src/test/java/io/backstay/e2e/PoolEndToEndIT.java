@@ -89,8 +89,7 @@ class PoolEndToEndIT {
     assertNewestPointIsRight();
     mounts.reinsert(disks.get(0));
     awaitPool("HEALTHY");
-    group.runChecked("object", "repair", "vol0");
-    group.runChecked("object", "repair", "plain");
+    repairShards();
   }
 
   private void withTwoDisksMissingRestoresWorkAndBackupsWait() throws Exception {
@@ -126,6 +125,7 @@ class PoolEndToEndIT {
     group.runChecked("run", "wait", apply);
     awaitPool("HEALTHY");
     assertNewestPointIsRight();
+    repairShards();
   }
 
   private void backupsWaitForAFullDiskAndRestoresWork() throws Exception {
@@ -163,6 +163,15 @@ class PoolEndToEndIT {
     group.runChecked("verify", "--full");
     group.runChecked("object", "verify", "plain");
     group.runChecked("object", "verify", "vol0");
+  }
+
+  /**
+   * A restore heals only the units that it reads. Corruption that remained would be a third fault
+   * in its stripe when a later step removes two disks.
+   */
+  private void repairShards() {
+    group.runChecked("object", "repair", "vol0");
+    group.runChecked("object", "repair", "plain");
   }
 
   private String applyUpTo(long gid) {
