@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.backstay.archive.PoolMetrics;
+import io.backstay.fake.Await;
 import io.backstay.model.ErasureScheme;
 import io.backstay.wire.Cbor;
 import io.backstay.wire.PoolInfo;
@@ -19,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -48,18 +50,14 @@ final class MonitoringFiles {
   private MonitoringFiles() {}
 
   /**
-   * @param scraped the metrics of all servers of a group, in the text format of Prometheus
+   * Waits for every metric that the files use, and then checks its labels. Each server refreshes
+   * its gauges on its own timer, so a metric appears some seconds after the event that creates it.
+   *
+   * @param scrape returns the metrics of all servers of a group, in the text format of Prometheus
    */
-  static void assertExposedBy(String scraped) throws IOException {
+  static void assertExposedBy(Supplier<String> scrape) throws IOException {
     Map<String, Set<String>> exposed = new HashMap<>();
-    for (String line :
-        (scraped + ofPool() + ATTACHED + CONTINUOUS + LATE)
-            .lines()
-            .filter(row -> !row.startsWith("#"))
-            .toList())
-      exposed
-          .computeIfAbsent(line.split("[{ ]", 2)[0], _ -> new HashSet<>(Set.of("job", "instance")))
-          .addAll(find(MATCHER, line).toList());
+    addLabels(ofPool() + ATTACHED + CONTINUOUS + LATE, exposed);
 
     for (String query : queries()) {
       List<String> labels =
@@ -68,10 +66,24 @@ final class MonitoringFiles {
                   find(LABELS, query).flatMap(names -> Stream.of(names.split(", "))))
               .toList();
       for (String metric : find(METRIC, query).toList()) {
-        assertThat(exposed.keySet()).as(query).contains(metric);
+        if (!exposed.containsKey(metric))
+          Await.until(
+              "the metric " + metric,
+              () -> {
+                addLabels(scrape.get(), exposed);
+                return exposed.containsKey(metric);
+              });
         assertThat(labels).as("labels of %s in %s", metric, query).isSubsetOf(exposed.get(metric));
       }
     }
+  }
+
+  /** Adds the label names of each scraped metric to {@code exposed}, by metric name. */
+  private static void addLabels(String scraped, Map<String, Set<String>> exposed) {
+    for (String line : scraped.lines().filter(row -> !row.startsWith("#")).toList())
+      exposed
+          .computeIfAbsent(line.split("[{ ]", 2)[0], _ -> new HashSet<>(Set.of("job", "instance")))
+          .addAll(find(MATCHER, line).toList());
   }
 
   /** Only an archive with a pool of disks has these metrics. */

@@ -193,9 +193,7 @@ class ServingCommandsIT {
     group.runChecked("verify", "seen", "--source");
     group.addDirectoryBucket("usb", directory);
     group.runChecked("replicate", "seen", "--to", "usb");
-    for (String metric : List.of("proven_age_seconds", "bucket_damaged_points"))
-      Await.until(metric, () -> group.metrics().contains("backstay_%s{".formatted(metric)));
-    MonitoringFiles.assertExposedBy(group.metrics());
+    MonitoringFiles.assertExposedBy(group::metrics);
 
     String token =
         group
