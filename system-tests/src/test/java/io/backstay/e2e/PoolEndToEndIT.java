@@ -206,7 +206,10 @@ class PoolEndToEndIT {
     volume.assertWritten(newest.time(), volume.restoredBytes(newest));
   }
 
-  /** Inverts a byte in the middle of every shard of a disk. */
+  /**
+   * Increments a byte in the middle of every shard of a disk. Inverting the byte instead would undo
+   * an earlier corruption.
+   */
   private void corrupt(int disk) throws IOException {
     Path shards = Path.of(disks.get(disk), LinuxPoolMounts.DIRECTORY, "shards");
     for (File bucket : shards.toFile().listFiles())
@@ -216,7 +219,7 @@ class PoolEndToEndIT {
           ByteBuffer one = ByteBuffer.allocate(1);
           long middle = file.size() / 2;
           if (file.read(one, middle) == 1)
-            file.write(ByteBuffer.wrap(new byte[] {(byte) ~one.get(0)}), middle);
+            file.write(ByteBuffer.wrap(new byte[] {(byte) (one.get(0) + 1)}), middle);
         } catch (NoSuchFileException e) {
           // The archive has just deleted it.
         }

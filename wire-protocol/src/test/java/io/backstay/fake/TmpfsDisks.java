@@ -3,6 +3,7 @@ package io.backstay.fake;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -66,6 +67,12 @@ public final class TmpfsDisks implements AfterEachCallback {
             .redirectErrorStream(true)
             .redirectOutput(ProcessBuilder.Redirect.DISCARD)
             .start();
-    return process.onExit().join().exitValue() == 0;
+    try {
+      // Not onExit(): it needs a thread of the common pool, which a concurrent test may occupy.
+      return process.waitFor() == 0;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException("interrupted while running " + command[0]);
+    }
   }
 }
