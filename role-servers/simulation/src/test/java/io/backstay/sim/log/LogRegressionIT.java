@@ -16,6 +16,7 @@ import io.backstay.sim.SimulatedProcess;
 import io.backstay.sim.Trace;
 import io.backstay.storage.log.FakeLogContexts;
 import io.backstay.storage.log.LogContext;
+import io.backstay.storage.log.LogSessionStatus;
 import io.backstay.storage.log.LogSettings;
 import io.backstay.storage.log.LoggedVolume;
 import io.backstay.wlog.SessionUuid;
@@ -198,5 +199,36 @@ class LogRegressionIT {
             volume.stop();
           });
     }
+  }
+
+  /**
+   * Rule M2. Past bug: a full disk left half an entry in the cuts file. The next process took it
+   * for damage and dropped the session, with all the log that had not been sent yet.
+   */
+  @Test
+  void theSessionSurvivesARestartAfterAFullDiskInterruptedACut() {
+    runScenario(
+        1,
+        LogFullPolicy.OVERFLOW,
+        (env, disk, context) -> {
+          LoggedVolume volume = LoggedVolume.open(context, false);
+          volume.startShippingSession(1, new SessionUuid(1, 1), 0);
+          disk.capacity(0);
+          assertThatThrownBy(
+                  () -> {
+                    while (true) volume.takeSnapshot(Optional.empty(), Optional.empty());
+                  })
+              .isInstanceOf(IOException.class);
+          LogSessionStatus before = volume.sessionStatus();
+          assertThatThrownBy(volume::stop).isInstanceOf(IOException.class);
+          disk.killProcess();
+          disk.capacity(Long.MAX_VALUE);
+
+          LoggedVolume restarted =
+              LoggedVolume.open(FakeLogContexts.of(disk, env, context.settings()), false);
+          assertThat(restarted.sessionStatus().session()).isEqualTo(before.session());
+          assertThat(restarted.sessionStatus().cuts()).containsAll(before.cuts());
+          restarted.stop();
+        });
   }
 }

@@ -326,13 +326,14 @@ public final class SimulatedNbdClients {
 
   private void extents() {
     SectorRange where = some(history.sectors() * SECTOR);
+    VolumeHistory.PendingRead request = history.beginRead(where.from(), where.to());
     int[] at = {where.from()};
     volume.extents(
         where.offset(),
         where.bytes(),
         (lengthBytes, hole, zero) -> {
           int end = at[0] + (int) (lengthBytes / SECTOR);
-          if (zero) history.checkZero(at[0], end);
+          if (zero) history.checkZero(request, at[0], end);
           at[0] = end;
         },
         error -> {

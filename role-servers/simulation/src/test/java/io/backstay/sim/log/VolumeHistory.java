@@ -176,10 +176,10 @@ public final class VolumeHistory {
     return acknowledgedIndex < 0 && base[sector] == found;
   }
 
-  /** Called when the export reports these sectors as zero. */
-  void checkZero(int from, int to) {
+  /** Called when the export reports these sectors of a block status request as zero. */
+  void checkZero(PendingRead request, int from, int to) {
     for (int s = from; s < to; s++) {
-      if (!mayBeSeen(s, newestAcknowledged(s), 0))
+      if (!mayBeSeen(s, request.seen[s - request.from], 0))
         throw new InvariantViolation(
             "1", "sector %d is called zero, it has %s".formatted(s, since.get(s)));
     }

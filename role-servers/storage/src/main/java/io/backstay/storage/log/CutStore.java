@@ -32,6 +32,7 @@ final class CutStore {
   private Optional<LogDiscarded> overflow = Optional.empty();
   private RetainedCuts retained;
   private Optional<Duration> clockAdjustment = Optional.empty();
+  private Optional<TailMemory> tail = Optional.empty();
 
   /** A pending cut, which gets the next gid when recorded. Times come from {@link SteadyClock}. */
   record CutSpec(
@@ -70,18 +71,29 @@ final class CutStore {
     CutStore cuts = new CutStore(file, random);
     long entries = file.read(cuts::apply);
     if (cuts.session == null) throw new IOException("the cuts file contains no session");
-    if (entries > 1) file.rewrite(cuts::writeAll);
+    if (entries > 1 || file.isTruncated()) file.rewrite(cuts::writeAll);
     file.abandonFile();
     return cuts;
   }
 
   /**
-   * Whether the last entry was incomplete or damaged. After a power loss, this is normal and the
-   * entry was never used. If only the process crashed, the file is damaged, and other servers may
-   * know the lost cut.
+   * Whether the last entry was incomplete or damaged. After a power loss or a write that was
+   * interrupted, for example by a full disk, the entry was never used. Otherwise the file is
+   * damaged, and other servers may know the lost cut.
    */
   boolean isTruncated() {
     return file.isTruncated();
+  }
+
+  /**
+   * From now on, each unfinished write is marked in the given tail. An earlier mark is cleared,
+   * because {@link #open} has removed any incomplete entry.
+   */
+  void trackWritesIn(TailMemory memory) {
+    try (var _ = lock.acquire()) {
+      memory.clearFlushMark(TailMemory.UnconfirmedFlushFlag.CUTS);
+      tail = Optional.of(memory);
+    }
   }
 
   private void apply(CutsFileEntry entry) {
@@ -106,6 +118,7 @@ final class CutStore {
   /** Writes all of these entries or none. */
   private void persist(List<CutsFileEntry> entries) throws IOException {
     CutsFileEntry first = entries.getFirst();
+    tail.ifPresent(memory -> memory.setFlushMark(TailMemory.UnconfirmedFlushFlag.CUTS));
     if (file.needsRewrite(retained.count()) || entries.size() > 1) {
       // Starting a session or recording an overflow must succeed even if old cuts are unreadable.
       boolean endsLog = first.session().isPresent() || first.overflow().isPresent();
@@ -117,6 +130,7 @@ final class CutStore {
     } else {
       file.append(first);
     }
+    tail.ifPresent(memory -> memory.clearFlushMark(TailMemory.UnconfirmedFlushFlag.CUTS));
     entries.forEach(this::apply);
   }
 

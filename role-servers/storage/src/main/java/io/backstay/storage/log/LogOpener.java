@@ -182,10 +182,13 @@ final class LogOpener {
     TailMemory.RecoveredState recoveredState = memory.recover();
     for (TailEntry entry : recoveredState.entries()) memory.checkData(entry);
     requireContinued(sector, memory, recoveredState);
-    // With a truncated cuts file, this server would appear to have been rolled back, because other
-    // servers know of later cuts.
-    if (cuts.isTruncated())
+    // If the cuts file lost a durable entry, this server would appear to have been rolled back,
+    // because other servers know of later cuts. They never see an entry whose write was
+    // interrupted.
+    if (cuts.isTruncated()
+        && !recoveredState.flushMarks().contains(TailMemory.UnconfirmedFlushFlag.CUTS))
       throw new CutsMismatchException("the cuts file of %s is truncated".formatted(log), true);
+    cuts.trackWritesIn(memory);
     completeLog(memory, recoveredState);
     if (recoveredState.flushMarks().contains(TailMemory.UnconfirmedFlushFlag.DATA)) {
       long applied =
@@ -378,6 +381,7 @@ final class LogOpener {
             generation);
     stateFile.writeDurably(state);
     log.trackFlushesIn(memory);
+    cuts.trackWritesIn(memory);
     LogRingAllocator ring =
         new LogRingAllocator(
             sector.ringBlocks(), blocks, sector.oldestLsid(), sector.writtenLsid(), end);

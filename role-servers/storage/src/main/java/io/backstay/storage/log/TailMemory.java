@@ -30,6 +30,7 @@ import java.util.zip.CRC32C;
  *  192     8  1: the log is in doubt, see {@link UnconfirmedFlushFlag}
  *  256     8  1: the data device is in doubt
  *  320     8  lsid up to which the super sector says that the data device has everything
+ *  384     8  1: the last entry of the cuts file may be incomplete
  *
  *  off  size  W entries of 64 bytes from 4096 on; entry n is at n mod W
  *    0     8  commit word n + 1, written last: without it, the entry does not exist
@@ -60,19 +61,22 @@ final class TailMemory {
   private static final int LOG_FLUSH_MARK = 192;
   private static final int DATA_FLUSH_MARK = 256;
   private static final int WRITTEN = 320;
+  private static final int CUTS_FLUSH_MARK = 384;
   private static final int ENTRY_BYTES = 64;
   private static final int ENTRY_CHECKED_BYTES = 48;
 
   /**
-   * Marks a device with an unfinished or failed flush. After a restart, the next flush may succeed
-   * even though the earlier one lost data. A restarted process cannot see the earlier error, so the
-   * mark is set before each flush.
+   * Marks a device or file with an unfinished or failed flush. After a restart, the next flush may
+   * succeed even though the earlier one lost data. A restarted process cannot see the earlier
+   * error, so the mark is set before each flush.
    */
   enum UnconfirmedFlushFlag {
     /** All entries that might not be durable are rewritten and verified. */
     LOG(LOG_FLUSH_MARK),
     /** The log is replayed from the stored position. */
-    DATA(DATA_FLUSH_MARK);
+    DATA(DATA_FLUSH_MARK),
+    /** An incomplete entry at the end of the cuts file is an interrupted write, not damage. */
+    CUTS(CUTS_FLUSH_MARK);
 
     private final int at;
 
