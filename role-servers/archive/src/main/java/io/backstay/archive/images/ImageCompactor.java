@@ -148,7 +148,8 @@ public final class ImageCompactor {
     ImageFiles files = image.open(store);
     if (files.hasUnfinishedEdit()) {
       try (ImageEditor editor = images.openEditor(image.volumeName(), files)) {
-        if (isEditable(image)) editor.commit(); // Deletes what an interrupted edit has left.
+        if (!isEditable(image)) return;
+        editor.commit(); // Deletes what an interrupted edit has left.
       }
     }
     Backlog backlog = backlogOf(image, initialPolicy);

@@ -179,6 +179,27 @@ class SharingIT {
   }
 
   @Test
+  void aCleanupThatGivesWayToAChangeOfSettingsIsRepeated() throws Exception {
+    addClones("a");
+    List<String> clean = directory("a", 0).list();
+    for (String leftover : List.of("editing", "000000.tmp"))
+      directory("a", 0).writeAtomically(leftover, new byte[0]);
+    AtomicInteger checks = new AtomicInteger();
+    fixture.disk.beforeEachOperation(operation -> {
+      if (operation.endsWith("/editing") && checks.getAndIncrement() == 0)
+        assertThatCode(() -> update("a", record -> record.withReplica("a1")))
+            .doesNotThrowAnyException();
+    });
+
+    ImageCompactor compactor = new ImageCompactor(fixture.context, fixture.store, images());
+    compactor.compactAll();
+    assertThat(directory("a", 0).list()).contains("editing");
+    compactor.compactAll();
+
+    assertThat(directory("a", 0).list()).isEqualTo(clean);
+  }
+
+  @Test
   void twoImagesOfAVolumeShareABaseOnlyWhileItHasAnotherArchive() throws Exception {
     addClones("a", "b", "b");
     assertThat(links("a")).isEqualTo(2);
