@@ -32,6 +32,10 @@ public final class ConnectionAcceptor implements AutoCloseable {
   private final MeterRegistry metrics;
   private final Env env;
   private final Set<Channel> open = ConcurrentHashMap.newKeySet();
+
+  /** The open connections whose handshake has succeeded. */
+  private final Set<Channel> established = ConcurrentHashMap.newKeySet();
+
   private volatile boolean closed;
 
   /**
@@ -65,9 +69,12 @@ public final class ConnectionAcceptor implements AutoCloseable {
     return listener.address();
   }
 
-  /** Closes connections from servers that have been removed from the group. */
+  /**
+   * Closes connections from servers that have been removed from the group. A connection in its
+   * handshake is left alone, because its server may be newer than our copy of the catalog.
+   */
   void closeRemovedPeers() {
-    for (Channel channel : open) {
+    for (Channel channel : established) {
       if (hello.isMember(channel)) continue;
       LOG.warn("{} no longer belongs to the group", channel.peer().name());
       channel.close();
@@ -103,6 +110,7 @@ public final class ConnectionAcceptor implements AutoCloseable {
     String who = channel.peer().name();
     try (channel) {
       HelloHandshake.Result result = hello.accept(channel);
+      established.add(channel);
       LOG.debug("{} ({}) is connected", who, result.software());
       new RequestDispatcher(channel, result, hello::temporalGeneration, service, self, metrics, env)
           .run();
@@ -115,6 +123,7 @@ public final class ConnectionAcceptor implements AutoCloseable {
     } catch (InterruptedException processEnds) {
       Thread.currentThread().interrupt();
     } finally {
+      established.remove(channel);
       open.remove(channel);
     }
   }

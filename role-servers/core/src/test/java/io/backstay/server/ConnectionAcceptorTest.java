@@ -1,6 +1,7 @@
 package io.backstay.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.fake.ManualEnv;
@@ -138,6 +139,41 @@ class ConnectionAcceptorTest {
     connectionAcceptor.close();
   }
 
+  @Test
+  void aNewServerIsNotMistakenForARemovedOneWhileTheCatalogIsReread() throws Exception {
+    AtomicBoolean isListed = new AtomicBoolean();
+    HelloHandshake.GroupState group =
+        new HelloHandshake.GroupState() {
+          @Override
+          public Optional<String> groupHistoryId() {
+            return Optional.empty();
+          }
+
+          @Override
+          public boolean hasMember(Channel other) {
+            return isListed.get();
+          }
+
+          @Override
+          public void refresh() {
+            connectionAcceptor.closeRemovedPeers(); // The periodic check still sees the old list.
+            isListed.set(true);
+          }
+        };
+    connectionAcceptor.close();
+    connectionAcceptor =
+        new ConnectionAcceptor(
+            new MemoryNetwork(wire, ARCHIVE).listen("a0:2"),
+            new HelloHandshake("g", "a0", "test", group, env),
+            role,
+            () -> INFO,
+            metrics,
+            env);
+    connectionAcceptor.start();
+
+    assertThatCode(() -> dial().close()).doesNotThrowAnyException();
+  }
+
   /** Rule N4. */
   @Test
   void theConnectionsOfARemovedServerAreClosed() throws Exception {
@@ -167,6 +203,9 @@ class ConnectionAcceptorTest {
           new GroupDialer(
               new MemoryNetwork(wire, WORKER), new HelloHandshake("g", "w0", "test", env));
       Channel opened = dialer.dial("a0", ofOther.address());
+      // A reply shows that the server, too, has finished the handshake.
+      opened.send(Frame.of(new Message.Request(new Command.DescribeServer())));
+      opened.receive();
       belongs.set(false);
       ofOther.closeRemovedPeers();
       assertThatThrownBy(opened::receive).isInstanceOf(ChannelClosedException.class);
