@@ -231,7 +231,7 @@ public final class Pool implements Closeable {
     return open.map(pool -> pool.info().withFailures(repeated)).orElse(whileClosed);
   }
 
-  private OpenPool requireOpen() throws BackstayException {
+  OpenPool requireOpen() throws BackstayException {
     return open.orElseThrow(() ->
         ErrorCode.WRONG_STATE
             .exception("the archive's pool is unavailable")

@@ -339,6 +339,8 @@ class PoolFaultsIT {
     pool.restart().root.writeAtomically("small", new byte[100]);
     for (String kind : List.of("label", "label-copy", "table-.*", "journal-.*", "shards/.*")) {
       pool.root.writeAtomically("small", new byte[100]);
+      // Each scrub adds a table. A merge in the background would rewrite the corrupted file.
+      pool.pool.requireOpen().runMaintenance();
       String file =
           pool.files("/d3").stream().filter(name -> name.matches(kind)).findFirst().orElseThrow();
       pool.corrupt("/d3", file, 20);
