@@ -78,7 +78,7 @@ final class MonitoringFiles {
     }
   }
 
-  /** Adds the label names of each scraped metric to {@code exposed}, by metric name. */
+  /** Adds the label names of each scraped metric to {@code exposed}, keyed by the metric's name. */
   private static void addLabels(String scraped, Map<String, Set<String>> exposed) {
     for (String line : scraped.lines().filter(row -> !row.startsWith("#")).toList())
       exposed

@@ -115,16 +115,43 @@ class ConnectionAcceptorTest {
 
   @BeforeEach
   void connect() throws Exception {
+    startAcceptor(new HelloHandshake("g", "a0", "test", env));
+    channel = dial();
+  }
+
+  private void startAcceptor(HelloHandshake handshake) throws IOException {
     connectionAcceptor =
         new ConnectionAcceptor(
             new MemoryNetwork(wire, ARCHIVE).listen("a0:1"),
-            new HelloHandshake("g", "a0", "test", env),
+            handshake,
             role,
             () -> INFO,
             metrics,
             env);
     connectionAcceptor.start();
-    channel = dial();
+  }
+
+  /** Restarts the acceptor with a catalog that lists the peer while {@code isListed} is true. */
+  private void restartWithCatalog(AtomicBoolean isListed, Runnable onRefresh) throws IOException {
+    HelloHandshake.GroupState group =
+        new HelloHandshake.GroupState() {
+          @Override
+          public Optional<String> groupHistoryId() {
+            return Optional.empty();
+          }
+
+          @Override
+          public boolean hasMember(Channel other) {
+            return isListed.get();
+          }
+
+          @Override
+          public void refresh() {
+            onRefresh.run();
+          }
+        };
+    close();
+    startAcceptor(new HelloHandshake("g", "a0", "test", group, env));
   }
 
   private Channel dial() throws Exception {
@@ -142,34 +169,12 @@ class ConnectionAcceptorTest {
   @Test
   void aNewServerIsNotMistakenForARemovedOneWhileTheCatalogIsReread() throws Exception {
     AtomicBoolean isListed = new AtomicBoolean();
-    HelloHandshake.GroupState group =
-        new HelloHandshake.GroupState() {
-          @Override
-          public Optional<String> groupHistoryId() {
-            return Optional.empty();
-          }
-
-          @Override
-          public boolean hasMember(Channel other) {
-            return isListed.get();
-          }
-
-          @Override
-          public void refresh() {
-            connectionAcceptor.closeRemovedPeers(); // The periodic check still sees the old list.
-            isListed.set(true);
-          }
-        };
-    connectionAcceptor.close();
-    connectionAcceptor =
-        new ConnectionAcceptor(
-            new MemoryNetwork(wire, ARCHIVE).listen("a0:2"),
-            new HelloHandshake("g", "a0", "test", group, env),
-            role,
-            () -> INFO,
-            metrics,
-            env);
-    connectionAcceptor.start();
+    restartWithCatalog(
+        isListed,
+        () -> {
+          connectionAcceptor.closeRemovedPeers(); // The periodic check still sees the old list.
+          isListed.set(true);
+        });
 
     assertThatCode(() -> dial().close()).doesNotThrowAnyException();
   }
@@ -177,41 +182,17 @@ class ConnectionAcceptorTest {
   /** Rule N4. */
   @Test
   void theConnectionsOfARemovedServerAreClosed() throws Exception {
-    AtomicBoolean belongs = new AtomicBoolean(true);
-    HelloHandshake.GroupState group =
-        new HelloHandshake.GroupState() {
-          @Override
-          public Optional<String> groupHistoryId() {
-            return Optional.empty();
-          }
+    AtomicBoolean isListed = new AtomicBoolean(true);
+    restartWithCatalog(isListed, () -> {});
+    channel = dial();
+    // A reply shows that the server, too, has finished the handshake.
+    ask(new Command.DescribeServer());
 
-          @Override
-          public boolean hasMember(Channel other) {
-            return belongs.get();
-          }
-        };
-    try (ConnectionAcceptor ofOther =
-        new ConnectionAcceptor(
-            new MemoryNetwork(wire, ARCHIVE).listen("a0:2"),
-            new HelloHandshake("g", "a0", "test", group, env),
-            role,
-            () -> INFO,
-            metrics,
-            env)) {
-      ofOther.start();
-      GroupDialer dialer =
-          new GroupDialer(
-              new MemoryNetwork(wire, WORKER), new HelloHandshake("g", "w0", "test", env));
-      Channel opened = dialer.dial("a0", ofOther.address());
-      // A reply shows that the server, too, has finished the handshake.
-      opened.send(Frame.of(new Message.Request(new Command.DescribeServer())));
-      opened.receive();
-      belongs.set(false);
-      ofOther.closeRemovedPeers();
-      assertThatThrownBy(opened::receive).isInstanceOf(ChannelClosedException.class);
-      assertThatThrownBy(() -> dialer.dial("a0", ofOther.address()))
-          .hasMessageContaining("w0 does not belong to the group");
-    }
+    isListed.set(false);
+    connectionAcceptor.closeRemovedPeers();
+
+    assertThatThrownBy(channel::receive).isInstanceOf(ChannelClosedException.class);
+    assertThatThrownBy(this::dial).hasMessageContaining("w0 does not belong to the group");
   }
 
   @Test

@@ -339,7 +339,8 @@ class PoolFaultsIT {
     pool.restart().root.writeAtomically("small", new byte[100]);
     for (String kind : List.of("label", "label-copy", "table-.*", "journal-.*", "shards/.*")) {
       pool.root.writeAtomically("small", new byte[100]);
-      // Each scrub adds a table. A merge in the background would rewrite the corrupted file.
+      // Each scrub adds a metadata table to the pool. Merge the tables now, because a background
+      // merge would rewrite the corrupted file before the scrub reads it.
       pool.pool.requireOpen().runMaintenance();
       String file =
           pool.files("/d3").stream().filter(name -> name.matches(kind)).findFirst().orElseThrow();
