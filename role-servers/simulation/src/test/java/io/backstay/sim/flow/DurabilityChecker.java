@@ -272,12 +272,14 @@ final class DurabilityChecker {
     Optional<JsonNode> meta =
         group.server(archive).host().metadata("metadata", "volumes", volume.name());
     if (meta.isEmpty()) return;
-    requireLater(archive, meta.get().path("sessions"));
+    JsonNode sessions = meta.get().path("sessions");
+    requireLater(archive, sessions);
+    // A full backup closes older sessions, even if retention later removes its image.
+    there.follows = sessions.path("current").path("number").asInt();
     for (JsonNode image : meta.get().path("images")) {
       JsonNode base = image.path("base");
       if (base.isMissingNode() || base.isNull()) continue;
       int session = base.get("session").get("number").asInt();
-      there.follows = Math.max(there.follows, session);
       there.images.merge(session, base.get("begin").get("gid").asLong(), Math::max);
     }
   }

@@ -42,6 +42,9 @@ final class OperatorWorkload {
           ErrorCode.TOO_SMALL,
           ErrorCode.UNKNOWN_VOLUME);
 
+  private static final Set<OperationKind> REMOVING_POINTS =
+      Set.of(OperationKind.APPLY, OperationKind.MERGE, OperationKind.RETAIN);
+
   private static final Duration EXPORTED_FOR = Duration.ofMinutes(20);
   private static final int LISTED_WITHIN_TRIES = 5;
 
@@ -373,10 +376,10 @@ final class OperatorWorkload {
     return run;
   }
 
-  /** An apply needs free space until it deletes the diffs, so a full disk may refuse it. */
+  /** Removing points takes extra space until the old diffs are deleted. */
   private boolean isRefusedByFullDisk(StoredRun run, ErrorInfo error) {
     return error.code() == ErrorCode.TOO_SMALL
-        && (run.kind() == OperationKind.APPLY || run.kind() == OperationKind.RETAIN)
+        && REMOVING_POINTS.contains(run.kind())
         && group.servers().stream()
             .filter(server -> server.self().role() == Role.ARCHIVE)
             .anyMatch(archive -> archive.host().wasFullSince(run.beganNanos()));
