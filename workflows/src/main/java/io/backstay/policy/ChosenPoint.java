@@ -36,7 +36,7 @@ public record ChosenPoint(Point point, Optional<GapToRequestedTime> gap) {
   public enum StillValidReason {
     /** Nothing was written between the point and the requested time. */
     NOTHING_WRITTEN,
-    /** There may have been writes, but the gap is within the allowed maximum. */
+    /** There may have been writes, but only within the allowed gap before the requested time. */
     WITHIN_MAX_GAP;
 
     @JsonValue

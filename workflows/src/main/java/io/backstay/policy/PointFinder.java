@@ -54,8 +54,8 @@ public final class PointFinder {
     /**
      * The volume as it was at a given time.
      *
-     * @param maxGap maximum gap between the point and {@code time}, unless the gap is known to
-     *     contain no writes
+     * @param maxGap longest period before {@code time} whose writes may be missing from the point;
+     *     a period that is known to contain no writes does not count
      */
     record ByTime(Instant time, Duration maxGap) implements Query {}
 
@@ -205,15 +205,16 @@ public final class PointFinder {
                 .formatted(hint));
   }
 
-  /** Empty if the gap exceeds the allowed maximum and may contain writes. */
+  /** Empty if the point may lack writes from more than the allowed period before the time. */
   private static Optional<ChosenPoint.GapToRequestedTime> gap(Point before, Query.ByTime byTime) {
     Duration length = Duration.between(before.time(), byTime.time());
     if (before.matchesVolumeAt(byTime.time()))
       return Optional.of(
           new ChosenPoint.GapToRequestedTime(
               byTime.time(), length, ChosenPoint.StillValidReason.NOTHING_WRITTEN));
-    return Duration.between(before.earliestPossibleTime(), byTime.time()).compareTo(byTime.maxGap())
-            > 0
+    Instant lastMatch =
+        before.timeRange().map(Point.TimeRange::earliest).orElse(before.unchangedUntil());
+    return Duration.between(lastMatch, byTime.time()).compareTo(byTime.maxGap()) > 0
         ? Optional.empty()
         : Optional.of(
             new ChosenPoint.GapToRequestedTime(

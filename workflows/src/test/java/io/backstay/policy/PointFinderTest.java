@@ -119,7 +119,7 @@ class PointFinderTest {
             "gid 1 at 2026-11-21T08:00:00Z, 1m40s before 2026-11-21T08:01:40Z, with no writes in between");
     assertThat(quiet.gap().orElseThrow().evidence())
         .isEqualTo(ChosenPoint.StillValidReason.NOTHING_WRITTEN);
-    assertThat(error(CUTS, at(101, MAX_GAP)).found())
+    assertThat(error(CUTS, at(111, MAX_GAP)).found())
         .isEqualTo("before: gid 1 at 2026-11-21T08:00:00Z; after: gid 2 at 2026-11-21T08:03:20Z");
     ChosenPoint near = PointFinder.choose("vol0", CUTS, at(206, MAX_GAP));
     assertThat(near.description())
@@ -127,6 +127,16 @@ class PointFinderTest {
     assertThat(near.gap().orElseThrow().evidence())
         .isEqualTo(ChosenPoint.StillValidReason.WITHIN_MAX_GAP);
     assertThat(PointFinder.choose("vol0", CUTS, at(300, Duration.ZERO)).point().gid()).isEqualTo(3);
+  }
+
+  /** Rule M4: an idle volume is written to just before the requested time. */
+  @Test
+  void theGapLimitStartsAtTheFirstWriteAfterThePoint() throws Exception {
+    ChosenPoint chosen = PointFinder.choose("vol0", CUTS, at(110, MAX_GAP));
+
+    assertThat(chosen.point().gid()).isEqualTo(1);
+    assertThat(chosen.gap().orElseThrow().evidence())
+        .isEqualTo(ChosenPoint.StillValidReason.WITHIN_MAX_GAP);
   }
 
   /** A cut with an uncertain clock time, and no writes for two seconds. */

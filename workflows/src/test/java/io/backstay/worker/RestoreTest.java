@@ -8,6 +8,7 @@ import io.backstay.model.ErrorInfo;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.Point;
 import io.backstay.policy.ChosenPoint;
+import io.backstay.policy.PointFinder;
 import io.backstay.wire.Command;
 import io.backstay.workflow.restore.RestoreWorkflow;
 import io.backstay.workflow.retention.DeletePointWorkflow;
@@ -182,9 +183,10 @@ class RestoreTest {
     assertThat(result.time()).isEqualTo(second.time());
     assertThat(result.gapSeconds()).isEqualTo(30.0);
     assertThat(result.gapEvidence()).isEqualTo(ChosenPoint.StillValidReason.NOTHING_WRITTEN);
+    Instant beyondGap = quiet.plus(PointFinder.MAX_GAP).plusMillis(1);
     RestoreWorkflow.Input later =
         new RestoreWorkflow.Input(
-            "log0", null, quiet.plusMillis(1), null, null, "n0:/y", null, null, null, null);
+            "log0", null, beyondGap, null, null, "n0:/y", null, null, null, null);
     assertThat(group.expectError(later).found())
         .startsWith("before: gid 1 at")
         .contains("; after: gid 2");

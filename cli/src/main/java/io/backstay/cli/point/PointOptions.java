@@ -36,9 +36,8 @@ public final class PointOptions {
       names = "--max-gap",
       paramLabel = "D",
       description =
-          "With --at: accept a point that precedes the requested time by up to this interval,"
-              + " even if there were writes in between: 90s, 15m, 2h, 1d. Default: twice the"
-              + " interval between points.")
+          "With --at: accept a point that lacks the writes of up to this interval before the"
+              + " requested time: 90s, 15m, 2h, 1d. Default: twice the interval between points.")
   private String maxGap;
 
   /**

@@ -57,7 +57,7 @@ final class PointRoutes {
                   PointRoutes::point)
               .withOptionalParameter("at", "a time, as for --at")
               .withOptionalParameter(
-                  "maxGap", "how much older than 'at' the point may be, as for --max-gap")
+                  "maxGap", "longest period of missing writes before 'at', as for --max-gap")
               .withOptionalParameter("gid", "a gid, as for --gid")
               .withOptionalParameter("label", "a label, as for --label")
               .withOptionalParameter(

@@ -13,7 +13,7 @@ import java.util.stream.Stream;
  * command line.
  *
  * @param at selects the newest point that is valid for this time
- * @param maxGap how much older than {@code at} the point may be, such as "15m"; null for the
+ * @param maxGap longest period of missing writes before {@code at}, such as "15m"; null for the
  *     volume's default
  */
 public record PointSelector(Long gid, Instant at, String label, String maxGap) {

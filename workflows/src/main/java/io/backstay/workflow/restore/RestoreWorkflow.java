@@ -29,7 +29,7 @@ public interface RestoreWorkflow {
    * Specify at most one of gid, at and label. The default is the newest point.
    *
    * @param at selects the newest point that is valid for this time
-   * @param maxGap how much older than {@code at} the point may be, such as "15m"; null for the
+   * @param maxGap longest period of missing writes before {@code at}, such as "15m"; null for the
    *     volume's default
    * @param to {@code [HOST:]/absolute/path}
    * @param overwrite true if the target may contain data, in which case an operator has to approve

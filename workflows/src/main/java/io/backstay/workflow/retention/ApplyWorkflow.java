@@ -20,7 +20,7 @@ public interface ApplyWorkflow {
    * Specify exactly one of gid, at and label.
    *
    * @param at selects the newest point that is valid for this time
-   * @param maxGap how much older than {@code at} the point may be, such as "15m"; null for the
+   * @param maxGap longest period of missing writes before {@code at}, such as "15m"; null for the
    *     volume's default
    * @param archive server name; null for the volume's primary archive
    */
