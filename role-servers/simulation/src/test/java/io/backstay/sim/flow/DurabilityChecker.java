@@ -280,6 +280,7 @@ final class DurabilityChecker {
       JsonNode base = image.path("base");
       if (base.isMissingNode() || base.isNull()) continue;
       int session = base.get("session").get("number").asInt();
+      there.follows = Math.max(there.follows, session);
       there.images.merge(session, base.get("begin").get("gid").asLong(), Math::max);
     }
   }

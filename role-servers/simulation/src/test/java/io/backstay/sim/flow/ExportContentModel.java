@@ -122,13 +122,22 @@ final class ExportContentModel {
             .formatted(export, where, sector, found, base[sector], writes, least + 1));
   }
 
-  /** Checks the data in the next process, which then becomes the expected data. */
+  /**
+   * Checks the data in the next process, which then becomes the expected data. After a process
+   * crash, unflushed data is still only in the page cache, so a later power loss may discard it.
+   */
   void checkAfterRestart(ByteBuffer all, boolean afterPowerLoss) {
     for (int s = 0; s < base.length; s++) {
       long found = VolumeHistory.writeNumberIn(all, s, s);
       require(s, newest(s, afterPowerLoss), found, "the next process");
-      base[s] = found;
+      if (afterPowerLoss) {
+        base[s] = found;
+      } else if (since.containsKey(s)) {
+        Write survivor = new Write(found, s, s + 1, found == 0);
+        survivor.acknowledged(false);
+        since.get(s).add(survivor);
+      }
     }
-    since.clear();
+    if (afterPowerLoss) since.clear();
   }
 }

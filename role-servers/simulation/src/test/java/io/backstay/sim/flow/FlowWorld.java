@@ -41,7 +41,13 @@ import java.util.stream.Stream;
  */
 public final class FlowWorld {
   private static final FixedGroupKeys KEYS = new FixedGroupKeys();
-  private static final long STEPS_MAX = 1_500_000;
+
+  /** Catching up after hours without an archive takes millions of steps on a pool. */
+  private static final long STEPS_MAX = 6_000_000;
+
+  /** Faults stop after this many steps, so that a long outage cannot use up all steps. */
+  private static final long ACTING_STEPS_MAX = 500_000;
+
   private static final long POLL_INTERVAL_STEPS = 1_000;
   private static final Duration ACTING_MAX = Duration.ofHours(8);
   private static final Duration ENDS_WITHIN = Duration.ofHours(3);
@@ -389,7 +395,8 @@ public final class FlowWorld {
 
   private void awaitActing(List<Thread> acting) throws IOException, InterruptedException {
     long until = scheduler.nanos() + ACTING_MAX.toNanos();
-    while (acting.stream().anyMatch(Thread::isAlive) && scheduler.nanos() < until)
-      scheduler.sleep(Duration.ofSeconds(5).toNanos());
+    while (acting.stream().anyMatch(Thread::isAlive)
+        && scheduler.nanos() < until
+        && scheduler.steps() < ACTING_STEPS_MAX) scheduler.sleep(Duration.ofSeconds(5).toNanos());
   }
 }
