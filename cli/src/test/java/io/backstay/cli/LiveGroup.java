@@ -164,12 +164,12 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
     return new RunningCommand(String.join(" ", arguments), builder.start(), out, err);
   }
 
-  JsonNode status() {
+  public JsonNode status() {
     return backstay("status").validatedJson("status");
   }
 
   /** The state of a server, of "temporal" or of "supervisor". */
-  static String state(JsonNode status, String name) {
+  public static String state(JsonNode status, String name) {
     return one(status, name).path("state").asText();
   }
 

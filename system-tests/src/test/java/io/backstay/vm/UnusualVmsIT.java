@@ -375,12 +375,15 @@ class UnusualVmsIT {
         };
 
     try (LocalGroup local = group.local()) {
-      group.withoutRestarts(() ->
-          assertThatThrownBy(() -> local.client().vms().addToBackup(addition, killing, _ -> {}))
-              .hasMessageContaining("s0 stopped responding"));
+      group.withoutRestarts(() -> {
+        assertThatThrownBy(() -> local.client().vms().addToBackup(addition, killing, _ -> {}))
+            .hasMessageContaining("s0 stopped responding");
+        assertThat(group.runExpectingError("vm", "add", "dies"))
+            .contains("cannot tell whether the virtual machine 'dies' exists");
+      });
     }
 
-    Await.until("s0 is back", () -> group.backstay("vm", "list").out().contains("dies"));
+    Await.until("s0 is back", () -> group.isUp("s0"));
     group.runForked("vm", "add", "dies", "--schedule", "1d");
     assertThat(group.points("dies-vda")).hasSize(1);
   }

@@ -98,6 +98,10 @@ final class VmGroup implements AutoCloseable {
     return LocalGroup.of(group.directory());
   }
 
+  boolean isUp(String server) {
+    return LiveGroup.state(group.status(), server).equals("UP");
+  }
+
   void withoutRestarts(Executable steps) throws Throwable {
     group.withoutRestarts(steps);
   }

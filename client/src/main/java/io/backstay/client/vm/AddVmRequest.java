@@ -243,15 +243,19 @@ public record AddVmRequest(
       throws BackstayException {
     List<GroupVmInventory.HostedVm> found = vmInventory.findByName(name);
     if (found.size() == 1) return found.getFirst();
+    if (found.isEmpty() && !vmInventory.errors().isEmpty())
+      throw ErrorCode.UNREACHABLE
+          .exception("cannot tell whether the virtual machine '%s' exists".formatted(name))
+          .found("no responding host has it" + vmInventory.describeUnknownHosts())
+          .next("run 'backstay doctor', and repeat the command once its host responds");
     if (found.isEmpty())
       throw ErrorCode.NOT_FOUND
           .exception("there is no virtual machine '%s'".formatted(name))
           .found(
-              (vmInventory.all().isEmpty()
-                      ? VmClient.NONE
-                      : Names.formatFirstFew(
-                          vmInventory.all().stream().map(vm -> vm.vm().name()).toList()))
-                  + vmInventory.describeUnknownHosts())
+              vmInventory.all().isEmpty()
+                  ? VmClient.NONE
+                  : Names.formatFirstFew(
+                      vmInventory.all().stream().map(vm -> vm.vm().name()).toList()))
           .next("see: backstay vm list");
     throw ErrorCode.BAD_INPUT
         .exception("several hosts have a virtual machine '%s'".formatted(name))
