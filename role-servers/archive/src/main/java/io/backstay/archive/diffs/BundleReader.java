@@ -78,8 +78,10 @@ public final class BundleReader implements Closeable {
     try {
       for (; found < positions.length; found++)
         positions[found] = endOfFrame(found == 0 ? 0 : positions[found - 1]);
-    } catch (IOException e) {
+    } catch (DamagedDiffException e) {
       Arrays.fill(positions, found, positions.length, BundleTable.UNKNOWN);
+    } catch (IOException e) {
+      Arrays.fill(positions, found, positions.length, BundleTable.UNREADABLE);
     }
     return new BundleTable(first.members(), positions);
   }
@@ -115,6 +117,8 @@ public final class BundleReader implements Closeable {
   }
 
   private byte[] read(long from, long to) throws IOException {
+    if (to == BundleTable.UNREADABLE)
+      throw new IOException("cannot locate a frame in %s because of a read error".formatted(file));
     if (from < 0
         || to - from < Integer.BYTES
         || to > sizeBytes()

@@ -34,8 +34,11 @@ import java.util.Optional;
 public final class BundleTable {
   static final int BYTES_MAX = 1 << 20;
 
-  /** The position of a frame that cannot be found. */
+  /** The position of a frame that cannot be found because the file is corrupt. */
   static final int UNKNOWN = -1;
+
+  /** The position of a frame that cannot be found because of a read error. */
+  static final int UNREADABLE = -2;
 
   private static final long MAGIC = 0x4c444e42_54534b42L;
   private static final int VERSION = 1;

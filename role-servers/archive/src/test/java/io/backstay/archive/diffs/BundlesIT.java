@@ -2,6 +2,7 @@ package io.backstay.archive.diffs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.archive.diffs.DiffGenerator.GeneratedDiff;
 import io.backstay.chain.BundleName;
@@ -233,6 +234,22 @@ class BundlesIT {
     store.compactBundles();
     reopen();
     assertIntact(1, 9);
+  }
+
+  @Test
+  void aReadErrorThatHidesFramesIsNotReportedAsCorruption() throws IOException {
+    bundle();
+    disk.failReads(DIFFS + FIRST, files().sizeBytes(FIRST) / 2, Long.MAX_VALUE);
+    reopen();
+    StoredDiff last = store.all().get(3);
+
+    try (DiffStore.Pin pin = store.pin(List.of(last)).orElseThrow()) {
+      assertThatThrownBy(() -> assertContent(pin, last))
+          .isInstanceOf(IOException.class)
+          .isNotInstanceOf(DamagedDiffException.class);
+      disk.clearFaults();
+      assertContent(pin, last);
+    }
   }
 
   @Test
