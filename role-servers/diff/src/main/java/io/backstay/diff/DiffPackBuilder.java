@@ -1,6 +1,7 @@
 package io.backstay.diff;
 
 import io.backstay.model.Compression;
+import io.backstay.platform.BufferPool;
 import io.backstay.wdiff.DiffPack;
 import io.backstay.wdiff.DiffRecord;
 import io.backstay.wdiff.DiffRecord.Kind;
@@ -65,7 +66,7 @@ final class DiffPackBuilder implements AutoCloseable {
 
   /** Allocates its own buffer, which grows as needed. */
   DiffPackBuilder(Compression compression) {
-    this(compression, ByteBuffer.allocateDirect(FIRST_BUFFER_BYTES));
+    this(compression, allocate(FIRST_BUFFER_BYTES));
   }
 
   DiffPackBuilder(Compression compression, ByteBuffer memory) {
@@ -193,8 +194,9 @@ final class DiffPackBuilder implements AutoCloseable {
     pack = larger.put(pack.slice(DiffPack.HEADER_BYTES, bodyBytes()));
   }
 
+  /** Aligned, so that the way a pack is split into writes does not depend on its address. */
   private static ByteBuffer allocate(int bytes) {
-    return ByteBuffer.allocateDirect(bytes).position(DiffPack.HEADER_BYTES);
+    return BufferPool.allocateAligned(bytes).position(DiffPack.HEADER_BYTES);
   }
 
   @Override
