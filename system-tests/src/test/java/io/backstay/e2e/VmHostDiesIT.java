@@ -49,6 +49,19 @@ class VmHostDiesIT {
   private static final String SUMS = "cd /srv; sha256sum data /dev/vdb /etc/fstab";
   private static final Duration AWAIT_MAX = Duration.ofMinutes(10);
 
+  /** Shows whether a guest had I/O errors, stopped in its firmware or panicked. */
+  private static final String DIAGNOSE_GUEST =
+      """
+      set +e
+      virsh domstate --reason %1$s
+      virsh qemu-monitor-command %1$s '{"execute":"query-blockstats"}' | jq -c '.return[] | [.qdev, .stats.rd_bytes, .stats.failed_rd_operations, .stats.failed_wr_operations]'
+      virsh qemu-monitor-command %1$s --hmp info registers | grep IP=
+      tail -5 /var/log/libvirt/qemu/%1$s.log
+      virsh dump --memory-only %1$s /var/tmp/memory
+      grep -aoE '(Kernel panic - not syncing: [^%%]|I/O error, dev [^%%]|BUG: [^%%]|error opening channel)[[:print:]]*' /var/tmp/memory | sort -u | head -40
+      tail -40 /var/lib/backstay/group/logs/{s0,a0}.log
+      """;
+
   private static final String GUEST =
       """
       <domain type='qemu'><name>web</name><memory unit='MiB'>384</memory>
@@ -286,7 +299,11 @@ class VmHostDiesIT {
   }
 
   private void awaitAgent(String host, String vm) throws Exception {
-    await("the agent of " + vm, () -> TestHypervisors.isAgentResponding(hosts, host, vm));
+    try {
+      await("the agent of " + vm, () -> TestHypervisors.isAgentResponding(hosts, host, vm));
+    } catch (AssertionError e) {
+      throw new AssertionError(hosts.run(host, DIAGNOSE_GUEST.formatted(vm)).toString(), e);
+    }
   }
 
   /** Runs shell commands in the guest, and returns their output. */
