@@ -59,7 +59,7 @@ class VmHostDiesIT {
       tail -5 /var/log/libvirt/qemu/%1$s.log
       virsh dump --memory-only %1$s /var/tmp/memory
       grep -aoE '(Kernel panic - not syncing: [^%%]|I/O error, dev [^%%]|BUG: [^%%]|error opening channel)[[:print:]]*' /var/tmp/memory | sort -u | head -40
-      tail -40 /var/lib/backstay/group/logs/{s0,a0}.log
+      tail -n 40 /var/lib/backstay/group/logs/{s0,a0}.log
       """;
 
   private static final String GUEST =
