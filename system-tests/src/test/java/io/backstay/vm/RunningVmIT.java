@@ -179,7 +179,6 @@ class RunningVmIT {
                 .toString()
                 .contains("now is running"));
     for (String server : List.of("s0", "a0", "w0")) group.kill(server);
-    assertThat(vm.virsh("domblkerror", "now")).doesNotContain("vd");
     // A guest that is switched off before its data has arrived gets that data all the same.
     vm.virsh("destroy", "now");
     CompletableFuture<LiveGroup.CommandResult> repeated =

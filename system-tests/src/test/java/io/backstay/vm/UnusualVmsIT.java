@@ -349,6 +349,37 @@ class UnusualVmsIT {
   }
 
   @Test
+  void aGuestThatNeedsItsBackupIsPausedWhileTheStorageServerIsDown() throws Throwable {
+    define("early", disk(image("early-a", 39), "vda"));
+    group.runForked("vm", "add", "early", "--schedule", "1d");
+    Path noCopy = host.installVirshHook("blockpull", "exit 1");
+    String to = directory.toString();
+    group.runForked("vm", "restore", "early", "--as", "early2", "--start", "--to", to, "--detach");
+    Await.until("the start", () -> host.isActive("early2") && state("early2").contains("running"));
+
+    group.withoutRestarts(() -> {
+      group.kill("s0");
+      host.virsh("reset", "early2"); // The firmware reads the boot sector.
+      Await.until("the pause", () -> state("early2").equals("paused (I/O error)"));
+    });
+    Await.until("the guest to resume", () -> state("early2").contains("running"));
+    Files.delete(noCopy);
+    group.runForked("run", "wait", "restore-vm/early/s0/early2");
+
+    assertThat(state("early2")).contains("running");
+    assertThat(host.virsh("dumpxml", "early2", "--inactive")).doesNotContain("error_policy");
+    host.virsh("destroy", "early2");
+  }
+
+  private String state(String vm) {
+    try {
+      return host.virsh("domstate", "--reason", vm).strip();
+    } catch (IOException | InterruptedException e) {
+      throw new AssertionError(e);
+    }
+  }
+
+  @Test
   void addingAVmFailsIfItsStorageServerDiesMeanwhile() throws Throwable {
     define("dies", disk(image("dies-a", 37), "vda"));
     var addition =

@@ -51,6 +51,9 @@ public final class Libvirt {
   /** VIR_DOMAIN_PAUSED. */
   private static final String PAUSED = "  state.state=3";
 
+  /** VIR_DOMAIN_PAUSED_IOERROR. */
+  private static final String IO_ERROR = "  state.reason=5";
+
   private static final QemuCommand KEY_FILE =
       new QemuCommand("qom-get", Map.of("path", "/objects/masterKey0", "property", "file"));
 
@@ -390,6 +393,11 @@ public final class Libvirt {
     return virsh("domstats", "--state", uuid).lines().anyMatch(SHUT_DOWN::equals);
   }
 
+  /** Whether the VM is defined. An undefined VM exists only until it stops. */
+  boolean isPersistent(String uuid) throws IOException {
+    return virsh("list", "--all", "--persistent", "--uuid").lines().anyMatch(uuid::equals);
+  }
+
   /** Whether the VM has saved memory, from which it resumes when started. */
   boolean hasSavedMemory(String uuid) throws IOException {
     return virsh("list", "--inactive", "--with-managed-save", "--uuid")
@@ -440,6 +448,12 @@ public final class Libvirt {
   boolean isPausedSinceStart(String uuid) throws IOException {
     String output = virsh("domstats", "--state", "--block", uuid);
     return output.lines().anyMatch(PAUSED::equals) && !HAS_READ.matcher(output).find();
+  }
+
+  /** Resumes the VM if QEMU has paused it after an I/O error. QEMU then repeats the request. */
+  void resumeAfterIoError(String uuid) throws IOException {
+    List<String> state = virsh("domstats", "--state", uuid).lines().toList();
+    if (state.contains(PAUSED) && state.contains(IO_ERROR)) virsh("resume", uuid);
   }
 
   /** Switches the VM off, like a power failure. */

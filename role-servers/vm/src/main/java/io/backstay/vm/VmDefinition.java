@@ -21,8 +21,8 @@ import org.w3c.dom.Node;
 
 /** The definition of a virtual machine, in libvirt's XML format. */
 record VmDefinition(String xml) {
-  /** How long a guest waits for a storage server that serves its disk, before it sees an error. */
-  private static final String RECONNECT_SECONDS = "86400";
+  /** The attributes of a disk's driver that say what happens after an I/O error. */
+  private static final List<String> ERROR_POLICIES = List.of("error_policy", "rerror_policy");
 
   /** Elements that VMs cannot share, such as host devices and host directories. */
   private static final List<String> ORIGINALS = List.of("genid", "hostdev", "filesystem");
@@ -129,6 +129,29 @@ record VmDefinition(String xml) {
   /** This definition after the disk's own file has received all its data. */
   VmDefinition withoutBacking(String target) throws IOException {
     return edited(domain -> remove(drives(domain).get(target), "backingStore"));
+  }
+
+  /** This definition with the error policies that these disks have in {@code original}. */
+  VmDefinition withErrorPoliciesOf(VmDefinition original, Set<String> targets) throws IOException {
+    Element originalDomain = VirtualMachine.root(original.xml);
+    return edited(domain -> {
+      for (String target : targets)
+        driver(domain, target)
+            .ifPresent(driver -> copyErrorPolicies(driver(originalDomain, target), driver));
+    });
+  }
+
+  private static Optional<Element> driver(Element domain, String target) {
+    return Optional.ofNullable(drives(domain).get(target))
+        .flatMap(disk -> VirtualMachine.firstChild(disk, "driver"));
+  }
+
+  private static void copyErrorPolicies(Optional<Element> from, Element to) {
+    for (String policy : ERROR_POLICIES) {
+      to.removeAttribute(policy);
+      from.filter(driver -> driver.hasAttribute(policy))
+          .ifPresent(driver -> to.setAttribute(policy, driver.getAttribute(policy)));
+    }
   }
 
   /**
@@ -341,8 +364,10 @@ record VmDefinition(String xml) {
     Element host = child(source, "host");
     host.setAttribute("transport", "unix");
     host.setAttribute("socket", newDisk.socket().get().toString());
-    child(source, "reconnect").setAttribute("delay", RECONNECT_SECONDS);
     child(below, "backingStore");
+    // QEMU pauses the guest while the socket's server is down, instead of passing errors to it.
+    Element driver = VirtualMachine.firstChild(disk, "driver").orElseThrow();
+    ERROR_POLICIES.forEach(policy -> driver.setAttribute(policy, "stop"));
   }
 
   private static Element child(Element parent, String name) {

@@ -38,6 +38,8 @@ import org.slf4j.LoggerFactory;
  * <p><b>Order.</b> The former definition is saved and all new files are durable before the VM is
  * defined, so a VM that has the new disks is complete. With {@code --start}, the disks are overlays
  * on {@link RemotePointDisk}s, which are served until neither the files nor libvirt refer to them.
+ * If the guest needs them while this server is down, QEMU pauses it, and the next process resumes
+ * it.
  */
 final class VmRestoreTask {
   private static final Logger LOG = LoggerFactory.getLogger(VmRestoreTask.class);
@@ -370,6 +372,7 @@ final class VmRestoreTask {
 
   private void stream() throws IOException {
     Optional<VmDefinition> current = libvirt.liveDefinition(job.uuid());
+    if (current.isPresent()) libvirt.resumeAfterIoError(job.uuid());
     long done = 0;
     for (VmRestorePreview.Disk disk : job.preview().disks()) {
       if (verified.contains(disk.target())) done += disk.sizeBytes();
@@ -380,6 +383,7 @@ final class VmRestoreTask {
     bytesDone = done;
     if (verified.size() < job.preview().disks().size()) return;
     removeBacking();
+    restoreErrorPolicies();
     if (current.isPresent() && libvirt.isPausedSinceStart(job.uuid()))
       libvirt.forcePowerOff(job.uuid());
     finish();
@@ -446,6 +450,13 @@ final class VmRestoreTask {
     }
   }
 
+  /** Takes effect at the VM's next start, because libvirt cannot change a running disk's policy. */
+  private void restoreErrorPolicies() throws IOException {
+    if (!libvirt.isPersistent(job.uuid())) return;
+    VmDefinition stored = libvirt.persistentDefinition(job.uuid());
+    libvirt.define(stored.withErrorPoliciesOf(restores.bundle(job).definition(), verified));
+  }
+
   private void failIncomplete(VmRestorePreview.Disk disk) throws IOException {
     fail(
         ErrorInfo.of(
@@ -465,6 +476,7 @@ final class VmRestoreTask {
   private void rehearse() throws IOException {
     RehearsalBootMonitor monitor = new RehearsalBootMonitor(context, job);
     if (job.rehearsal().isEmpty() && !isCancelled) {
+      if (isRunning()) libvirt.resumeAfterIoError(job.uuid());
       Optional<VmInfo.BootRehearsalResult> outcome = monitor.outcome();
       if (outcome.isEmpty()) return;
       job = restores.save(job.withRehearsalResult(outcome.get()));
