@@ -135,6 +135,11 @@ public record Point(
     return timeRange.isEmpty() && !then.isBefore(time) && !then.isAfter(unchangedUntil());
   }
 
+  /** The earliest time at which the first write after this point may have occurred. */
+  public Instant earliestNextWrite() {
+    return timeRange.map(TimeRange::earliest).orElse(unchangedUntil());
+  }
+
   /** The time until which the volume is known to have stayed in this state. */
   public Instant unchangedUntil() {
     return quietUntil.orElse(time);

@@ -205,16 +205,18 @@ public final class PointFinder {
                 .formatted(hint));
   }
 
-  /** Empty if the point may lack writes from more than the allowed period before the time. */
+  /**
+   * Empty if the first write that the point lacks may be more than the maximum gap before the
+   * requested time.
+   */
   private static Optional<ChosenPoint.GapToRequestedTime> gap(Point before, Query.ByTime byTime) {
     Duration length = Duration.between(before.time(), byTime.time());
     if (before.matchesVolumeAt(byTime.time()))
       return Optional.of(
           new ChosenPoint.GapToRequestedTime(
               byTime.time(), length, ChosenPoint.StillValidReason.NOTHING_WRITTEN));
-    Instant lastMatch =
-        before.timeRange().map(Point.TimeRange::earliest).orElse(before.unchangedUntil());
-    return Duration.between(lastMatch, byTime.time()).compareTo(byTime.maxGap()) > 0
+    return Duration.between(before.earliestNextWrite(), byTime.time()).compareTo(byTime.maxGap())
+            > 0
         ? Optional.empty()
         : Optional.of(
             new ChosenPoint.GapToRequestedTime(

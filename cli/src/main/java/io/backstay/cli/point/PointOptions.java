@@ -36,8 +36,8 @@ public final class PointOptions {
       names = "--max-gap",
       paramLabel = "D",
       description =
-          "With --at: accept a point that lacks the writes of up to this interval before the"
-              + " requested time: 90s, 15m, 2h, 1d. Default: twice the interval between points.")
+          "With --at: accept a point if the first write that it lacks is at most this long before"
+              + " the requested time: 90s, 15m, 2h, 1d. Default: twice the interval between points.")
   private String maxGap;
 
   /**

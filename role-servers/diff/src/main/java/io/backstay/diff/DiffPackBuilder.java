@@ -194,7 +194,11 @@ final class DiffPackBuilder implements AutoCloseable {
     pack = larger.put(pack.slice(DiffPack.HEADER_BYTES, bodyBytes()));
   }
 
-  /** Aligned, so that the way a pack is split into writes does not depend on its address. */
+  /**
+   * Aligned buffers are written directly, and others are first copied in parts. Without alignment,
+   * the size of writes would depend on the buffer's address, and simulations would not repeat
+   * exactly.
+   */
   private static ByteBuffer allocate(int bytes) {
     return BufferPool.allocateAligned(bytes).position(DiffPack.HEADER_BYTES);
   }

@@ -390,10 +390,14 @@ public final class Libvirt {
 
   /** Whether the guest shut itself down rather than being killed. */
   boolean wasShutDown(String uuid) throws IOException {
-    return virsh("domstats", "--state", uuid).lines().anyMatch(SHUT_DOWN::equals);
+    return stateLines(uuid).contains(SHUT_DOWN);
   }
 
-  /** Whether the VM is defined. An undefined VM exists only until it stops. */
+  private List<String> stateLines(String uuid) throws IOException {
+    return virsh("domstats", "--state", uuid).lines().toList();
+  }
+
+  /** Whether the VM is persistent. libvirt forgets a transient VM as soon as it stops. */
   boolean isPersistent(String uuid) throws IOException {
     return virsh("list", "--all", "--persistent", "--uuid").lines().anyMatch(uuid::equals);
   }
@@ -450,9 +454,12 @@ public final class Libvirt {
     return output.lines().anyMatch(PAUSED::equals) && !HAS_READ.matcher(output).find();
   }
 
-  /** Resumes the VM if QEMU has paused it after an I/O error. QEMU then repeats the request. */
+  /**
+   * Resumes the VM if QEMU has paused it after an I/O error. QEMU then retries the request. Does
+   * nothing if the host has no such VM.
+   */
   void resumeAfterIoError(String uuid) throws IOException {
-    List<String> state = virsh("domstats", "--state", uuid).lines().toList();
+    List<String> state = ifVmExists(uuid, () -> stateLines(uuid)).orElse(List.of());
     if (state.contains(PAUSED) && state.contains(IO_ERROR)) virsh("resume", uuid);
   }
 

@@ -335,20 +335,22 @@ record VmDefinition(String xml) {
     BLOCK_DEVICE
   }
 
-  private static void insert(Element drive, Path file, String format) {
+  /** Makes the file the drive's source, and returns the drive's driver element. */
+  private static Element insert(Element drive, Path file, String format) {
     drive.setAttribute("type", "file");
     for (String old : SOURCE) remove(drive, old);
-    VirtualMachine.firstChild(drive, "driver")
-        .orElseGet(() -> child(drive, "driver"))
-        .setAttribute("type", format);
-    if (!format.equals("qcow2"))
-      remove(VirtualMachine.firstChild(drive, "driver").orElseThrow(), "metadata_cache");
+    Element driver =
+        VirtualMachine.firstChild(drive, "driver").orElseGet(() -> child(drive, "driver"));
+    driver.setAttribute("type", format);
+    if (!format.equals("qcow2")) remove(driver, "metadata_cache");
     child(drive, "source").setAttribute("file", file.toString());
+    return driver;
   }
 
   private static void use(Element disk, RestoredDisk newDisk) {
     disk.setAttribute("device", "disk");
-    insert(disk, newDisk.file(), newDisk.kind() == DiskFormat.QCOW2 ? "qcow2" : "raw");
+    Element driver =
+        insert(disk, newDisk.file(), newDisk.kind() == DiskFormat.QCOW2 ? "qcow2" : "raw");
     if (newDisk.kind() == DiskFormat.BLOCK_DEVICE) {
       disk.setAttribute("type", "block");
       remove(disk, "source");
@@ -365,8 +367,8 @@ record VmDefinition(String xml) {
     host.setAttribute("transport", "unix");
     host.setAttribute("socket", newDisk.socket().get().toString());
     child(below, "backingStore");
-    // QEMU pauses the guest while the socket's server is down, instead of passing errors to it.
-    Element driver = VirtualMachine.firstChild(disk, "driver").orElseThrow();
+    // While the storage server that serves the backup is down, QEMU pauses the guest instead of
+    // reporting I/O errors to it.
     ERROR_POLICIES.forEach(policy -> driver.setAttribute(policy, "stop"));
   }
 

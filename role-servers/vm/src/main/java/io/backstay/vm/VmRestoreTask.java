@@ -38,8 +38,8 @@ import org.slf4j.LoggerFactory;
  * <p><b>Order.</b> The former definition is saved and all new files are durable before the VM is
  * defined, so a VM that has the new disks is complete. With {@code --start}, the disks are overlays
  * on {@link RemotePointDisk}s, which are served until neither the files nor libvirt refer to them.
- * If the guest needs them while this server is down, QEMU pauses it, and the next process resumes
- * it.
+ * If the guest needs data from the backup while this server is down, QEMU pauses the guest. This
+ * server resumes the guest after restarting.
  */
 final class VmRestoreTask {
   private static final Logger LOG = LoggerFactory.getLogger(VmRestoreTask.class);
@@ -372,7 +372,7 @@ final class VmRestoreTask {
 
   private void stream() throws IOException {
     Optional<VmDefinition> current = libvirt.liveDefinition(job.uuid());
-    if (current.isPresent()) libvirt.resumeAfterIoError(job.uuid());
+    libvirt.resumeAfterIoError(job.uuid());
     long done = 0;
     for (VmRestorePreview.Disk disk : job.preview().disks()) {
       if (verified.contains(disk.target())) done += disk.sizeBytes();
@@ -382,8 +382,7 @@ final class VmRestoreTask {
     }
     bytesDone = done;
     if (verified.size() < job.preview().disks().size()) return;
-    removeBacking();
-    restoreErrorPolicies();
+    detachFromBackup();
     if (current.isPresent() && libvirt.isPausedSinceStart(job.uuid()))
       libvirt.forcePowerOff(job.uuid());
     finish();
@@ -441,19 +440,17 @@ final class VmRestoreTask {
     return false;
   }
 
-  /** libvirt usually updates the stored definition too, but not if somebody has edited it. */
-  private void removeBacking() throws IOException {
-    for (VmRestorePreview.Disk disk : job.preview().disks()) {
-      Optional<VmDefinition> stored = libvirt.findPersistentDefinition(job.uuid());
-      if (stored.isPresent() && stored.get().usesBackingSocket(job.files().socket(disk.target())))
-        libvirt.define(stored.get().withoutBacking(disk.target()));
-    }
-  }
-
-  /** Takes effect at the VM's next start, because libvirt cannot change a running disk's policy. */
-  private void restoreErrorPolicies() throws IOException {
+  /**
+   * Updates the definition for the VM's next start: the disks get their original error policies
+   * back, and no longer refer to the backup. libvirt usually removes those references itself, but
+   * not if somebody has edited the definition. It cannot change the policy of a running disk.
+   */
+  private void detachFromBackup() throws IOException {
     if (!libvirt.isPersistent(job.uuid())) return;
     VmDefinition stored = libvirt.persistentDefinition(job.uuid());
+    for (String target : verified)
+      if (stored.usesBackingSocket(job.files().socket(target)))
+        stored = stored.withoutBacking(target);
     libvirt.define(stored.withErrorPoliciesOf(restores.bundle(job).definition(), verified));
   }
 
@@ -476,7 +473,7 @@ final class VmRestoreTask {
   private void rehearse() throws IOException {
     RehearsalBootMonitor monitor = new RehearsalBootMonitor(context, job);
     if (job.rehearsal().isEmpty() && !isCancelled) {
-      if (isRunning()) libvirt.resumeAfterIoError(job.uuid());
+      libvirt.resumeAfterIoError(job.uuid());
       Optional<VmInfo.BootRehearsalResult> outcome = monitor.outcome();
       if (outcome.isEmpty()) return;
       job = restores.save(job.withRehearsalResult(outcome.get()));

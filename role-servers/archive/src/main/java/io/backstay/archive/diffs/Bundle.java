@@ -34,7 +34,7 @@ final class Bundle {
     BlockDevice openWdiff() throws IOException {
       int[] positions = table.positionsOf(index);
       // The read error that hid the frames may have been temporary.
-      if (positions[positions.length - 1] < 0) {
+      if (BundleTable.hasMissingFrames(positions)) {
         bundle.evictTable();
         positions = bundle.table().positionsOf(index);
       }

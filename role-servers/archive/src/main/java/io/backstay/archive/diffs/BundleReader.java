@@ -79,7 +79,7 @@ public final class BundleReader implements Closeable {
       for (; found < positions.length; found++)
         positions[found] = endOfFrame(found == 0 ? 0 : positions[found - 1]);
     } catch (DamagedDiffException e) {
-      Arrays.fill(positions, found, positions.length, BundleTable.UNKNOWN);
+      Arrays.fill(positions, found, positions.length, BundleTable.CORRUPT);
     } catch (IOException e) {
       Arrays.fill(positions, found, positions.length, BundleTable.UNREADABLE);
     }

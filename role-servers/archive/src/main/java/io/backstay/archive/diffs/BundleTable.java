@@ -35,7 +35,7 @@ public final class BundleTable {
   static final int BYTES_MAX = 1 << 20;
 
   /** The position of a frame that cannot be found because the file is corrupt. */
-  static final int UNKNOWN = -1;
+  static final int CORRUPT = -1;
 
   /** The position of a frame that cannot be found because of a read error. */
   static final int UNREADABLE = -2;
@@ -106,6 +106,15 @@ public final class BundleTable {
   /** The position of each of a member's frames, and the end of the last. */
   int[] positionsOf(int member) {
     return Arrays.copyOfRange(positions, firstFrames[member], firstFrames[member + 1] + 1);
+  }
+
+  /**
+   * Whether the positions of a member include {@link #CORRUPT} or {@link #UNREADABLE}. A frame can
+   * only be found from the one before it, so it is enough to check the last position.
+   */
+  static boolean hasMissingFrames(int[] positions) {
+    int last = positions[positions.length - 1];
+    return last == CORRUPT || last == UNREADABLE;
   }
 
   int memoryBytes() {

@@ -274,7 +274,8 @@ final class DurabilityChecker {
     if (meta.isEmpty()) return;
     JsonNode sessions = meta.get().path("sessions");
     requireLater(archive, sessions);
-    // A full backup closes older sessions, even if retention later removes its image.
+    // After a full backup, the archive rejects the diffs of older sessions, even if retention later
+    // removes that backup's image.
     there.follows = sessions.path("current").path("number").asInt();
     for (JsonNode image : meta.get().path("images")) {
       JsonNode base = image.path("base");

@@ -376,7 +376,10 @@ final class OperatorWorkload {
     return run;
   }
 
-  /** Removing points takes extra space until the old diffs are deleted. */
+  /**
+   * Whether a run that removes points failed because an archive's disk was full. That is expected,
+   * because such a run needs extra space until the old diffs are deleted.
+   */
   private boolean isRefusedByFullDisk(StoredRun run, ErrorInfo error) {
     return error.code() == ErrorCode.TOO_SMALL
         && REMOVING_POINTS.contains(run.kind())

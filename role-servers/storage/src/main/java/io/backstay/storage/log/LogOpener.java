@@ -183,8 +183,8 @@ final class LogOpener {
     for (TailEntry entry : recoveredState.entries()) memory.checkData(entry);
     requireContinued(sector, memory, recoveredState);
     // If the cuts file lost a durable entry, this server would appear to have been rolled back,
-    // because other servers know of later cuts. If the tail's CUTS mark is set, the incomplete
-    // entry comes from an interrupted write instead, and no other server has learned of that cut.
+    // because other servers know of later cuts. The tail's CUTS mark is set while an entry is being
+    // written. If it is still set, the write was interrupted, and no other server knows of the cut.
     if (cuts.isTruncated()
         && !recoveredState.flushMarks().contains(TailMemory.UnconfirmedFlushFlag.CUTS))
       throw new CutsMismatchException("the cuts file of %s is truncated".formatted(log), true);
