@@ -350,7 +350,10 @@ class UnusualVmsIT {
 
   @Test
   void aGuestThatNeedsItsBackupIsPausedWhileTheStorageServerIsDown() throws Throwable {
-    define("early", disk(image("early-a", 39), "vda"));
+    String withOwnPolicy =
+        disk(image("early-b", 40), "vdb")
+            .replace("<source", "<driver error_policy='enospace'/><source");
+    define("early", disk(image("early-a", 39), "vda") + withOwnPolicy);
     group.runForked("vm", "add", "early", "--schedule", "1d");
     Path noCopy = host.installVirshHook("blockpull", "exit 1");
     String to = directory.toString();
@@ -363,11 +366,14 @@ class UnusualVmsIT {
       Await.until("the pause", () -> state("early2").equals("paused (I/O error)"));
     });
     Await.until("the guest to resume", () -> state("early2").contains("running"));
+    Await.until("the warning", () -> group.processes().logs().contains("resumed early2"));
     Files.delete(noCopy);
     group.runForked("run", "wait", "restore-vm/early/s0/early2");
 
     assertThat(state("early2")).contains("running");
-    assertThat(host.virsh("dumpxml", "early2", "--inactive")).doesNotContain("error_policy");
+    assertThat(host.virsh("dumpxml", "early2", "--inactive"))
+        .containsOnlyOnce("error_policy")
+        .contains("error_policy='enospace'");
     host.virsh("destroy", "early2");
   }
 

@@ -457,10 +457,14 @@ public final class Libvirt {
   /**
    * Resumes the VM if QEMU has paused it after an I/O error. QEMU then retries the request. Does
    * nothing if the host has no such VM.
+   *
+   * @return whether the VM was resumed
    */
-  void resumeAfterIoError(String uuid) throws IOException {
+  boolean resumeAfterIoError(String uuid) throws IOException {
     List<String> state = ifVmExists(uuid, () -> stateLines(uuid)).orElse(List.of());
-    if (state.contains(PAUSED) && state.contains(IO_ERROR)) virsh("resume", uuid);
+    if (!state.contains(PAUSED) || !state.contains(IO_ERROR)) return false;
+    virsh("resume", uuid);
+    return true;
   }
 
   /** Switches the VM off, like a power failure. */

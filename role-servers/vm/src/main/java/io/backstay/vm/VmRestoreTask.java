@@ -58,6 +58,9 @@ final class VmRestoreTask {
   /** The targets of the disks whose data has arrived and is durable. */
   private final Set<String> verified = new HashSet<>();
 
+  /** Whether the previous poll found the guest paused, and resumed it. */
+  private boolean wasResumed;
+
   private volatile VmRestoreJob job;
   private volatile long bytesDone;
   private volatile Optional<String> error = Optional.empty();
@@ -372,7 +375,7 @@ final class VmRestoreTask {
 
   private void stream() throws IOException {
     Optional<VmDefinition> current = libvirt.liveDefinition(job.uuid());
-    libvirt.resumeAfterIoError(job.uuid());
+    resumeGuest();
     long done = 0;
     for (VmRestorePreview.Disk disk : job.preview().disks()) {
       if (verified.contains(disk.target())) done += disk.sizeBytes();
@@ -386,6 +389,14 @@ final class VmRestoreTask {
     if (current.isPresent() && libvirt.isPausedSinceStart(job.uuid()))
       libvirt.forcePowerOff(job.uuid());
     finish();
+  }
+
+  /** A lasting error, such as a full disk, pauses the guest again at once; it is logged once. */
+  private void resumeGuest() throws IOException {
+    boolean isResumed = libvirt.resumeAfterIoError(job.uuid());
+    if (isResumed && !wasResumed)
+      LOG.warn("resumed {}, which QEMU had paused after an I/O error", job.preview().vm());
+    wasResumed = isResumed;
   }
 
   private boolean isRemote(VmDefinition definition, VmRestorePreview.Disk disk) throws IOException {
@@ -473,7 +484,7 @@ final class VmRestoreTask {
   private void rehearse() throws IOException {
     RehearsalBootMonitor monitor = new RehearsalBootMonitor(context, job);
     if (job.rehearsal().isEmpty() && !isCancelled) {
-      libvirt.resumeAfterIoError(job.uuid());
+      resumeGuest();
       Optional<VmInfo.BootRehearsalResult> outcome = monitor.outcome();
       if (outcome.isEmpty()) return;
       job = restores.save(job.withRehearsalResult(outcome.get()));
