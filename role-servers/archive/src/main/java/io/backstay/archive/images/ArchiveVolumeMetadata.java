@@ -33,7 +33,7 @@ import java.util.stream.Stream;
  * The metadata of one volume at an archive. Each update replaces all of it, so one write creates or
  * deletes a point.
  *
- * @param images the points, oldest first, gids ascending
+ * @param images sorted by gid, whatever their order of arrival
  * @param partial an image whose transfer is not complete; the next run resumes it
  * @param holds markers that protect points from deletion
  * @param nextGid greater than every gid that was ever issued, even after points are deleted
@@ -131,7 +131,9 @@ public record ArchiveVolumeMetadata(
 
   public ArchiveVolumeMetadata {
     deletedPoints = deletedPoints == null ? Map.of() : Map.copyOf(deletedPoints);
-    images = List.copyOf(images);
+    // A replication can commit an old image after a full backup has committed a newer one.
+    images =
+        images.stream().sorted(Comparator.comparingLong(image -> image.point().gid())).toList();
     holds = List.copyOf(holds);
     Objects.requireNonNull(sessions, "sessions");
     Objects.requireNonNull(ledger, "ledger");
@@ -414,11 +416,8 @@ public record ArchiveVolumeMetadata(
     return change(builder -> builder.policies = policies.withSharedPolicy(policy, now));
   }
 
-  /** A copy of this metadata with different images, sorted by gid. */
   public ArchiveVolumeMetadata withImages(List<ImageRecord> newImages) {
-    List<ImageRecord> next =
-        newImages.stream().sorted(Comparator.comparingLong(image -> image.point().gid())).toList();
-    return change(builder -> builder.images = next);
+    return change(builder -> builder.images = newImages);
   }
 
   /** Adds a hold. If the operation already has a hold, the one that lasts longer is kept. */

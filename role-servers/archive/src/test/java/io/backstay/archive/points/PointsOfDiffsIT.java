@@ -110,6 +110,18 @@ class PointsOfDiffsIT {
     assertEveryPointIsWhatTheVolumeWas();
   }
 
+  /** A replication can finish after a full backup. Damage reports rely on the order of images. */
+  @Test
+  void anOldImageThatArrivesLastDoesNotCountAsTheNewest() throws Exception {
+    takeDirtyImage();
+    fixture.addImage(history, 0, 0, random);
+
+    assertThat(fixture.store.get(VOLUME).images())
+        .extracting(image -> image.point().gid())
+        .containsExactly(0L, 3L);
+    assertEveryPointIsWhatTheVolumeWas();
+  }
+
   @Test
   void aGapEndsTheChain() throws Exception {
     fixture.addImage(history, 0, 0, random);
