@@ -149,11 +149,14 @@ final class ArchiveWorkload {
     // While the clocks differ too much, no point expires (rule T3).
     if (run.outcome().orElseThrow() instanceof SimulatedRunOutcome.Refused(ErrorInfo error)
         && error.code() == ErrorCode.CLOCK_SKEW) return;
-    done(run, WorkResult.Retained.class);
+    WorkResult.Retained retained = done(run, WorkResult.Retained.class);
     // There may be newer points by now.
     long newest = staying.stream().reduce(0L, Math::max);
     Set<Long> left =
         gids(volume, archive).stream().filter(gid -> gid <= newest).collect(Collectors.toSet());
+    // A point that arrived after the plan can displace an older one, as with "the last 4".
+    boolean isPlanOutdated = retained.kept() + retained.removed() > plan.kept() + plan.removed();
+    if (isPlanOutdated && staying.containsAll(left)) return;
     if (!left.equals(staying) || (plan.nextGid().isEmpty() && left.size() != plan.kept()))
       throw new InvariantViolation(
           "T2",

@@ -232,14 +232,20 @@ final class ConvergenceChecker {
     }
   }
 
-  /** Images of a session at an archive. */
+  /**
+   * Images of a session at an archive. Omits an image that arrived after a newer one, because the
+   * archive may already have deleted the diffs between them.
+   */
   private List<BaseImage> images(FlowVolumeModel volume, String archive, int session)
       throws IOException {
     List<BaseImage> bases = new ArrayList<>();
     Optional<JsonNode> meta =
         group.server(archive).host().metadata("metadata", "volumes", volume.name());
     if (meta.isEmpty()) return bases;
-    for (JsonNode image : meta.get().path("images")) {
+    long firstSerialOfNewer = Long.MAX_VALUE;
+    for (JsonNode image : meta.get().path("images").valueStream().toList().reversed()) {
+      if (image.get("serial").asLong() > firstSerialOfNewer) continue;
+      firstSerialOfNewer = image.get("serial").asLong();
       JsonNode base = image.path("base");
       if (base.path("session").path("number").asInt(-1) == session)
         bases.add(new BaseImage(base.at("/begin/gid").asLong(), base.at("/end/gid").asLong()));
