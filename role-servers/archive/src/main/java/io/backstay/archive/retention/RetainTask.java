@@ -9,6 +9,7 @@ import io.backstay.archive.points.RansomwareAlert;
 import io.backstay.archive.points.RestorablePoints;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
+import io.backstay.model.Hold;
 import io.backstay.model.Point;
 import io.backstay.model.PointRemovalDecision;
 import io.backstay.model.PointRemovalPreview;
@@ -29,6 +30,7 @@ import io.backstay.wire.SharedRetentionLookup;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -58,6 +60,7 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
   private final MergeTask mergeTask;
   private final ApplyTask applyTask;
   private final RetentionLocker locks;
+  private final UnreadableDiffGuard unreadableDiffGuard;
 
   public RetainTask(
       ServerContext context,
@@ -76,6 +79,7 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
     this.mergeTask = mergeTask;
     this.applyTask = applyTask;
     this.locks = locks;
+    this.unreadableDiffGuard = new UnreadableDiffGuard(diffStores, points, context.env()::nanoTime);
   }
 
   /**
@@ -221,7 +225,7 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
         .authoriseExpiry(operation.volume(), operation.operationId(), context.env().now());
     recordOverlappingPolicies(store.get(operation.volume()), retain);
     ArchiveVolumeMetadata volume = store.get(operation.volume());
-    RestorablePoints restorables = points.restorablePoints(volume);
+    RestorablePoints restorables = unreadableDiffGuard.requireAllPoints(volume);
     RetainedGids decisions =
         new RetainedGids(
             LazyRemovalDecisions.of(
@@ -307,12 +311,12 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
     if (decisions.leadingRemovedCount() == 0)
       return new Completion<>(
           result,
-          before -> withoutUnneeded(before, decisions),
+          before -> withoutUnneeded(before, decided, decisions),
           () -> diffStores.writeNotesAndPruneFiles(volume));
     Completion<ArchiveVolumeMetadata> applied = apply(operation, oldest);
     return new Completion<>(
         result,
-        before -> withoutUnneeded(applied.effect().apply(before), decisions),
+        before -> withoutUnneeded(applied.effect().apply(before), decided, decisions),
         applied.cleanup());
   }
 
@@ -358,17 +362,37 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
         });
   }
 
+  /**
+   * Drops the images that no retained point needs. A point that has become unreadable keeps its
+   * image if it was to be retained or is held.
+   *
+   * @param decided the points at the time of the decisions
+   */
   private ArchiveVolumeMetadata withoutUnneeded(
-      ArchiveVolumeMetadata before, RetainedGids decisions) throws IOException {
+      ArchiveVolumeMetadata before, RestorablePoints decided, RetainedGids decisions)
+      throws IOException {
     LongPredicate held = validator.heldGids(before);
-    Set<Long> needed =
-        points
-            .restorablePoints(before)
-            .imageSerials(gid -> !decisions.isRemoved(gid) || held.test(gid));
+    LongPredicate stays = gid -> !decisions.isRemoved(gid) || held.test(gid);
+    RestorablePoints now = points.restorablePoints(before);
+    Set<Long> needed = new HashSet<>(now.imageSerials(stays));
+    needed.addAll(decided.imageSerials(gid -> stays.test(gid) && isUnreadable(now, gid)));
+    long lastUnreadableHold =
+        validator.holds(before).stream()
+            .mapToLong(Hold::gid)
+            .filter(gid -> isUnreadable(now, gid))
+            .max()
+            .orElse(-1);
     long newest = decisions.newest();
     return before.withImages(
         before.images().stream()
-            .filter(image -> needed.contains(image.serial()) || image.point().gid() > newest)
+            .filter(image ->
+                needed.contains(image.serial())
+                    || image.point().gid() > newest
+                    || image.point().gid() <= lastUnreadableHold)
             .toList());
+  }
+
+  private static boolean isUnreadable(RestorablePoints restorables, long gid) {
+    return restorables.imageSerialOfPoint(gid).isEmpty();
   }
 }

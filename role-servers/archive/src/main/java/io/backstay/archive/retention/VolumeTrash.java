@@ -262,6 +262,8 @@ public final class VolumeTrash {
   private ArchiveVolumeMetadata without(ArchiveVolumeMetadata now, long gid)
       throws BackstayException, IOException {
     removal.requireStillNotHeld(now, held -> held == gid);
+    // Points that are temporarily unreadable may need the image.
+    if (diffStores.diffStore(now.volume()).hasRetryableDiffs()) return now;
     RestorablePoints restorables = points.restorablePoints(now);
     Set<Long> needed = restorables.imageSerials(otherGid -> otherGid != gid);
     List<ImageRecord> images =

@@ -1,0 +1,99 @@
+package io.backstay.archive.points;
+
+import static io.backstay.archive.points.HistoryFixture.VOLUME;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.backstay.archive.diffs.DiffGenerator;
+import io.backstay.model.ErrorCode;
+import io.backstay.model.Hold;
+import io.backstay.model.OperationReport;
+import io.backstay.model.OperationReport.State;
+import io.backstay.model.RetentionPolicy;
+import io.backstay.model.Work;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.util.Optional;
+import java.util.Random;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** A read error hides all points of an image, which then appears to be unused (rule T2). */
+@Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class RetentionDuringReadErrorsIT {
+  private static final int SECTORS = 1001;
+  private static final long LABELLED = 2;
+  private static final RetentionPolicy LAST_ONE =
+      new RetentionPolicy(1, Duration.ZERO, 0, 0, 0, 0, 0, ZoneOffset.UTC);
+
+  private volatile Instant now = Instant.parse("2027-01-01T00:00:00Z");
+  private final HistoryFixture fixture = new HistoryFixture(() -> now);
+  private final Random random = new Random(11);
+  private final DiffGenerator history = new DiffGenerator(random, SECTORS, 1, 0);
+
+  @BeforeEach
+  void hideThePointsOfTheFirstImage() throws Exception {
+    fixture.start();
+    fixture.add(SECTORS * 512L);
+    for (long gid = 1; gid <= 6; gid++) {
+      history.write(10);
+      boolean isLabelled = gid == LABELLED;
+      fixture.send(history.cut(isLabelled, Optional.of("before-upgrade").filter(_ -> isLabelled)));
+    }
+    fixture.addImage(history, 0, 1, random);
+    fixture.addImage(history, 4, 4, random);
+    fixture.run("set", HistoryFixture.setRetentionWork(LAST_ONE));
+
+    fixture.disk.failReads("/state/volumes/vol0/diffs/1-0-1.side", 0, Long.MAX_VALUE);
+    fixture.stop();
+    fixture.start();
+    assertThat(fixture.gids()).containsExactly(4L, 5L, 6L);
+  }
+
+  @AfterEach
+  void stop() throws Exception {
+    fixture.stop();
+  }
+
+  @Test
+  void retentionIsSuspendedUntilTheDiffIsReadable() throws Exception {
+    OperationReport suspended = retain("first");
+    assertThat(suspended.error().orElseThrow().code()).isEqualTo(ErrorCode.WRONG_STATE);
+    assertThat(suspended.error().orElseThrow().found()).contains("Input/output error");
+
+    fixture.disk.clearFaults();
+    assertThat(retain("second").state()).isEqualTo(State.DONE);
+    assertThat(fixture.gids()).doesNotContain(5L);
+    assertThat(fixture.image(LABELLED)).isEqualTo(history.imageAt(LABELLED));
+  }
+
+  @Test
+  void aDiffThatStaysUnreadableSuspendsRetentionForAWeek() throws Exception {
+    retain("first");
+    now = now.plus(Duration.ofDays(6));
+    assertThat(retain("second").state()).isNotEqualTo(State.DONE);
+
+    now = now.plus(Duration.ofDays(2));
+    assertThat(retain("third").state()).isEqualTo(State.DONE);
+    assertThat(fixture.store.get(VOLUME).images()).hasSize(1);
+  }
+
+  @Test
+  void aHeldPointKeepsItsImageAfterThatWeek() throws Exception {
+    Hold hold = new Hold("export", LABELLED, now.plus(Duration.ofDays(30)));
+    fixture.store.update(VOLUME, before -> before.withHold(hold));
+    retain("first");
+    now = now.plus(Duration.ofDays(8));
+    assertThat(retain("second").state()).isEqualTo(State.DONE);
+
+    fixture.disk.clearFaults();
+    fixture.histories.diffStore(VOLUME).retryUnreadable();
+    assertThat(fixture.image(LABELLED)).isEqualTo(history.imageAt(LABELLED));
+  }
+
+  private OperationReport retain(String operation) throws Exception {
+    return fixture.run(operation, new Work.Retain());
+  }
+}
