@@ -14,8 +14,10 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -31,8 +33,10 @@ final class UnreadableDiffGuard {
   private final PointResolver points;
   private final LongSupplier nanoTime;
 
-  /** When each volume's retention was suspended. A restart of the archive extends a suspension. */
-  private final Map<String, Long> suspendedAtNanos = new ConcurrentHashMap<>();
+  /** Keyed by volume. A restart of the archive extends all suspensions. */
+  private final Map<String, Suspension> suspensions = new ConcurrentHashMap<>();
+
+  private record Suspension(Set<Diff> gaps, long startNanos) {}
 
   UnreadableDiffGuard(DiffStoreRegistry diffStores, PointResolver points, LongSupplier nanoTime) {
     this.diffStores = diffStores;
@@ -59,8 +63,9 @@ final class UnreadableDiffGuard {
             .filter(gap -> gap.diff().from().begin() < newest)
             .distinct()
             .toList();
-    if (gaps.isEmpty()) suspendedAtNanos.remove(volume.volume());
-    else if (!hasSuspensionExpired(volume.volume())) throw suspendedError(volume.volume(), gaps);
+    if (gaps.isEmpty()) suspensions.remove(volume.volume());
+    else if (!hasSuspensionExpired(volume.volume(), gaps))
+      throw suspendedError(volume.volume(), gaps);
     return listed;
   }
 
@@ -68,9 +73,16 @@ final class UnreadableDiffGuard {
     return diffs.hasRetryableDiffs() ? diffs.excludedDiffs() : List.of();
   }
 
-  private boolean hasSuspensionExpired(String volume) {
+  /** Each new gap starts a new suspension, even if an older gap already counts as lost. */
+  private boolean hasSuspensionExpired(String volume, List<UnreadableDiff> unreadable) {
+    Set<Diff> gaps = unreadable.stream().map(UnreadableDiff::diff).collect(Collectors.toSet());
     long now = nanoTime.getAsLong();
-    return now - suspendedAtNanos.computeIfAbsent(volume, _ -> now) > SUSPENSION_MAX.toNanos();
+    Suspension suspension =
+        suspensions.merge(
+            volume,
+            new Suspension(gaps, now),
+            (old, fresh) -> old.gaps().containsAll(gaps) ? old : fresh);
+    return now - suspension.startNanos() > SUSPENSION_MAX.toNanos();
   }
 
   private static BackstayException suspendedError(String volume, List<UnreadableDiff> gaps) {

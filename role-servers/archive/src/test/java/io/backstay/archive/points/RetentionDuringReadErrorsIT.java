@@ -4,6 +4,7 @@ import static io.backstay.archive.points.HistoryFixture.VOLUME;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.archive.diffs.DiffGenerator;
+import io.backstay.archive.diffs.DiffStore;
 import io.backstay.model.ErrorCode;
 import io.backstay.model.Hold;
 import io.backstay.model.OperationReport;
@@ -78,6 +79,16 @@ class RetentionDuringReadErrorsIT {
     now = now.plus(Duration.ofDays(2));
     assertThat(retain("third").state()).isEqualTo(State.DONE);
     assertThat(fixture.store.get(VOLUME).images()).hasSize(1);
+  }
+
+  @Test
+  void aNewGapStartsANewSuspension() throws Exception {
+    retain("first");
+    now = now.plus(Duration.ofDays(8));
+    DiffStore diffs = fixture.histories.diffStore(VOLUME);
+    diffs.excludeUnreadable(diffs.all().getFirst(), "bad sector");
+
+    assertThat(retain("second").state()).isNotEqualTo(State.DONE);
   }
 
   @Test
