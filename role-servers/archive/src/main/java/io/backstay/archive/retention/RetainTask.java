@@ -38,6 +38,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.LongPredicate;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -96,7 +98,8 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
       throws IOException {
     ArchiveVolumeMetadata volume = locks.metadataWithRequiredLocks(before);
     Function<Point, PointRemovalDecision> wanted =
-        policyDecider(volume, restorables.points(), policy, former);
+        policyDecider(volume, restorables.points(), policy, former)
+            .andThen(protectingUnreadableHolds(volume, restorables));
     Optional<RansomwareAlert> rewrite = points.findRansomwareAlert(volume);
     if (rewrite.isPresent()) return wanted.andThen(rewrite.get()::overrideDecisionToRetain);
     Set<Long> hashBackupGids =
@@ -108,8 +111,33 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
         .andThen(decision ->
             decision.isRetained() || !junctions.contains(decision.gid())
                 ? decision
-                : junction(decision))
+                : retained(decision, ChainBoundaryPoints.REASON))
         .andThen(decision -> RetentionLocker.addLockInfoToDecision(volume, decision));
+  }
+
+  /**
+   * An apply must not pass a held point, even an unreadable one. So the last readable point before
+   * it is retained, or else the oldest point.
+   */
+  private UnaryOperator<PointRemovalDecision> protectingUnreadableHolds(
+      ArchiveVolumeMetadata volume, RestorablePoints restorables) {
+    Optional<Point> oldest = restorables.pointsIncludingDeleted().stream().findFirst();
+    Set<Long> limits =
+        unreadableHeldGids(volume, restorables)
+            .flatMap(gid -> restorables.newestUpTo(gid).or(() -> oldest).stream())
+            .map(Point::gid)
+            .collect(Collectors.toSet());
+    return decision ->
+        decision.isRetained() || !limits.contains(decision.gid())
+            ? decision
+            : retained(decision, "protects a locked or held point that is unreadable");
+  }
+
+  private Stream<Long> unreadableHeldGids(
+      ArchiveVolumeMetadata volume, RestorablePoints restorables) {
+    return validator.holds(volume).stream()
+        .map(Hold::gid)
+        .filter(gid -> isUnreadable(restorables, gid));
   }
 
   /** What the policies alone decide, regardless of whether the points can actually be removed. */
@@ -158,9 +186,9 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
     };
   }
 
-  private static PointRemovalDecision junction(PointRemovalDecision decision) {
+  private static PointRemovalDecision retained(PointRemovalDecision decision, String reason) {
     return new PointRemovalDecision(
-        decision.gid(), decision.time(), decision.label(), List.of(ChainBoundaryPoints.REASON));
+        decision.gid(), decision.time(), decision.label(), List.of(reason));
   }
 
   /** Shows the effect of a policy, without changing anything. */
@@ -376,12 +404,7 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
     RestorablePoints now = points.restorablePoints(before);
     Set<Long> needed = new HashSet<>(now.imageSerials(stays));
     needed.addAll(decided.imageSerials(gid -> stays.test(gid) && isUnreadable(now, gid)));
-    long lastUnreadableHold =
-        validator.holds(before).stream()
-            .mapToLong(Hold::gid)
-            .filter(gid -> isUnreadable(now, gid))
-            .max()
-            .orElse(-1);
+    long lastUnreadableHold = unreadableHeldGids(before, now).reduce(-1L, Math::max);
     long newest = decisions.newest();
     return before.withImages(
         before.images().stream()

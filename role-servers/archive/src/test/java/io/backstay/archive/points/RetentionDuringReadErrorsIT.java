@@ -25,6 +25,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class RetentionDuringReadErrorsIT {
   private static final int SECTORS = 1001;
+  private static final int CUTS_PER_DAY = 17_280;
   private static final long LABELLED = 2;
   private static final RetentionPolicy LAST_ONE =
       new RetentionPolicy(1, Duration.ZERO, 0, 0, 0, 0, 0, ZoneOffset.UTC);
@@ -95,6 +96,8 @@ class RetentionDuringReadErrorsIT {
   void aHeldPointKeepsItsImageAfterThatWeek() throws Exception {
     Hold hold = new Hold("export", LABELLED, now.plus(Duration.ofDays(30)));
     fixture.store.update(VOLUME, before -> before.withHold(hold));
+    // With more than a week of points, the policy no longer keeps the oldest listed one.
+    for (int day = 0; day < 9; day++) fixture.send(history.mergedCuts(CUTS_PER_DAY, 1));
     retain("first");
     now = now.plus(Duration.ofDays(8));
     assertThat(retain("second").state()).isEqualTo(State.DONE);
