@@ -262,8 +262,9 @@ public final class VolumeTrash {
   private ArchiveVolumeMetadata without(ArchiveVolumeMetadata now, long gid)
       throws BackstayException, IOException {
     removal.requireStillNotHeld(now, held -> held == gid);
-    // Points that are temporarily unreadable may need the image.
-    if (diffStores.diffStore(now.volume()).hasRetryableDiffs()) return now;
+    // Points behind an unreadable diff may need the image, so leave the decision to retention.
+    if (diffStores.diffStore(now.volume()).excludedDiffs().stream()
+        .anyMatch(unreadable -> unreadable.diff().to().end() > gid)) return now;
     RestorablePoints restorables = points.restorablePoints(now);
     Set<Long> needed = restorables.imageSerials(otherGid -> otherGid != gid);
     List<ImageRecord> images =

@@ -107,6 +107,24 @@ class RetentionDuringReadErrorsIT {
     assertThat(fixture.image(LABELLED)).isEqualTo(history.imageAt(LABELLED));
   }
 
+  @Test
+  void aFullDiskKeepsAnImageThatHiddenPointsMayNeed() throws Exception {
+    fixture.addImage(history, 0, 0, random);
+    assertThat(fixture.run("delete", HistoryFixture.deleteWork(0)).state()).isEqualTo(State.DONE);
+
+    assertThat(fixture.trash.purgeForSpace()).isFalse();
+  }
+
+  @Test
+  void aFullDiskPurgesADeletedImageAfterTheUnreadableDiff() throws Exception {
+    fixture.addImage(history, 5, 5, random);
+    fixture.addImage(history, 6, 6, random);
+    assertThat(fixture.run("delete", HistoryFixture.deleteWork(5)).state()).isEqualTo(State.DONE);
+
+    assertThat(fixture.trash.purgeForSpace()).isTrue();
+    assertThat(fixture.image(6)).isEqualTo(history.imageAt(6));
+  }
+
   private OperationReport retain(String operation) throws Exception {
     return fixture.run(operation, new Work.Retain());
   }
