@@ -62,7 +62,7 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
   private final MergeTask mergeTask;
   private final ApplyTask applyTask;
   private final RetentionLocker locks;
-  private final UnreadableDiffGuard unreadableDiffGuard;
+  private final RetentionSuspender suspender;
 
   public RetainTask(
       ServerContext context,
@@ -81,7 +81,7 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
     this.mergeTask = mergeTask;
     this.applyTask = applyTask;
     this.locks = locks;
-    this.unreadableDiffGuard = new UnreadableDiffGuard(diffStores, points, context.env()::nanoTime);
+    this.suspender = new RetentionSuspender(diffStores, points, context.env()::nanoTime);
   }
 
   /**
@@ -253,7 +253,7 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
         .authoriseExpiry(operation.volume(), operation.operationId(), context.env().now());
     recordOverlappingPolicies(store.get(operation.volume()), retain);
     ArchiveVolumeMetadata volume = store.get(operation.volume());
-    RestorablePoints restorables = unreadableDiffGuard.requireAllPoints(volume);
+    RestorablePoints restorables = suspender.listPointsUnlessSuspended(volume);
     RetainedGids decisions =
         new RetainedGids(
             LazyRemovalDecisions.of(

@@ -21,7 +21,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** A read error hides all points of an image, which then appears to be unused (rule T2). */
+/**
+ * A read error hides all points of an image. Retention deletes images without points, so it must
+ * wait (rule T2).
+ */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class RetentionDuringReadErrorsIT {
   private static final int SECTORS = 1001;
@@ -83,7 +86,18 @@ class RetentionDuringReadErrorsIT {
   }
 
   @Test
-  void aNewGapStartsANewSuspension() throws Exception {
+  void aCorruptDiffSuspendsRetentionToo() throws Exception {
+    fixture.disk.clearFaults();
+    DiffStore diffs = fixture.histories.diffStore(VOLUME);
+    diffs.retryUnreadable();
+    diffs.excludeUnreadable(diffs.all().getFirst(), "checksum mismatch");
+
+    assertThat(retain("first").error().orElseThrow().found()).contains("checksum mismatch");
+    assertThat(fixture.store.get(VOLUME).images()).hasSize(2);
+  }
+
+  @Test
+  void anotherUnreadableDiffStartsANewSuspension() throws Exception {
     retain("first");
     now = now.plus(Duration.ofDays(8));
     DiffStore diffs = fixture.histories.diffStore(VOLUME);
@@ -96,7 +110,8 @@ class RetentionDuringReadErrorsIT {
   void aHeldPointKeepsItsImageAfterThatWeek() throws Exception {
     Hold hold = new Hold("export", LABELLED, now.plus(Duration.ofDays(30)));
     fixture.store.update(VOLUME, before -> before.withHold(hold));
-    // With more than a week of points, the policy no longer keeps the oldest listed one.
+    // Retention keeps the first point of each of the last 7 days. After nine days, it therefore
+    // tries to remove the oldest listed point.
     for (int day = 0; day < 9; day++) fixture.send(history.mergedCuts(CUTS_PER_DAY, 1));
     retain("first");
     now = now.plus(Duration.ofDays(8));

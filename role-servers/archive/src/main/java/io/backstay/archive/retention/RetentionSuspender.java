@@ -21,12 +21,15 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Suspends retention while diffs are unreadable because of an error that may be temporary. The
+ * Suspends a volume's retention while some of its diffs are unreadable, missing or corrupt. The
  * points after such a diff are not listed, so the policy cannot keep them, and their image would
  * appear to be unused.
  */
-final class UnreadableDiffGuard {
-  /** After this period, the diffs count as lost, so that one bad sector cannot fill the disk. */
+final class RetentionSuspender {
+  /**
+   * After this period, retention resumes and may delete the unlisted points. Otherwise, one bad
+   * sector would eventually fill the disk.
+   */
   private static final Duration SUSPENSION_MAX = Duration.ofDays(7);
 
   private final DiffStoreRegistry diffStores;
@@ -36,60 +39,57 @@ final class UnreadableDiffGuard {
   /** Keyed by volume. A restart of the archive extends all suspensions. */
   private final Map<String, Suspension> suspensions = new ConcurrentHashMap<>();
 
-  private record Suspension(Set<Diff> gaps, long startNanos) {}
+  private record Suspension(Set<Diff> causes, long startNanos) {}
 
-  UnreadableDiffGuard(DiffStoreRegistry diffStores, PointResolver points, LongSupplier nanoTime) {
+  RetentionSuspender(DiffStoreRegistry diffStores, PointResolver points, LongSupplier nanoTime) {
     this.diffStores = diffStores;
     this.points = points;
     this.nanoTime = nanoTime;
   }
 
   /**
-   * Returns the points on which retention may base its decisions.
+   * Returns the points on which retention may base its decisions. Once a suspension has expired,
+   * the points behind the unreadable diffs are missing from the result.
    *
    * @throws BackstayException with {@link ErrorCode#WRONG_STATE} while retention is suspended
    */
-  RestorablePoints requireAllPoints(ArchiveVolumeMetadata volume)
+  RestorablePoints listPointsUnlessSuspended(ArchiveVolumeMetadata volume)
       throws BackstayException, IOException {
     DiffStore diffs = diffStores.diffStore(volume.volume());
     if (diffs.hasRetryableDiffs()) diffs.retryUnreadable();
     // A diff can become readable or unreadable while the points are being listed.
-    List<UnreadableDiff> before = retryableGaps(diffs);
+    List<UnreadableDiff> before = diffs.excludedDiffs();
     RestorablePoints listed = points.restorablePoints(volume);
-    // Diffs after the newest listed point are safe, because retention always keeps that point.
+    // Retention always keeps the newest listed point, and thus the image that later diffs need.
     long newest = listed.newest().map(Point::gid).orElse(-1L);
-    List<UnreadableDiff> gaps =
-        Stream.concat(before.stream(), retryableGaps(diffs).stream())
-            .filter(gap -> gap.diff().from().begin() < newest)
+    List<UnreadableDiff> causes =
+        Stream.concat(before.stream(), diffs.excludedDiffs().stream())
+            .filter(unreadable -> unreadable.diff().from().begin() < newest)
             .distinct()
             .toList();
-    if (gaps.isEmpty()) suspensions.remove(volume.volume());
-    else if (!hasSuspensionExpired(volume.volume(), gaps))
-      throw suspendedError(volume.volume(), gaps);
+    if (causes.isEmpty()) suspensions.remove(volume.volume());
+    else if (!hasSuspensionExpired(volume.volume(), causes))
+      throw suspendedError(volume.volume(), causes);
     return listed;
   }
 
-  private static List<UnreadableDiff> retryableGaps(DiffStore diffs) {
-    return diffs.hasRetryableDiffs() ? diffs.excludedDiffs() : List.of();
-  }
-
-  /** Each new gap starts a new suspension, even if an older gap already counts as lost. */
+  /** Each newly unreadable diff starts a new suspension, even if an earlier one has expired. */
   private boolean hasSuspensionExpired(String volume, List<UnreadableDiff> unreadable) {
-    Set<Diff> gaps = unreadable.stream().map(UnreadableDiff::diff).collect(Collectors.toSet());
+    Set<Diff> causes = unreadable.stream().map(UnreadableDiff::diff).collect(Collectors.toSet());
     long now = nanoTime.getAsLong();
     Suspension suspension =
         suspensions.merge(
             volume,
-            new Suspension(gaps, now),
-            (old, fresh) -> old.gaps().containsAll(gaps) ? old : fresh);
+            new Suspension(causes, now),
+            (old, fresh) -> old.causes().containsAll(causes) ? old : fresh);
     return now - suspension.startNanos() > SUSPENSION_MAX.toNanos();
   }
 
-  private static BackstayException suspendedError(String volume, List<UnreadableDiff> gaps) {
+  private static BackstayException suspendedError(String volume, List<UnreadableDiff> causes) {
     return ErrorCode.WRONG_STATE
         .exception("retention is suspended, because some restore points cannot be read")
         .attempted("remove old points of " + volume)
-        .found(UnreadableDiff.summarizeList(gaps, Diff::toString))
+        .found(UnreadableDiff.summarizeList(causes, Diff::toString))
         .next(
             "check the archive's disk. Retention resumes when the files are readable again, or after %d days"
                 .formatted(SUSPENSION_MAX.toDays()));
