@@ -23,4 +23,9 @@ public record PointRemovalDecision(
   public boolean isRetained() {
     return !reasons.isEmpty();
   }
+
+  /** Keeps the point for this reason, unless it is already kept for another. */
+  public PointRemovalDecision orRetain(String reason) {
+    return isRetained() ? this : new PointRemovalDecision(gid, time, label, List.of(reason));
+  }
 }

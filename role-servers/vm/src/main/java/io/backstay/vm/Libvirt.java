@@ -45,13 +45,13 @@ public final class Libvirt {
   private static final Pattern NUMBER = Pattern.compile("\\d+");
   private static final Pattern VERSION = Pattern.compile("QEMU (\\d+)\\.");
 
-  /** VIR_DOMAIN_SHUTOFF_SHUTDOWN, with its leading spaces. */
+  /** The line of {@code virsh domstats} for VIR_DOMAIN_SHUTOFF_SHUTDOWN. */
   private static final String SHUT_DOWN = "  state.reason=1";
 
-  /** VIR_DOMAIN_PAUSED. */
+  /** The line of {@code virsh domstats} for VIR_DOMAIN_PAUSED. */
   private static final String PAUSED = "  state.state=3";
 
-  /** VIR_DOMAIN_PAUSED_IOERROR. */
+  /** The line of {@code virsh domstats} for VIR_DOMAIN_PAUSED_IOERROR. */
   private static final String IO_ERROR = "  state.reason=5";
 
   private static final QemuCommand KEY_FILE =

@@ -306,10 +306,8 @@ public record ArchiveVolumeMetadata(
    */
   public ArchiveVolumeMetadata withCommittedImage(ImageRecord image) {
     return change(builder -> {
+      commit(builder, image);
       builder.state = State.ARCHIVED;
-      builder.images = new ArrayList<>(images);
-      builder.images.add(image);
-      builder.partial = Optional.empty();
       builder.nextGid = Math.max(nextGid, image.point().gid() + 1);
       if (isLogged()) builder.sessions = sessions.withCurrent(image.base().session());
     });
@@ -317,8 +315,12 @@ public record ArchiveVolumeMetadata(
 
   /** Turns the partial image into a point that is older than the newest. Sessions do not change. */
   public ArchiveVolumeMetadata withCommittedOlderImage(ImageRecord image) {
-    return withImages(Stream.concat(images.stream(), Stream.of(image)).toList())
-        .change(builder -> builder.partial = Optional.empty());
+    return change(builder -> commit(builder, image));
+  }
+
+  private void commit(Builder builder, ImageRecord image) {
+    builder.images = Stream.concat(images.stream(), Stream.of(image)).toList();
+    builder.partial = Optional.empty();
   }
 
   /** Makes sure that no later point gets a gid below this one. */

@@ -206,9 +206,6 @@ public record RansomwareAlert(Instant since, Instant until, long bytes) {
   }
 
   public PointRemovalDecision overrideDecisionToRetain(PointRemovalDecision decision) {
-    return decision.isRetained()
-        ? decision
-        : new PointRemovalDecision(
-            decision.gid(), decision.time(), decision.label(), List.of(description()));
+    return decision.orRetain(description());
   }
 }

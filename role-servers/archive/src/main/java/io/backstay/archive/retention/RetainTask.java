@@ -109,15 +109,16 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
     Set<Long> junctions = ChainBoundaryPoints.of(volume, restorables, hashBackupGids, retainedGids);
     return wanted
         .andThen(decision ->
-            decision.isRetained() || !junctions.contains(decision.gid())
-                ? decision
-                : retained(decision, ChainBoundaryPoints.REASON))
+            junctions.contains(decision.gid())
+                ? decision.orRetain(ChainBoundaryPoints.REASON)
+                : decision)
         .andThen(decision -> RetentionLocker.addLockInfoToDecision(volume, decision));
   }
 
   /**
-   * An apply must not pass a held point, even an unreadable one. So the last readable point before
-   * it is retained, or else the oldest point.
+   * An apply deletes all points before the oldest retained one, including unreadable points. To
+   * protect a held point that is unreadable, retains the last readable point before it, or else the
+   * oldest point.
    */
   private UnaryOperator<PointRemovalDecision> protectingUnreadableHolds(
       ArchiveVolumeMetadata volume, RestorablePoints restorables) {
@@ -128,9 +129,9 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
             .map(Point::gid)
             .collect(Collectors.toSet());
     return decision ->
-        decision.isRetained() || !limits.contains(decision.gid())
-            ? decision
-            : retained(decision, "protects a locked or held point that is unreadable");
+        limits.contains(decision.gid())
+            ? decision.orRetain("protects a locked or held point that is unreadable")
+            : decision;
   }
 
   private Stream<Long> unreadableHeldGids(
@@ -184,11 +185,6 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
                 point, others.get(i).apply(point).map(List::of).orElse(List.of()));
       return decision;
     };
-  }
-
-  private static PointRemovalDecision retained(PointRemovalDecision decision, String reason) {
-    return new PointRemovalDecision(
-        decision.gid(), decision.time(), decision.label(), List.of(reason));
   }
 
   /** Shows the effect of a policy, without changing anything. */
@@ -391,8 +387,7 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
   }
 
   /**
-   * Drops the images that no retained point needs. A point that has become unreadable keeps its
-   * image if it was to be retained or is held.
+   * Drops the images that no retained or held point needs.
    *
    * @param decided the points at the time of the decisions
    */
@@ -403,15 +398,16 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
     LongPredicate stays = gid -> !decisions.isRemoved(gid) || held.test(gid);
     RestorablePoints now = points.restorablePoints(before);
     Set<Long> needed = new HashSet<>(now.imageSerials(stays));
+    // A diff may have become unreadable since the decisions were made.
     needed.addAll(decided.imageSerials(gid -> stays.test(gid) && isUnreadable(now, gid)));
     long lastUnreadableHold = unreadableHeldGids(before, now).reduce(-1L, Math::max);
-    long newest = decisions.newest();
     return before.withImages(
         before.images().stream()
-            .filter(image ->
-                needed.contains(image.serial())
-                    || image.point().gid() > newest
-                    || image.point().gid() <= lastUnreadableHold)
+            .filter(image -> {
+              boolean arrivedLater = image.point().gid() > decisions.newest();
+              boolean mayServeUnreadableHold = image.point().gid() <= lastUnreadableHold;
+              return needed.contains(image.serial()) || arrivedLater || mayServeUnreadableHold;
+            })
             .toList());
   }
 

@@ -154,7 +154,7 @@ final class ArchiveWorkload {
     long newest = staying.stream().reduce(0L, Math::max);
     Set<Long> left =
         gids(volume, archive).stream().filter(gid -> gid <= newest).collect(Collectors.toSet());
-    // A point that arrived after the plan can displace an older one, as with "the last 4".
+    // If the policy keeps the newest N points, one that arrives after the plan displaces another.
     boolean isPlanOutdated = retained.kept() + retained.removed() > plan.kept() + plan.removed();
     if (isPlanOutdated && staying.containsAll(left)) return;
     if (!left.equals(staying) || (plan.nextGid().isEmpty() && left.size() != plan.kept()))
