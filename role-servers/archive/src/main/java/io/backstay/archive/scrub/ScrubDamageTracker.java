@@ -140,9 +140,11 @@ final class ScrubDamageTracker {
     state.save();
   }
 
-  /** The damage that still affects points. */
+  /** The damage that still affects points, including older files lost since the last pass. */
   Optional<ScrubInfo.Damage> currentDamage(String volume) throws IOException {
-    List<DamageLocation> places = places(volume);
+    List<DamageLocation> places = new ArrayList<>(places(volume));
+    for (DamageLocation lost : lostFilesOfOlderPoints(volume))
+      if (places.size() < PLACES_MAX && places.stream().noneMatch(lost::isSame)) places.add(lost);
     if (places.isEmpty()) return Optional.empty();
     RestorablePoints all = archive.points().restorablePoints(volume);
     List<String> files = descriptions(volume, all, places);
@@ -160,6 +162,25 @@ final class ScrubDamageTracker {
             found,
             files,
             comparable && archive.points().lostImageTracker().lostImages(volume).isEmpty()));
+  }
+
+  /**
+   * A restore, retention or a restart may notice such a loss days before the scrub does. {@link
+   * io.backstay.archive.points.DamageAssessor} reports the losses that affect the newest point.
+   */
+  private List<DamageLocation> lostFilesOfOlderPoints(String volume) throws IOException {
+    List<DamageLocation> lost = lostFiles(volume);
+    if (lost.isEmpty()) return lost;
+    // With the current time, the loss would seem new at each call, and start another repair.
+    Instant found = state.findOrCreate(volume).unreadSince();
+    RestorablePoints all = archive.points().restorablePoints(volume);
+    long gid = all.newest().map(Point::gid).orElse(-1L);
+    long serial = all.imageSerialOfPoint(gid).orElse(-1L);
+    return lost.stream()
+        .filter(
+            file -> file.kind() == Kind.LOST_DIFF ? file.number() <= gid : file.number() < serial)
+        .map(file -> new DamageLocation(file.kind(), file.number(), file.file(), 0, found))
+        .toList();
   }
 
   private List<Point> affectedPoints(String volume, RestorablePoints all, DamageLocation place) {

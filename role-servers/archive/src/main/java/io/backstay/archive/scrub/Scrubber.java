@@ -355,9 +355,9 @@ public final class Scrubber implements OperationTask<ArchiveVolumeMetadata, Scru
 
   public Optional<ScrubInfo> scrubInfoOfVolume(ArchiveVolumeMetadata volume) {
     if (volume.images().isEmpty()) return Optional.empty();
-    return state
-        .find(volume.volume())
-        .map(subject -> new ScrubInfo(unreadSince(subject), damage(volume.volume())));
+    // This comes first, because damage adds a volume that is new to the scrub.
+    Optional<ScrubInfo.Damage> damage = damage(volume.volume());
+    return state.find(volume.volume()).map(subject -> new ScrubInfo(unreadSince(subject), damage));
   }
 
   /** The volume's parity is among its bytes. */

@@ -11,6 +11,7 @@ import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.Work;
+import io.backstay.wire.ScrubInfo;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
@@ -72,6 +73,22 @@ class RetentionDuringReadErrorsIT {
     assertThat(retain("second").state()).isEqualTo(State.DONE);
     assertThat(fixture.gids()).doesNotContain(5L);
     assertThat(fixture.image(LABELLED)).isEqualTo(history.imageAt(LABELLED));
+  }
+
+  @Test
+  void theHiddenPointsAreReportedWithoutWaitingForTheScrub() throws Exception {
+    assertThat(reportedDamage().orElseThrow().files())
+        .singleElement()
+        .asString()
+        .contains("the points from gid 1 up to the next backup cannot be restored");
+
+    fixture.disk.clearFaults();
+    fixture.histories.diffStore(VOLUME).retryUnreadable();
+    assertThat(reportedDamage()).isEmpty();
+  }
+
+  private Optional<ScrubInfo.Damage> reportedDamage() {
+    return fixture.scrubber.scrubInfoOfVolume(fixture.store.get(VOLUME)).flatMap(ScrubInfo::damage);
   }
 
   @Test
