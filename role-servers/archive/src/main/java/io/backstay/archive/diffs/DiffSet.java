@@ -1,6 +1,7 @@
 package io.backstay.archive.diffs;
 
 import io.backstay.chain.Diff;
+import io.backstay.model.Cut;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -96,6 +97,14 @@ final class DiffSet {
     return all.filterSpansByFirstDiff(
             storedDiff -> storedDiff.session().number() == session && !storedDiff.diff().compared())
         .touchingGidRange(fromGid, toGid);
+  }
+
+  /** Whether the cut's log has diffs after the cut, but none that leads to it. */
+  boolean hasGapAt(Cut cut) {
+    DiffList later = touching(cut.session(), cut.gid(), Long.MAX_VALUE);
+    return !later.isEmpty()
+        && later.touchingGidRange(cut.gid(), cut.gid()).stream()
+            .noneMatch(diff -> diff.begin().gid() < cut.gid());
   }
 
   /**

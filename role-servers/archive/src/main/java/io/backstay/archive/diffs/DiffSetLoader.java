@@ -21,10 +21,9 @@ import org.slf4j.LoggerFactory;
  * <p>A crash cannot leave a wdiff without a sidecar, because the sidecar is written first and
  * deleted last. A wdiff without a sidecar therefore counts as damaged, and is kept for analysis.
  *
- * <p>A crash can leave a sidecar without its wdiff, if the diff was being received or deleted. For
- * a hash backup, such a sidecar means that data was lost, unless a draft exists or the cuts were
- * merged into another diff or applied. If the diff was made from a log, its sender detects the
- * loss.
+ * <p>A crash can leave a sidecar without its wdiff, if the diff was being received or deleted. Such
+ * a sidecar means that data was lost, unless a draft exists or the cuts were merged into another
+ * diff or applied. The exception is the last diff from a log, whose sender detects the loss.
  */
 final class DiffSetLoader {
   static final String TEMPORARY = ".tmp";
@@ -42,7 +41,7 @@ final class DiffSetLoader {
   private final List<StoredDiff> found = new ArrayList<>();
   private final Set<Long> draftSizes = new HashSet<>();
 
-  /** Sidecars of hash backups whose wdiff is missing. */
+  /** Sidecars whose wdiff is missing. */
   private final List<String> orphans = new ArrayList<>();
 
   DiffSetLoader(
@@ -128,12 +127,9 @@ final class DiffSetLoader {
         unreadable.recordDamaged(name, diff.get(), "it has several sidecars");
       else unreadable.read(name, sidecars.getFirst()).ifPresent(found::add);
     }
-    for (String name : names) {
-      if (DiffSidecar.parseGidsFromFileName(name).filter(gids -> !seen.contains(gids)).isEmpty())
-        continue;
-      if (sidecar(name).filter(DiffSidecar::compared).isPresent()) orphans.add(name);
-      else deleteOrphan(name);
-    }
+    for (String name : names)
+      if (DiffSidecar.parseGidsFromFileName(name).filter(gids -> !seen.contains(gids)).isPresent())
+        orphans.add(name);
     if (found.size() < DiffListSegment.DIFFS_MAX) return;
     diffs.add(found);
     found.clear();
@@ -152,6 +148,7 @@ final class DiffSetLoader {
     Optional<DiffSidecar> sidecar = sidecar(name);
     boolean isLost =
         sidecar.isPresent()
+            && (sidecar.get().compared() || diffs.hasGapAt(sidecar.get().endCut()))
             && !draftSizes.contains(sidecar.get().fileBytes())
             && !matcher.isEndAlreadyStored(sidecar.get());
     if (isLost) unreadable.recordDamaged(name, sidecar.get().toDiff(true), "its data is missing");

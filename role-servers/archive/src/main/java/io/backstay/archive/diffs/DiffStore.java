@@ -493,6 +493,8 @@ public final class DiffStore {
           && offerClassifier.compare(known.get(), sidecar).orElse(null)
               instanceof DiffOfferVerdict.AlreadyStored) return known.get();
       requireFree(stored);
+      // In a gap, a sidecar with neither its wdiff nor its draft would look like lost data.
+      if (diffs.hasGapAt(sidecar.endCut())) directory.sync();
       diffTracker.begin(stored);
       directory.writeAtomically(sidecar.fileName(), sidecar.encodeFile());
       draft.rename(stored.diff().fileName());

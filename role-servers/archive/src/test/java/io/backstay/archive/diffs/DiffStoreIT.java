@@ -264,6 +264,19 @@ class DiffStoreIT extends DiffStoreFixture {
     assertThat(files().list()).contains("20261121080030-M--5-6.wdiff");
   }
 
+  @Test
+  void aWdiffLostWhileTheArchiveWasStoppedIsReportedAndCanBePutBack() throws IOException {
+    add(store, 5, 6);
+    add(store, 6, 7);
+    String wdiff = "20261121080030-M--5-6.wdiff";
+    files().rename(wdiff, "elsewhere");
+    crashAndReopen();
+    assertThat(store.excludedDiffs()).singleElement().asString().contains("its data is missing");
+
+    files().rename("elsewhere", wdiff);
+    assertThat(gids(crashAndReopen())).containsExactly("5-6", "6-7");
+  }
+
   /**
    * Rule X3: the file may become readable later, and no proxy will resend the diff, because it is
    * already stored here.
