@@ -188,7 +188,11 @@ next_boot() {
   step "boot $boot passed"
   case $boot in
     1) systemctl --no-block reboot ;;
-    2) echo b >/proc/sysrq-trigger ;;
+    2)
+      # stty waits until the console has sent the result. The reset would discard it.
+      stty -F /dev/ttyS0 onlcr
+      echo b >/proc/sysrq-trigger
+      ;;
     3) systemctl --no-block poweroff ;;
   esac
 }
