@@ -30,8 +30,11 @@ with_kernel_driver() {
   step "writing four times the memory"
   dd if=/dev/zero of=mnt/large bs=1M count=2400 conv=fsync
   step "forced detach while a frozen server's socket is full"
+  # The writer overwrites an existing file. Creating one could block on a small metadata read, which does not fill the socket.
+  dd if=/dev/zero of=mnt/blocked bs=4M count=4 oflag=direct
+  sync -f mnt
   kill -STOP "$(storage_pid)"
-  dd if=/dev/zero of=mnt/blocked bs=4M count=4 oflag=direct &
+  dd if=/dev/zero of=mnt/blocked bs=4M count=4 oflag=direct conv=notrunc &
   writer=$!
   await grep -q '[1-9]' "/sys/block/$(basename "$(readlink "/dev/backstay/$volume")")/inflight"
   backstay volume detach "$volume" --force 2>&1 | grep "is frozen"

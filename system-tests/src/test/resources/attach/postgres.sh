@@ -10,6 +10,14 @@ start_database() {
   pg pg_ctl -D "$work/$1/data" -o "-c listen_addresses= -k $work/$1/data" -l "$work/$1/data/log" -t 600 -s start ||
     fail "$(tail "$1/data/log")"
 }
+has_exited() { [[ $(ps -o stat= -p "$1") != [^Z]* ]]; }
+# pg_ctl returns when the PID file is gone, but the server keeps the file system busy until it exits.
+stop_database() {
+  local pid
+  pid=$(head -n 1 "$1/data/postmaster.pid")
+  pg pg_ctl -D "$work/$1/data" -t 600 -s stop
+  await has_exited "$pid"
+}
 sql() { pg psql -h "$work/$1/data" -Atc "$2"; }
 transactions() { sql "$1" "select count(*) from pgbench_history"; }
 
@@ -19,7 +27,7 @@ check_and_stop() {
   [[ $(sql "$1" "select count(distinct total) from (select sum(abalance) total from pgbench_accounts union all
     select sum(tbalance) from pgbench_tellers union all select sum(bbalance) from pgbench_branches union all
     select coalesce(sum(delta), 0) from pgbench_history) totals") == 1 ]]
-  pg pg_ctl -D "$work/$1/data" -t 600 -s stop
+  stop_database "$1"
   umount "$1"
 }
 
@@ -35,7 +43,7 @@ create_databases() {
     pg initdb --data-checksums -D "$work/$type/data" >/dev/null
     start_database "$type"
     pg pgbench -h "$work/$type/data" -i -s 2 -q 2>/dev/null
-    pg pg_ctl -D "$work/$type/data" -s stop
+    stop_database "$type"
     backstay snapshot take "$type$id" -o json | jq .gid >"$type.first"
   done
 }
