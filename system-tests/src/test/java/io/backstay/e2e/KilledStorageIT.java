@@ -163,7 +163,11 @@ class KilledStorageIT {
                   + " pgbench_history) x'"
                   + connect);
       assertThat(sums.strip()).as("all four sums are one").isEqualTo("1");
+      long pid = Long.parseLong(Files.readAllLines(data.resolve("postmaster.pid")).getFirst());
+      ProcessHandle server = ProcessHandle.of(pid).orElseThrow();
       NbdDisk.shellOutput(POSTGRES + bin + "pg_ctl -w -D %s -m fast stop".formatted(data));
+      // pg_ctl returns before the server has exited and released the file system.
+      server.onExit().join();
       NbdDisk.shellOutput("umount " + mounted);
       assertThat(NbdDisk.shellOutput("e2fsck -fn " + loop)).contains("Pass 5");
     }
