@@ -131,7 +131,13 @@ prioritize_temporal() {
   pid=$(pgrep -x temporal) && renice -n -15 -p $(ls "/proc/$pid/task") >/dev/null
 }
 
-has_no_open_runs() { [[ $(backstay run list --open -o json 2>&1 | tr -d '[:space:]') == "[]" ]]; }
+# Prints the open runs or the error, so that a timeout can be diagnosed.
+has_no_open_runs() {
+  local runs
+  runs=$(backstay run list --open -o json 2>&1 | tr -s '[:space:]' ' ')
+  step "open runs: $runs"
+  [[ ${runs// /} == "[]" ]]
+}
 
 # Under emulation, the applications and the automatic runs after a power failure use all of the CPU, and commands time out.
 pause_applications() {
