@@ -14,6 +14,7 @@ import io.backstay.wire.CatalogNodeInfo;
 import io.backstay.wire.Command;
 import io.backstay.wire.Reply;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -132,6 +133,14 @@ class CatalogNodeIT {
     }
   }
 
+  private static long recordedCommit(Path node) {
+    try {
+      return new RaftFiles(FileDirectory.openOrCreate(node)).identity().orElseThrow().committed();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
   @Test
   void aNodeWithLostOrDamagedFilesNeverVotesAsItsFormerSelf() throws Exception {
     try (CatalogCluster catalogCluster = CatalogCluster.startThreeNodes(root)) {
@@ -140,6 +149,9 @@ class CatalogNodeIT {
         catalogCluster.awaitSameState(THREE);
         String victim = catalogCluster.nodesExcept(catalogCluster.leader()).getFirst();
         String former = catalogCluster.info(victim).id().orElseThrow();
+        // A node that has only just joined has not yet recorded that it has a log.
+        catalogCluster.await(
+            "a recorded commit index", () -> recordedCommit(catalogCluster.directory(victim)) > 0);
         catalogCluster.stop(victim);
         fileFault.inflict(catalogCluster.directory(victim));
         RaftFiles.Inspection seen =
