@@ -32,12 +32,13 @@ public final class AtomicFiles {
   }
 
   /**
-   * Each process uses its own temporary name. A process that is killed leaves its temporary file
-   * behind, and in a directory with the sticky bit, other users cannot delete that file to reuse
-   * the name.
+   * Each thread of each process uses its own temporary name, so that concurrent writers cannot mix
+   * their content. Also, a killed process leaves its temporary file behind, and in a directory with
+   * the sticky bit, other users cannot delete that file to reuse the name.
    */
   private static String temporaryName(Path file) {
-    return file.getFileName() + ".tmp" + ProcessHandle.current().pid();
+    long thread = Thread.currentThread().threadId();
+    return file.getFileName() + ".tmp" + ProcessHandle.current().pid() + "-" + thread;
   }
 
   private static void write(FileChannel channel, byte[] content) throws IOException {

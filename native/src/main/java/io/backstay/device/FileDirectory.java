@@ -31,10 +31,16 @@ import java.util.Optional;
 public final class FileDirectory implements Directory {
   private final Path path;
   private final RootIdentity root;
+  private final boolean isShared;
 
   private FileDirectory(Path path, RootIdentity root) {
+    this(path, root, false);
+  }
+
+  private FileDirectory(Path path, RootIdentity root, boolean isShared) {
     this.path = path;
     this.root = root;
+    this.isShared = isShared;
   }
 
   /**
@@ -69,6 +75,16 @@ public final class FileDirectory implements Directory {
       LinuxFile.syncDirectory(parent.toString());
     }
     return new FileDirectory(absolute, RootIdentity.of(absolute));
+  }
+
+  /**
+   * Like {@link #openOrCreate}, for a directory in which several processes may replace the same
+   * file at once. In {@link #writeAtomically}, the last writer wins. A writer that is killed may
+   * leave its temporary file behind.
+   */
+  public static FileDirectory openShared(Path path) throws IOException {
+    FileDirectory directory = openOrCreate(path);
+    return new FileDirectory(directory.path, directory.root, true);
   }
 
   /** Opens a directory without creating anything. Empty if it is missing, or is a link. */
@@ -148,6 +164,13 @@ public final class FileDirectory implements Directory {
       }
       return content.array();
     }
+  }
+
+  @Override
+  public void writeAtomically(String name, byte[] content) throws IOException {
+    root.requireNotReplaced();
+    if (isShared) AtomicFiles.replace(pathOf(name), content);
+    else Directory.super.writeAtomically(name, content);
   }
 
   @Override

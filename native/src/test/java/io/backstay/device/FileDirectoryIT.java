@@ -11,6 +11,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -37,6 +43,27 @@ class FileDirectoryIT extends DirectoryContract {
     assertThat(mode("a/b/child")).isEqualTo("rwx------");
     assertThat(mode("a/b/file")).isEqualTo("rw-------");
     assertThat(mode("a/b/image")).isEqualTo("rw-------");
+  }
+
+  /** Commands that run at the same time all update the host's copy of the catalog. */
+  @Test
+  void concurrentWritersOfASharedDirectoryNeverMixTheirContent() throws Exception {
+    List<String> contents = List.of("a".repeat(1000), "b".repeat(2000), "c".repeat(3000));
+    List<Callable<Void>> writers = new ArrayList<>();
+    for (String content : contents) {
+      Directory shared = FileDirectory.openShared(directory);
+      writers.add(() -> {
+        for (int round = 0; round < 100; round++) {
+          shared.writeAtomically("file", content.getBytes(UTF_8));
+          assertThat(new String(shared.read("file"), UTF_8)).isIn(contents);
+        }
+        return null;
+      });
+    }
+    try (ExecutorService threads = Executors.newCachedThreadPool()) {
+      for (Future<Void> writer : threads.invokeAll(writers)) writer.get();
+    }
+    assertThat(FileDirectory.openShared(directory).list()).containsExactly("file");
   }
 
   @Test

@@ -177,7 +177,8 @@ public interface Directory {
   /**
    * Replaces a small file atomically: after any crash, the file has either the complete old content
    * or the complete new content. Writes a temporary file, syncs it, renames it and syncs the
-   * directory. The new content is durable when this returns.
+   * directory. The new content is durable when this returns. Only one writer may replace a file at
+   * a time, because the temporary file has a fixed name.
    */
   default void writeAtomically(String name, byte[] content) throws IOException {
     String temporary = name + ".tmp";

@@ -62,7 +62,7 @@ final class AttachmentStore {
 
   /** Durable on return. */
   void put(AttachmentSpec attachment) throws IOException {
-    FileDirectory.openOrCreate(directory())
+    FileDirectory.openShared(directory())
         .writeAtomically(
             attachment.volume() + SUFFIX, Cbor.jsonMapper().writeValueAsBytes(attachment));
   }

@@ -62,7 +62,7 @@ public final class BucketSettingsStore {
   }
 
   void write(BucketSettings settings) throws IOException {
-    FileDirectory files = FileDirectory.openOrCreate(directory());
+    FileDirectory files = FileDirectory.openShared(directory());
     Files.setPosixFilePermissions(directory(), PosixFilePermissions.fromString("rwx------"));
     files.writeAtomically(
         fileOf(settings),

@@ -99,7 +99,7 @@ public final class GroupConnection implements GroupController.Connector, Closeab
                   group.firstHostCatalogNode().address(),
                   dialer.get(),
                   GroupConnection::read,
-                  FileDirectory.openOrCreate(layout.operatorDirectory()),
+                  FileDirectory.openShared(layout.operatorDirectory()),
                   env));
       serverRpc.get().setCatalogFallback(() -> newestCopy(group));
     }
