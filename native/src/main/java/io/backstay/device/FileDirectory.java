@@ -79,8 +79,7 @@ public final class FileDirectory implements Directory {
 
   /**
    * Like {@link #openOrCreate}, for a directory in which several processes may replace the same
-   * file at once. In {@link #writeAtomically}, the last writer wins. A writer that is killed may
-   * leave its temporary file behind.
+   * file at once. In {@link #writeAtomically}, the last writer wins.
    */
   public static FileDirectory openShared(Path path) throws IOException {
     FileDirectory directory = openOrCreate(path);
@@ -118,7 +117,7 @@ public final class FileDirectory implements Directory {
     root.requireNotReplaced();
     Path child = pathOf(name);
     make(child);
-    return new FileDirectory(child, root);
+    return new FileDirectory(child, root, isShared);
   }
 
   @Override
@@ -168,9 +167,16 @@ public final class FileDirectory implements Directory {
 
   @Override
   public void writeAtomically(String name, byte[] content) throws IOException {
+    if (!isShared) {
+      Directory.super.writeAtomically(name, content);
+      return;
+    }
     root.requireNotReplaced();
-    if (isShared) AtomicFiles.replace(pathOf(name), content);
-    else Directory.super.writeAtomically(name, content);
+    try {
+      AtomicFiles.replace(pathOf(name), content);
+    } catch (IOException e) {
+      throw translateNoSpace(e);
+    }
   }
 
   @Override
@@ -316,7 +322,7 @@ public final class FileDirectory implements Directory {
     }
   }
 
-  private static IOException translateNoSpace(FileSystemException e) {
+  private static IOException translateNoSpace(IOException e) {
     return LinuxFile.isNoSpaceError(e) ? new NoSpaceException(e.getMessage(), e) : e;
   }
 

@@ -10,7 +10,10 @@ import io.backstay.platform.InodeCounts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -45,7 +48,7 @@ class FileDirectoryIT extends DirectoryContract {
     assertThat(mode("a/b/image")).isEqualTo("rw-------");
   }
 
-  /** Commands that run at the same time all update the host's copy of the catalog. */
+  /** A shared temporary file once corrupted the copy of the catalog that all commands update. */
   @Test
   void concurrentWritersOfASharedDirectoryNeverMixTheirContent() throws Exception {
     List<String> contents = List.of("a".repeat(1000), "b".repeat(2000), "c".repeat(3000));
@@ -63,6 +66,29 @@ class FileDirectoryIT extends DirectoryContract {
     try (ExecutorService threads = Executors.newCachedThreadPool()) {
       for (Future<Void> writer : threads.invokeAll(writers)) writer.get();
     }
+    assertThat(FileDirectory.openShared(directory).list()).containsExactly("file");
+  }
+
+  @Test
+  void replacingAFileDeletesOnlyAbandonedTemporaryFiles() throws IOException {
+    FileTime yesterday = FileTime.from(Instant.now().minus(Duration.ofDays(1)));
+    for (String old : List.of("other.tmp-backstay-1-1", "foreign.tmp"))
+      Files.setLastModifiedTime(Files.createFile(directory.resolve(old)), yesterday);
+    Files.createFile(directory.resolve("file.tmp-backstay-2-1"));
+
+    AtomicFiles.replace(directory.resolve("file"), new byte[1]);
+
+    assertThat(FileDirectory.openShared(directory).list())
+        .containsExactly("file", "file.tmp-backstay-2-1", "foreign.tmp");
+  }
+
+  @Test
+  void aFailedReplacementLeavesNoTemporaryFile() throws IOException {
+    Files.createDirectories(directory.resolve("file/obstacle"));
+
+    assertThatThrownBy(() -> AtomicFiles.replace(directory.resolve("file"), new byte[1]))
+        .isInstanceOf(IOException.class);
+
     assertThat(FileDirectory.openShared(directory).list()).containsExactly("file");
   }
 

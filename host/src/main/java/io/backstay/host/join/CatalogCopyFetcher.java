@@ -99,8 +99,7 @@ public final class CatalogCopyFetcher {
         copies
             .filter(copy -> revision(copy) > revision(known))
             .max(Comparator.comparingLong(CatalogCopyFetcher::revision));
-    if (newest.isPresent())
-      newest.get().store(FileDirectory.openOrCreate(into.operatorDirectory()));
+    if (newest.isPresent()) newest.get().store(FileDirectory.openShared(into.operatorDirectory()));
   }
 
   private static String history(CatalogCopy copy) {

@@ -296,7 +296,7 @@ public final class CatalogRecovery {
     GroupLayout layout = local.layout();
     GroupConfigFile group = local.readGroupFile();
     if (plan.copy().isPresent())
-      plan.copy().get().store(FileDirectory.openOrCreate(layout.operatorDirectory()));
+      plan.copy().get().store(FileDirectory.openShared(layout.operatorDirectory()));
     else
       for (Path unusable : new CatalogCopyFinder(layout, group.group()).files())
         Files.move(

@@ -149,7 +149,7 @@ class CatalogNodeIT {
         catalogCluster.awaitSameState(THREE);
         String victim = catalogCluster.nodesExcept(catalogCluster.leader()).getFirst();
         String former = catalogCluster.info(victim).id().orElseThrow();
-        // A node that has only just joined has not yet recorded that it has a log.
+        // A node detects a lost log by its recorded commit index, which is 0 just after it joins.
         catalogCluster.await(
             "a recorded commit index", () -> recordedCommit(catalogCluster.directory(victim)) > 0);
         catalogCluster.stop(victim);
