@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
@@ -50,9 +51,13 @@ public final class AtomicFiles {
     return file.getFileName() + TEMPORARY + ProcessHandle.current().pid() + "-" + thread;
   }
 
-  /** Deletes the temporary files that killed writers left in the directory. */
-  private static void deleteAbandonedFiles(Path directory) throws IOException {
-    long cutoffMillis = System.currentTimeMillis() - ABANDONED_AFTER.toMillis();
+  /**
+   * Deletes the temporary files that killed writers left in the directory.
+   *
+   * @param now the file system's time, which on a network share may differ from this host's
+   */
+  private static void deleteAbandonedFiles(Path directory, FileTime now) throws IOException {
+    long cutoffMillis = now.toMillis() - ABANDONED_AFTER.toMillis();
     try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*" + TEMPORARY + "*")) {
       // Best effort: the file may belong to another user, or another writer may delete it first.
       for (Path file : files)
@@ -82,10 +87,10 @@ public final class AtomicFiles {
   public static void replace(Path file, byte[] content, Set<PosixFilePermission> mode)
       throws IOException {
     Path directory = file.toAbsolutePath().getParent();
-    deleteAbandonedFiles(directory);
     Path fresh = file.resolveSibling(temporaryName(file));
     Files.deleteIfExists(fresh); // an existing file could be another user's link
     try (FileChannel channel = FileChannel.open(fresh, NEW, OWNER_ONLY)) {
+      deleteAbandonedFiles(directory, Files.getLastModifiedTime(fresh));
       // chmod follows symbolic links, so it is used only when the file needs other permissions.
       if (!mode.equals(OWNER_ONLY.value())) Files.setPosixFilePermissions(fresh, mode);
       write(channel, content);
