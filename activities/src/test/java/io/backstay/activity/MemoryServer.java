@@ -77,7 +77,6 @@ final class MemoryServer {
   final Map<String, Long> storedBytes = new HashMap<>();
   final Map<String, Reply.RetentionInfo> retentions = new HashMap<>();
   final Set<String> written = new TreeSet<>();
-  boolean stuck;
 
   /** Hashes of each range of each volume. */
   byte[] hash = {0};
@@ -328,7 +327,7 @@ final class MemoryServer {
   private Reply listPoints(Command.ListPoints list) throws BackstayException {
     requireVolume(list.volume());
     Reply.Points page = points.page(list);
-    if (!stuck) points.deliverNext(list.volume());
+    if (!group.isPaused()) points.deliverNext(list.volume());
     return page;
   }
 
@@ -352,7 +351,7 @@ final class MemoryServer {
                 new WaitReason(
                     Optional.of(backup.archive()), operation.started, "connection refused"))
             : Optional.empty();
-    return stuck || operation.waiting.isPresent();
+    return group.isPaused() || operation.waiting.isPresent();
   }
 
   private long total(Command.StartOperation start) {

@@ -55,6 +55,7 @@ public final class MemoryServers implements ServerRpc {
   private final Set<String> down = new TreeSet<>();
   private final List<String> journal = new ArrayList<>();
   private final Env env;
+  private boolean paused;
   private CallHook before = (_, _, _) -> {};
   private CallHook after = (_, _, _) -> {};
   private BiPredicate<String, Command> refused = (_, _) -> false;
@@ -347,13 +348,17 @@ public final class MemoryServers implements ServerRpc {
     down.remove(server);
   }
 
-  /** Operations make no progress and do not finish until {@link #resumeOperations}. */
+  /** Operations make no progress until {@link #resumeOperations}, even on servers added later. */
   public synchronized void pauseOperations() {
-    servers.values().forEach(server -> server.stuck = true);
+    paused = true;
   }
 
   public synchronized void resumeOperations() {
-    servers.values().forEach(server -> server.stuck = false);
+    paused = false;
+  }
+
+  synchronized boolean isPaused() {
+    return paused;
   }
 
   /** Fails all running operations with this refusal, which their servers record. */

@@ -278,7 +278,7 @@ final class TestGroup implements AutoCloseable {
       if (condition.getAsBoolean()) return;
       LockSupport.parkNanos(Duration.ofMillis(5).toNanos());
     }
-    throw new AssertionError("it does not come to be");
+    throw new AssertionError("timed out waiting for the condition");
   }
 
   /** Waits until a recovery asks a question. */
