@@ -115,7 +115,9 @@ class ChangedHostsIT {
                 .out())
         .contains("10.77.0.11:17");
 
-    hosts.succeed("h1", List.of("backstay host remove h2"));
+    // The workers restart to follow Temporal, and a host can be removed only while all its servers
+    // answer.
+    await("h1", true, "backstay host remove h2");
     await("h2", true, "grep -q 'does not belong to the group' " + DIRECTORY + "/logs/a1.log");
   }
 }
