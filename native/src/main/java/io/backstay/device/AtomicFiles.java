@@ -1,10 +1,9 @@
 package io.backstay.device;
 
+import java.io.File;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.file.DirectoryIteratorException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -15,6 +14,7 @@ import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.Set;
+import java.util.regex.Pattern;
 
 /** Atomically replaces small files. By default, only their owner can read them. */
 public final class AtomicFiles {
@@ -25,10 +25,16 @@ public final class AtomicFiles {
 
   private static final int BYTES_MAX = 64 << 20;
 
-  /** Includes our name, because some files are written to directories that other programs use. */
-  private static final String TEMPORARY = ".tmp-backstay-";
+  /** The infix names Backstay because other programs write to some of the same directories. */
+  private static final String TEMPORARY_INFIX = ".tmp-backstay-";
 
-  /** Far longer than any write takes. A writer that is stalled for longer fails at its rename. */
+  private static final Pattern TEMPORARY_NAME =
+      Pattern.compile(".+" + Pattern.quote(TEMPORARY_INFIX) + "[0-9]+-[0-9]+");
+
+  /**
+   * A temporary file of this age is considered abandoned. If its writer was only stalled, its
+   * rename fails and the target keeps its content.
+   */
   private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
 
   private AtomicFiles() {}
@@ -48,23 +54,22 @@ public final class AtomicFiles {
    */
   private static String temporaryName(Path file) {
     long thread = Thread.currentThread().threadId();
-    return file.getFileName() + TEMPORARY + ProcessHandle.current().pid() + "-" + thread;
+    return file.getFileName() + TEMPORARY_INFIX + ProcessHandle.current().pid() + "-" + thread;
   }
 
   /**
-   * Deletes the temporary files that killed writers left in the directory.
+   * Deletes the temporary files that killed writers left in the directory. Failures are ignored: a
+   * file may belong to another user, or another writer may delete it first.
    *
    * @param now the file system's time, which on a network share may differ from this host's
    */
-  private static void deleteAbandonedFiles(Path directory, FileTime now) throws IOException {
+  private static void deleteAbandonedFiles(Path directory, FileTime now) {
     long cutoffMillis = now.toMillis() - ABANDONED_AFTER.toMillis();
-    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*" + TEMPORARY + "*")) {
-      // Best effort: the file may belong to another user, or another writer may delete it first.
-      for (Path file : files)
-        if (file.toFile().lastModified() < cutoffMillis) file.toFile().delete();
-    } catch (DirectoryIteratorException e) {
-      throw e.getCause();
-    }
+    File[] temporaries =
+        directory.toFile().listFiles((parent, name) -> TEMPORARY_NAME.matcher(name).matches());
+    if (temporaries == null) return;
+    for (File temporary : temporaries)
+      if (temporary.lastModified() < cutoffMillis) temporary.delete();
   }
 
   private static void write(FileChannel channel, byte[] content) throws IOException {
@@ -89,11 +94,13 @@ public final class AtomicFiles {
     Path directory = file.toAbsolutePath().getParent();
     Path fresh = file.resolveSibling(temporaryName(file));
     Files.deleteIfExists(fresh); // an existing file could be another user's link
-    try (FileChannel channel = FileChannel.open(fresh, NEW, OWNER_ONLY)) {
-      deleteAbandonedFiles(directory, Files.getLastModifiedTime(fresh));
-      // chmod follows symbolic links, so it is used only when the file needs other permissions.
-      if (!mode.equals(OWNER_ONLY.value())) Files.setPosixFilePermissions(fresh, mode);
-      write(channel, content);
+    try {
+      try (FileChannel channel = FileChannel.open(fresh, NEW, OWNER_ONLY)) {
+        deleteAbandonedFiles(directory, Files.getLastModifiedTime(fresh));
+        // chmod follows symbolic links, so it is used only when the file needs other permissions.
+        if (!mode.equals(OWNER_ONLY.value())) Files.setPosixFilePermissions(fresh, mode);
+        write(channel, content);
+      }
       Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE);
     } catch (IOException e) {
       fresh.toFile().delete();

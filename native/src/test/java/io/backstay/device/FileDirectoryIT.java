@@ -4,9 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.fake.TmpfsDisks;
 import io.backstay.platform.Directory;
 import io.backstay.platform.DirectoryContract;
 import io.backstay.platform.InodeCounts;
+import io.backstay.platform.NoSpaceException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,9 +23,11 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 class FileDirectoryIT extends DirectoryContract {
+  @RegisterExtension final TmpfsDisks disks = new TmpfsDisks();
   @TempDir private Path directory;
 
   @Override
@@ -72,14 +76,16 @@ class FileDirectoryIT extends DirectoryContract {
   @Test
   void replacingAFileDeletesOnlyAbandonedTemporaryFiles() throws IOException {
     FileTime yesterday = FileTime.from(Instant.now().minus(Duration.ofDays(1)));
-    for (String old : List.of("other.tmp-backstay-1-1", "foreign.tmp"))
+    for (String old :
+        List.of("other.tmp-backstay-1-1", "foreign.tmp", "foreign.tmp-backstay-1-1.img"))
       Files.setLastModifiedTime(Files.createFile(directory.resolve(old)), yesterday);
     Files.createFile(directory.resolve("file.tmp-backstay-2-1"));
 
     AtomicFiles.replace(directory.resolve("file"), new byte[1]);
 
     assertThat(FileDirectory.openShared(directory).list())
-        .containsExactly("file", "file.tmp-backstay-2-1", "foreign.tmp");
+        .containsExactly(
+            "file", "file.tmp-backstay-2-1", "foreign.tmp", "foreign.tmp-backstay-1-1.img");
   }
 
   @Test
@@ -90,6 +96,18 @@ class FileDirectoryIT extends DirectoryContract {
         .isInstanceOf(IOException.class);
 
     assertThat(FileDirectory.openShared(directory).list()).containsExactly("file");
+  }
+
+  @Test
+  void aFullDiskIsReportedAndLeavesASharedFileUnchanged() throws IOException {
+    Directory shared = FileDirectory.openShared(Path.of(disks.mount(1, 1).getFirst()));
+    shared.writeAtomically("file", "old".getBytes(UTF_8));
+
+    assertThatThrownBy(() -> shared.writeAtomically("file", new byte[2 << 20]))
+        .isInstanceOf(NoSpaceException.class);
+
+    assertThat(shared.list()).containsExactly("file");
+    assertThat(shared.read("file")).asString(UTF_8).isEqualTo("old");
   }
 
   @Test
