@@ -115,9 +115,15 @@ class ChangedHostsIT {
                 .out())
         .contains("10.77.0.11:17");
 
-    // The workers restart to follow Temporal, and a host can be removed only while all its servers
-    // answer.
-    await("h1", true, "backstay host remove h2");
+    // The workers restart to connect to Temporal's new address, and a host can be removed only
+    // while all its servers are reachable.
+    for (String worker : List.of("w1", "w2"))
+      await(
+          "h2",
+          true,
+          "sed -n '/Temporal is now at 10.77.0.11/,$p' %s/logs/%s.log | grep -q 'is listening on'"
+              .formatted(DIRECTORY, worker));
+    hosts.succeed("h1", List.of("backstay host remove h2"));
     await("h2", true, "grep -q 'does not belong to the group' " + DIRECTORY + "/logs/a1.log");
   }
 }
