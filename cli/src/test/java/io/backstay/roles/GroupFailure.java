@@ -28,7 +28,7 @@ enum GroupFailure {
       failing.lose(failing.group.otherProxy);
       recoveryOracle.archives.put(server, RecoveryOracle.PointsState.SOME);
       failing.server(server).start();
-      failing.writeAndCut();
+      writeAndDeliver(failing, recoveryOracle);
     }
   },
   /** An unreachable proxy has changes that an archive lacks; another proxy has taken over. */
@@ -45,7 +45,7 @@ enum GroupFailure {
           RecoveryOracle.PointsState.SOME,
           (has, other) -> has.compareTo(other) < 0 ? has : other);
       failing.server("a1").start();
-      failing.writeAndCut();
+      writeAndDeliver(failing, recoveryOracle);
     }
   },
   LOG_FULL(Kind.LOG, CopyCondition.DAMAGED) {
@@ -68,12 +68,8 @@ enum GroupFailure {
       failing.group.storage.kill();
       MemoryDisk copy = failing.group.storage.disk.copy();
       failing.group.storage.start();
-      failing.writeAndCut();
-      if (recoveryOracle.isAnyProxyReachable()) {
-        failing.awaitSent();
-        failing.awaitDelivery(recoveryOracle.archivesIn(RecoveryOracle.PointsState.ALL));
-        recoveryOracle.isNewerSent = true;
-      }
+      writeAndDeliver(failing, recoveryOracle);
+      recoveryOracle.isNewerSent = recoveryOracle.isAnyProxyReachable();
       failing.group.storage.kill();
       failing.group.storage.disk = copy;
       failing.group.storage.start();
@@ -207,6 +203,18 @@ enum GroupFailure {
         recoveryOracle.archivesIn(RecoveryOracle.PointsState.ALL).stream()
             .filter(other -> !other.equals(archive))
             .toList());
+  }
+
+  /**
+   * Makes a cut and, if a proxy is reachable, waits until the complete archives have it. Otherwise,
+   * the next failure could strand it at a proxy, and the oracle would still count them as complete.
+   */
+  private static void writeAndDeliver(FailingGroup failing, RecoveryOracle recoveryOracle)
+      throws Exception {
+    failing.writeAndCut();
+    if (!recoveryOracle.isAnyProxyReachable()) return;
+    failing.awaitSent();
+    failing.awaitDelivery(recoveryOracle.archivesIn(RecoveryOracle.PointsState.ALL));
   }
 
   private static Directory own(FailingGroup failing) {
