@@ -132,6 +132,20 @@ class ShippingIT {
     LoggedVolumeFixture.await(() -> source.shipping().unarchivedBytes() == 0);
   }
 
+  @Test
+  void aReleasedLogCountsAsUnarchivedBeforeTheFirstConfirmation() throws Exception {
+    begin(AcceleratedEnv.withFactor(FASTER), releasedBy(LogReleasePolicy.PROXY));
+    group.archive.kill();
+    group.storage.kill();
+    group.storage.start();
+    source.fill();
+    LoggedVolumeFixture.await(this::isReleased);
+    assertThat(source.shipping().unarchivedBytes()).isGreaterThan(BYTES);
+    group.archive.start();
+    source.snapshot("run/after");
+    LoggedVolumeFixture.await(() -> source.shipping().unarchivedBytes() == 0);
+  }
+
   /** Rule X1: with this setting, no data is lost with a proxy's disk. */
   @Test
   void aLogIsKeptUntilTheArchiveHasItIfSoConfigured() throws Exception {

@@ -192,8 +192,10 @@ final class WlogSender implements Runnable {
     try {
       LogRangeReader reader = log.newLogReader();
       if (!reader.sessionUuid().equals(session.uuid())) return false;
+      Cut from = resumeAt(session);
+      state.recordStart(from);
       WlogConnection connection =
-          new WlogConnection(connectionContext, channel, reader, session, resumeAt(session));
+          new WlogConnection(connectionContext, channel, reader, session, from);
       connection.open();
       state.transitionTo(new LinkState.Sending(channel, name));
       return connection.sendUntilDone(name);
@@ -256,7 +258,7 @@ final class WlogSender implements Runnable {
         new ShippingInfo(
             state.proxy(),
             Math.max(0, durable - sent.map(Cut::lsid).orElse(oldest)) * block,
-            Math.max(0, durable - state.lastArchivedCut().map(Cut::lsid).orElse(oldest)) * block,
+            Math.max(0, durable - state.unarchivedSince().map(Cut::lsid).orElse(oldest)) * block,
             sent,
             failure.map(WlogSenderState.FailureStreak::since),
             records.shippingSettings().proxies().isEmpty()

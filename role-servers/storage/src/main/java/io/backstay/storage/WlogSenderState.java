@@ -26,6 +26,7 @@ final class WlogSenderState {
 
   private LinkState link = new LinkState.Idle();
   private Optional<FailureStreak> failure = Optional.empty();
+  private Optional<Cut> firstCut = Optional.empty();
   private Optional<Cut> lastSentCut = Optional.empty();
   private Optional<Cut> lastArchivedCut = Optional.empty();
 
@@ -75,6 +76,12 @@ final class WlogSenderState {
     return failure;
   }
 
+  /** Records where a conversation starts, if it is this sender's first one in that session. */
+  synchronized void recordStart(Cut from) {
+    if (firstCut.filter(cut -> cut.session() == from.session()).isEmpty())
+      firstCut = Optional.of(from);
+  }
+
   synchronized void confirmSent(Cut cut) {
     lastSentCut = Optional.of(cut);
   }
@@ -93,8 +100,17 @@ final class WlogSenderState {
     return lastArchivedCut;
   }
 
+  /**
+   * The cut after which the log is not known to have reached all archives. Until they confirm a
+   * cut, this is where sending started: the log may have been released since then.
+   */
+  synchronized Optional<Cut> unarchivedSince() {
+    return lastArchivedCut.or(() -> firstCut);
+  }
+
   /** Resets the sending progress. Called when no archive receives the session's log. */
   synchronized void resetProgress() {
+    firstCut = Optional.empty();
     lastSentCut = Optional.empty();
     lastArchivedCut = Optional.empty();
     failure = Optional.empty();
