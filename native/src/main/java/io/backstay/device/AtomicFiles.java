@@ -97,7 +97,8 @@ public final class AtomicFiles {
     try {
       try (FileChannel channel = FileChannel.open(fresh, NEW, OWNER_ONLY)) {
         deleteAbandonedFiles(directory, Files.getLastModifiedTime(fresh));
-        // chmod follows symbolic links, so it is used only when the file needs other permissions.
+        // The directory's owner could swap the file for a symbolic link, which chmod would follow.
+        // So chmod is used only when the file needs other permissions.
         if (!mode.equals(OWNER_ONLY.value())) Files.setPosixFilePermissions(fresh, mode);
         write(channel, content);
       }
