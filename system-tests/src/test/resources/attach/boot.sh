@@ -57,12 +57,13 @@ on_host() {
   prepare
   umount -R root disk
   truncate -s 64M extra.img
-  for boot in 1 2 3; do
+  for boot in 1 2 3 4; do
     EXTRA_DISK=extra.img timeout 50m "$scripts/guest" disk.img "$ROOT" /sbin/init 3G | tee console
     grep -q "boot $boot passed" console
   done
   mount -o loop disk.img disk
   grep -x "disconnected" disk/upper/root/at-shutdown
+  grep -x "disconnected" disk/upper/root/after-failure
 }
 
 # --- in the guest
@@ -158,6 +159,16 @@ stop_before_shutdown() {
     --property 'ExecStop=/bin/sh -c "test -e /dev/backstay/db || echo disconnected >/root/at-shutdown"' true
 }
 
+# The same must hold if the command that stops Backstay fails and leaves the servers running.
+break_orderly_stop() {
+  mount /dev/backstay/manual /mnt
+  mkdir /run/systemd/system/backstay.service.d
+  printf '[Service]\nExecStop=\nExecStop=/bin/false\n' >/run/systemd/system/backstay.service.d/fail.conf
+  systemctl daemon-reload
+  systemd-run --unit witness --remain-after-exit --property Before=backstay.service \
+    --property 'ExecStop=/bin/sh -c "mountpoint /mnt || test -e /dev/backstay/manual || echo disconnected >/root/after-failure"' true
+}
+
 next_boot() {
   export BACKSTAY_DIR=/var/lib/backstay/group
   patience=900
@@ -191,6 +202,7 @@ next_boot() {
   lines >lines
   sync lines boots /srv/db/lines
   if ((boot == 3)); then stop_before_shutdown; fi
+  if ((boot == 4)); then break_orderly_stop; fi
   step "boot $boot passed"
   case $boot in
     1) systemctl --no-block reboot ;;
@@ -199,7 +211,7 @@ next_boot() {
       stty -F /dev/ttyS0 onlcr
       echo b >/proc/sysrq-trigger
       ;;
-    3) systemctl --no-block poweroff ;;
+    3 | 4) systemctl --no-block poweroff ;;
   esac
 }
 

@@ -7,8 +7,11 @@ import io.backstay.client.connection.CommandError;
 import io.backstay.client.server.NbdOutageImpact;
 import io.backstay.host.attach.AttachmentRegistry;
 import io.backstay.host.group.GroupConfigFile;
+import io.backstay.host.group.ProcessSpec;
 import io.backstay.host.supervisor.GroupController;
+import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
+import io.backstay.model.Role;
 import io.backstay.model.ServerRecord;
 import java.io.IOException;
 import java.time.Duration;
@@ -41,6 +44,13 @@ public final class DownCommand extends CliCommand {
       description = "For systemd: if the group is not running, only disconnect its devices.")
   private boolean ifStopped;
 
+  @Option(
+      names = "--after-stop",
+      hidden = true,
+      description =
+          "For systemd: if the host is shutting down, kill the storage servers and disconnect their devices.")
+  private boolean afterStop;
+
   record Result(String directory, List<String> stillRunning) {}
 
   @Override
@@ -52,6 +62,10 @@ public final class DownCommand extends CliCommand {
       // No server will come back, so unmounting would wait for a day.
       if (!group.isRunning(file) && cliContext.attachments().isHostShuttingDown())
         cliContext.attachments().destroyAllDevices();
+      return 0;
+    }
+    if (afterStop) {
+      if (cliContext.attachments().isHostShuttingDown()) forceDisconnect(group, file);
       return 0;
     }
     if (!yes)
@@ -76,6 +90,21 @@ public final class DownCommand extends CliCommand {
             "still running: " + String.join(", ", left),
             "see their logs in " + directory + "/logs, and run the command again"));
     return CommandError.EXIT_PARTIAL;
+  }
+
+  /**
+   * Disconnects the devices that remain if the orderly stop failed, timed out or never ran. systemd
+   * is about to stop the servers, and a device without its server would block the rest of the
+   * shutdown. This does not take the group's lock, which may be what the orderly stop waited for.
+   */
+  private void forceDisconnect(GroupController group, GroupConfigFile file)
+      throws IOException, InterruptedException, BackstayException {
+    AttachmentRegistry attachments = cliContext.attachments();
+    attachments.unmountAll(UNMOUNT_TIMEOUT);
+    // The supervisor would restart a storage server, which would create its devices again.
+    group.killProcess(ProcessSpec.SUPERVISOR);
+    for (ServerRecord storage : file.servers(Role.STORAGE)) group.killProcess(storage.name());
+    attachments.destroyAllDevices();
   }
 
   /** A server that is not running has no clients. */
