@@ -1,6 +1,8 @@
 package io.backstay.device;
 
+import io.backstay.fake.Await;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -28,9 +30,22 @@ final class LoopDevice implements AutoCloseable {
       channel.write(java.nio.ByteBuffer.allocate(1), sizeBytes - 1);
     }
     Result result = run("losetup", "--find", "--show", file.toString());
-    if (result.status() == 0) return Optional.of(new LoopDevice(result.output()));
-    printSkipped("losetup: " + result.output());
-    return Optional.empty();
+    if (result.status() != 0) {
+      printSkipped("losetup: " + result.output());
+      return Optional.empty();
+    }
+    LoopDevice device = new LoopDevice(result.output());
+    // A parallel test's losetup may have lost the race for this device, and still have it open.
+    Await.until("no writer of " + device.path, device::hasNoWriter);
+    return Optional.of(device);
+  }
+
+  private boolean hasNoWriter() {
+    try {
+      return WriterDetector.findWriter(Path.of(path)).isEmpty();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   String path() {
