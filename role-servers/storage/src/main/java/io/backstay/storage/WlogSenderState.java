@@ -76,7 +76,7 @@ final class WlogSenderState {
     return failure;
   }
 
-  /** Records where a conversation starts, if it is this sender's first one in that session. */
+  /** Records where a connection to a proxy starts, if it is the first one in that log session. */
   synchronized void recordStart(Cut from) {
     if (firstCut.filter(cut -> cut.session() == from.session()).isEmpty())
       firstCut = Optional.of(from);
