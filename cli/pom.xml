@@ -223,16 +223,41 @@
   </dependencies>
 
   <build>
+    <finalName>backstay</finalName>
     <plugins>
       <plugin>
-        <!-- The launcher runs target/app/backstay.jar. Its manifest lists the other jars, so stale jars are never loaded. -->
+        <!-- Otherwise the old version of an upgraded library would remain in target/app, and could be loaded or packaged. -->
+        <artifactId>maven-clean-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>clean-app</id>
+            <phase>prepare-package</phase>
+            <goals>
+              <goal>clean</goal>
+            </goals>
+            <configuration>
+              <excludeDefaultDirectories>true</excludeDefaultDirectories>
+              <filesets>
+                <fileset>
+                  <directory>${project.build.directory}</directory>
+                  <includes>
+                    <include>app/**</include>
+                    <include>native-*-markers/**</include>
+                  </includes>
+                </fileset>
+              </filesets>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <!-- The launcher runs target/app/backstay.jar. Its manifest lists the other jars. -->
         <artifactId>maven-jar-plugin</artifactId>
         <executions>
           <execution>
             <id>default-jar</id>
             <configuration>
               <outputDirectory>${project.build.directory}/app</outputDirectory>
-              <finalName>backstay</finalName>
               <archive>
                 <manifest>
                   <mainClass>io.backstay.cli.Backstay</mainClass>
@@ -265,7 +290,6 @@
             <configuration>
               <includeScope>runtime</includeScope>
               <outputDirectory>${project.build.directory}/app</outputDirectory>
-              <overWriteSnapshots>true</overWriteSnapshots>
             </configuration>
           </execution>
           <!-- Unpack native libraries next to the jars. Otherwise each start would unpack them into the
