@@ -76,38 +76,39 @@
       -Xep:UnusedVariable:ERROR -Xep:WaitNotInLoop:ERROR
     </errorprone.checks>
 
+    <!-- docs/decisions/0056-which-versions-we-use.md says why a few versions are not the latest. -->
     <temporal.version>1.38.0</temporal.version>
-    <grpc.version>1.85.1</grpc.version>
-    <protobuf.version>4.36.2</protobuf.version>
-    <jackson.version>2.22.4</jackson.version>
-    <netty.version>4.2.18.Final</netty.version>
-    <tcnative.version>2.0.84.Final</tcnative.version>
-    <bouncycastle.version>1.86</bouncycastle.version>
-    <hashing.version>2026.0</hashing.version>
-    <snappy.version>1.1.10.12</snappy.version>
-    <zstd.version>1.5.7-28</zstd.version>
-    <lz4.version>1.14.0</lz4.version>
-    <xz.version>1.12</xz.version>
-    <ratis.version>3.3.0</ratis.version>
-    <aws.version>2.59.7</aws.version>
+    <grpc.version>1.86.0</grpc.version>
+    <protobuf.version>4.37.1</protobuf.version>
+    <jackson.version>2.23.1</jackson.version>
+    <netty.version>4.2.22.Final</netty.version>
+    <tcnative.version>2.0.87.Final</tcnative.version>
+    <bouncycastle.version>1.87</bouncycastle.version>
+    <hashing.version>2026.1</hashing.version>
+    <snappy.version>1.1.10.13</snappy.version>
+    <zstd.version>1.6.0-3</zstd.version>
+    <lz4.version>1.17.1</lz4.version>
+    <xz.version>1.13</xz.version>
+    <ratis.version>3.3.1</ratis.version>
+    <aws.version>2.61.10</aws.version>
     <tink.version>1.24.0</tink.version>
-    <micrometer.version>1.17.2</micrometer.version>
+    <micrometer.version>1.18.1</micrometer.version>
     <slf4j.version>2.0.20</slf4j.version>
-    <logback.version>1.6.6</logback.version>
-    <jna.version>5.18.1</jna.version>
+    <logback.version>1.6.10</logback.version>
+    <jna.version>5.19.1</jna.version>
     <angus.version>2.0.5</angus.version>
     <picocli.version>4.7.7</picocli.version>
     <jetty.version>12.1.16</jetty.version>
     <preact.version>10.28.0</preact.version>
-    <zxing.version>3.5.4</zxing.version>
+    <zxing.version>3.6.0</zxing.version>
     <selenium.version>4.55.0</selenium.version>
-    <axe.version>4.11.1</axe.version>
-    <surefire.version>3.6.1</surefire.version>
+    <axe.version>4.14.1</axe.version>
+    <surefire.version>3.7.0</surefire.version>
     <junit.version>6.1.3</junit.version>
     <assertj.version>3.27.7</assertj.version>
-    <archunit.version>1.5.0</archunit.version>
+    <archunit.version>1.5.1</archunit.version>
     <jsonschema.version>4.38.0</jsonschema.version>
-    <errorprone.version>2.50.0</errorprone.version>
+    <errorprone.version>2.54.0</errorprone.version>
     <recordbuilder.version>52</recordbuilder.version>
   </properties>
 
@@ -361,12 +362,12 @@
       <dependency>
         <groupId>com.google.code.gson</groupId>
         <artifactId>gson</artifactId>
-        <version>2.14.0</version>
+        <version>2.15.0</version>
       </dependency>
       <dependency>
         <groupId>com.google.guava</groupId>
         <artifactId>guava</artifactId>
-        <version>33.6.0-jre</version>
+        <version>33.8.0-jre</version>
       </dependency>
       <dependency>
         <groupId>com.google.errorprone</groupId>
@@ -471,7 +472,7 @@
       <dependency>
         <groupId>org.apache.ratis</groupId>
         <artifactId>ratis-metrics-default</artifactId>
-        <version>${ratis.version}</version>
+        <version>3.3.0</version>
       </dependency>
       <dependency>
         <groupId>org.tukaani</groupId>
@@ -577,15 +578,15 @@
         </plugin>
         <plugin>
           <artifactId>maven-resources-plugin</artifactId>
-          <version>3.3.1</version>
+          <version>3.5.0</version>
         </plugin>
         <plugin>
           <artifactId>maven-install-plugin</artifactId>
-          <version>3.1.4</version>
+          <version>3.2.0</version>
         </plugin>
         <plugin>
           <artifactId>maven-deploy-plugin</artifactId>
-          <version>3.1.4</version>
+          <version>3.2.0</version>
           <configuration>
             <skip>true</skip>
           </configuration>
@@ -622,12 +623,12 @@
         <plugin>
           <groupId>org.codehaus.mojo</groupId>
           <artifactId>exec-maven-plugin</artifactId>
-          <version>3.6.4</version>
+          <version>3.8.1</version>
         </plugin>
         <plugin>
           <groupId>com.diffplug.spotless</groupId>
           <artifactId>spotless-maven-plugin</artifactId>
-          <version>3.11.0</version>
+          <version>3.12.0</version>
           <configuration>
             <java>
               <!-- It also sorts the imports and removes unused ones. -->
@@ -792,7 +793,7 @@
         <plugins>
           <plugin>
             <artifactId>maven-enforcer-plugin</artifactId>
-            <version>3.7.0</version>
+            <version>3.8.0</version>
             <executions>
               <execution>
                 <id>versions</id>
@@ -803,6 +804,9 @@
                   <rules>
                     <banDuplicatePomDependencyVersions/>
                     <requireUpperBoundDeps/>
+                    <requireMavenVersion>
+                      <version>[3.10,)</version>
+                    </requireMavenVersion>
                   </rules>
                 </configuration>
               </execution>

@@ -128,7 +128,7 @@ class TemporalInstallIT {
     Outcome outcome = withoutGo(sha256(toolchain), proxyOf(toolchain)).run();
 
     assertThat(outcome.out().strip()).as(outcome.err()).isEqualTo(installed().toString());
-    assertThat(outcome.err()).contains("there is no Go: downloading 1.25.11");
+    assertThat(outcome.err()).contains("there is no Go: downloading 1.27.5");
     assertThat(installed()).isExecutable();
   }
 
@@ -155,7 +155,7 @@ class TemporalInstallIT {
    */
   private Path toolchain() throws IOException {
     Path archive = temp.resolve("go.zip");
-    String name = "golang.org/toolchain@v0.0.1-go1.25.11.linux-" + architecture();
+    String name = "golang.org/toolchain@v0.0.1-go1.27.5.linux-" + architecture();
     try (ZipOutputStream zip = new ZipOutputStream(Files.newOutputStream(archive))) {
       zip.putNextEntry(new ZipEntry(name + "/bin/go"));
       zip.write(Files.readAllBytes(path.resolve("go")));
@@ -195,8 +195,7 @@ class TemporalInstallIT {
 
   private String proxyOf(Path toolchain) throws IOException {
     server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-    String path =
-        "/golang.org/toolchain/@v/v0.0.1-go1.25.11.linux-%s.zip".formatted(architecture());
+    String path = "/golang.org/toolchain/@v/v0.0.1-go1.27.5.linux-%s.zip".formatted(architecture());
     server.createContext(
         "/",
         exchange -> {
@@ -244,7 +243,7 @@ class TemporalInstallIT {
     executable(
         path.resolve("go"),
         "#!/bin/bash",
-        "if [[ $1 == env ]]; then [[ $2 == GOVERSION ]] && echo go1.26.1; exit 0; fi",
+        "if [[ $1 == env ]]; then [[ $2 == GOVERSION ]] && echo go1.27.5; exit 0; fi",
         "[[ $1 != list ]] || exit 0",
         "echo run >> \"${0%/*}/../go-runs\"",
         "while [[ $1 != -o ]]; do shift; done",
