@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.device.ProgramRunner;
+import io.backstay.fake.Await;
 import io.backstay.fake.Prerequisites;
 import io.backstay.host.supervisor.ProcessTable;
 import io.backstay.model.VmDisk;
@@ -13,7 +14,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -146,13 +146,11 @@ class CaptureRaceIT {
     for (String target : List.of("vda", "vdb", VmDisk.DEFINITION))
       baselines.put(target, new ChangeCapture.Baseline(VmCut.stampOf("empty"), diskBytes));
     host.virsh("resume", "race");
-    while (!host.virsh("domblkstat", "race", "vdb").matches("(?s).*wr_req [2-9].*"))
-      Env.system().sleep(Duration.ofMillis(100));
+    Await.until("the guest's first writes", () -> writesToSecondDisk(host) >= 2);
     qemu =
         ProcessTable.ofThisHost().findByArguments(List.of(vm.uuid(), "-blockdev")).getFirst().pid();
     tools.start("python3", RESOURCES + "/notify-queues.py", Long.toString(qemu));
-    while (!host.virsh("domblkstat", "race", "vdb").matches("(?s).*wr_req \\d{3}.*"))
-      Env.system().sleep(Duration.ofMillis(100));
+    Await.until("writes that notify-queues.py triggers", () -> writesToSecondDisk(host) >= 100);
     VmSettingsStore settings = new VmSettingsStore(directory);
     return new QemuChangeCapture(
         vm.uuid(),
@@ -161,6 +159,15 @@ class CaptureRaceIT {
         new VmCutRegistry(libvirt, settings, null, null, Env.system(), "test"),
         "test",
         Env.system());
+  }
+
+  private static long writesToSecondDisk(TestVm host) {
+    try {
+      String statistics = host.virsh("domblkstat", "race", "vdb");
+      return Long.parseLong(statistics.replaceFirst("(?s).*wr_req (\\d+).*", "$1"));
+    } catch (IOException | InterruptedException e) {
+      throw new AssertionError(e);
+    }
   }
 
   private String disk(String target, String format, long bytes) throws Exception {
