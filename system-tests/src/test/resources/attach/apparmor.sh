@@ -102,6 +102,8 @@ start_libvirt() {
   mkdir -p /disk/libvirt/images
   mount --bind /disk/libvirt /var/lib/libvirt
   mount -t tmpfs -o mode=755 tmpfs /etc/libvirt
+  # The profiles allow only Debian's libraries, but the host's linker cache may prefer others, such as those of a newer GCC.
+  mount --bind /dev/null /etc/ld.so.cache
   apparmor_parser /etc/apparmor.d/{usr.sbin.libvirtd,usr.lib.libvirt.virt-aa-helper}
   virtlogd --daemon
   libvirtd --daemon
