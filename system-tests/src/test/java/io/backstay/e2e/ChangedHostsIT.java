@@ -95,8 +95,8 @@ class ChangedHostsIT {
         .doesNotContain("a2");
 
     move("h2", DIRECTORY, "h3", DIRECTORY);
-    RealHosts.CommandResult clone = hosts.run("h3", "backstay up");
-    assertThat(clone.exit()).as("a clone: %s", clone).isNotZero();
+    // A clone that starts before the original's next heartbeat runs until its own next one.
+    RealHosts.CommandResult clone = await("h3", false, "backstay up");
     assertThat(clone.err()).contains("a1 is a copy of a server that is running on another host");
     assertThat(hosts.run("h1", "backstay doctor").out()).contains("a1: server-cloned", "10.77.0.3");
     assertThat(hosts.succeed("h2", List.of("backstay server list"))).contains("a1");

@@ -37,6 +37,12 @@ public final class CloneHeartbeatSender {
 
   static final Duration INTERVAL = Duration.ofSeconds(10);
 
+  /**
+   * Each periodic heartbeat raises the count to the next multiple of this, while the heartbeat at
+   * startup adds only 1. Starting therefore cannot put a clone ahead of its original.
+   */
+  static final long COUNTS_PER_INTERVAL = 100;
+
   /** The server starts anyway after this timeout, because the other hosts may be down. */
   private static final Duration REPLY_TIMEOUT = Duration.ofSeconds(2);
 
@@ -49,6 +55,7 @@ public final class CloneHeartbeatSender {
   private final String process;
   private final ServerCaller servers;
   private final Env env;
+  private volatile boolean hasStarted;
 
   interface ServerCaller {
     Reply call(ServerRecord server, Command command)
@@ -79,7 +86,9 @@ public final class CloneHeartbeatSender {
    * @throws BackstayException {@code already-running} if this server is an older copy
    */
   void send() throws IOException, InterruptedException, BackstayException {
-    long count = count() + 1;
+    long last = count();
+    long count = hasStarted ? (last / COUNTS_PER_INTERVAL + 1) * COUNTS_PER_INTERVAL : last + 1;
+    hasStarted = true;
     directory.writeAtomically(FILE, Long.toString(count).getBytes(StandardCharsets.US_ASCII));
     while (isSuspectedClone(createSealed(count, process, key))) env.sleep(RETRY_DELAY);
   }
@@ -94,7 +103,7 @@ public final class CloneHeartbeatSender {
   private long count() throws IOException {
     // A server that has lost its files must still start with a higher count than any of its earlier
     // copies.
-    long first = env.now().getEpochSecond() / INTERVAL.toSeconds();
+    long first = env.now().getEpochSecond() / INTERVAL.toSeconds() * COUNTS_PER_INTERVAL;
     if (!directory.exists(FILE)) return first;
     try {
       return Long.parseLong(new String(directory.read(FILE), StandardCharsets.US_ASCII));

@@ -80,7 +80,8 @@ final class ClonedHostDetector {
             "this copy is older, with %d s less running time"
                 .formatted(
                     (known.heartbeat().count() - count)
-                        * CloneHeartbeatSender.INTERVAL.toSeconds()))
+                        * CloneHeartbeatSender.INTERVAL.toSeconds()
+                        / CloneHeartbeatSender.COUNTS_PER_INTERVAL))
         .next("run 'backstay doctor' on the group's first host");
   }
 

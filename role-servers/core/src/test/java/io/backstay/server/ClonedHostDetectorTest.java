@@ -3,12 +3,19 @@ package io.backstay.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.backstay.device.FileDirectory;
 import io.backstay.fake.ManualEnv;
 import io.backstay.model.BackstayException;
 import io.backstay.model.ErrorCode;
 import io.backstay.wire.Reply;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.Callable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Rule N6: two hosts with the identity of one server. */
 class ClonedHostDetectorTest {
@@ -49,6 +56,40 @@ class ClonedHostDetectorTest {
         .containsExactly(org.assertj.core.groups.Tuple.tuple("a1", "10.0.0.7:1"));
     advance(24 * 60 * 60 + 1);
     assertThat(living.detectedClones()).isEmpty();
+  }
+
+  @Test
+  void aCloneThatStartsBeforeTheOriginalsNextHeartbeatDoesNotStopTheOriginal(@TempDir Path root)
+      throws Exception {
+    Callable<Long> original = startSender(root.resolve("original"));
+    original(original.call());
+    original(original.call());
+    Callable<Long> clone = startSender(root.resolve("clone"));
+    Files.copy(
+        root.resolve("original").resolve(CloneHeartbeatSender.FILE),
+        root.resolve("clone").resolve(CloneHeartbeatSender.FILE));
+
+    advance(5);
+    copy(clone.call());
+    advance(5);
+    original(original.call());
+    advance(5);
+    long count = clone.call();
+    isRefused(count, ErrorCode.STARTING);
+    advance(5);
+    original(original.call());
+    isRefused(count, ErrorCode.ALREADY_RUNNING);
+  }
+
+  /** Each call of the result creates the sender's next heartbeat, and returns its count. */
+  private Callable<Long> startSender(Path directory) throws IOException {
+    var sender =
+        new CloneHeartbeatSender(
+            FileDirectory.openOrCreate(directory), "key", List::of, (_, _) -> null, time);
+    return () -> {
+      sender.send();
+      return Long.valueOf(Files.readString(directory.resolve(CloneHeartbeatSender.FILE)));
+    };
   }
 
   @Test
