@@ -95,7 +95,8 @@ class ChangedHostsIT {
         .doesNotContain("a2");
 
     move("h2", DIRECTORY, "h3", DIRECTORY);
-    // A clone that starts before the original's next heartbeat runs until its own next one.
+    // Clones are detected by their heartbeats, which are 10 s apart. This clone is so recent that
+    // its first start may succeed, so repeat the command until it has been detected and stopped.
     RealHosts.CommandResult clone = await("h3", false, "backstay up");
     assertThat(clone.err()).contains("a1 is a copy of a server that is running on another host");
     assertThat(hosts.run("h1", "backstay doctor").out()).contains("a1: server-cloned", "10.77.0.3");

@@ -39,7 +39,8 @@ public final class CloneHeartbeatSender {
 
   /**
    * Each periodic heartbeat raises the count to the next multiple of this, while the heartbeat at
-   * startup adds only 1. Starting therefore cannot put a clone ahead of its original.
+   * startup adds only 1. The original's next heartbeat therefore overtakes a clone that has just
+   * started.
    */
   static final long COUNTS_PER_INTERVAL = 100;
 

@@ -81,7 +81,7 @@ class ClonedHostDetectorTest {
     isRefused(count, ErrorCode.ALREADY_RUNNING);
   }
 
-  /** Each call of the result creates the sender's next heartbeat, and returns its count. */
+  /** Returns a function that sends one heartbeat and returns that heartbeat's count. */
   private Callable<Long> startSender(Path directory) throws IOException {
     var sender =
         new CloneHeartbeatSender(
