@@ -243,10 +243,10 @@ public sealed interface Command {
    *
    * @param count increases with each heartbeat, so the clone that has run longer has the higher
    *     count
-   * @param process random id, new at each start of the sender
-   * @param seal authenticates count and process; creating or checking it requires the sender's key
+   * @param nonce random, and new for each count
+   * @param seal authenticates count and nonce; creating or checking it requires the sender's key
    */
-  record CloneDetectionHeartbeat(long count, String process, String seal) implements Command {}
+  record CloneDetectionHeartbeat(long count, String nonce, String seal) implements Command {}
 
   // ---- storage
 

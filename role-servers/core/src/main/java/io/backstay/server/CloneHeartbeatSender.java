@@ -53,7 +53,6 @@ public final class CloneHeartbeatSender {
   private final Directory directory;
   private final Supplier<List<ServerRecord>> recipients;
   private final String key;
-  private final String process;
   private final ServerCaller servers;
   private final Env env;
   private volatile boolean hasStarted;
@@ -74,7 +73,6 @@ public final class CloneHeartbeatSender {
       ServerCaller servers,
       Env env) {
     this.key = key;
-    this.process = Long.toHexString(env.random().nextLong());
     this.directory = directory;
     this.recipients = recipients;
     this.servers = servers;
@@ -91,14 +89,16 @@ public final class CloneHeartbeatSender {
     long count = hasStarted ? (last / COUNTS_PER_INTERVAL + 1) * COUNTS_PER_INTERVAL : last + 1;
     hasStarted = true;
     directory.writeAtomically(FILE, Long.toString(count).getBytes(StandardCharsets.US_ASCII));
-    while (isSuspectedClone(createSealed(count, process, key))) env.sleep(RETRY_DELAY);
+    // A clone that includes the host's memory shares every field of this object with the original,
+    // so only a value that is chosen now tells their heartbeats apart.
+    String nonce = Long.toHexString(env.random().nextLong());
+    while (isSuspectedClone(createSealed(count, nonce, key))) env.sleep(RETRY_DELAY);
   }
 
   /** Creates a heartbeat sealed with this key. */
-  public static Command.CloneDetectionHeartbeat createSealed(
-      long count, String process, String key) {
+  public static Command.CloneDetectionHeartbeat createSealed(long count, String nonce, String key) {
     return new Command.CloneDetectionHeartbeat(
-        count, process, Cbor.hash(Arrays.asList("sign of life", count, process, key)));
+        count, nonce, Cbor.hash(Arrays.asList("sign of life", count, nonce, key)));
   }
 
   private long count() throws IOException {
@@ -130,11 +130,12 @@ public final class CloneHeartbeatSender {
     return isSuspected;
   }
 
+  /** A recipient cannot replay this server's earlier heartbeats, because their counts are lower. */
   private boolean isAhead(
       Command.CloneDetectionHeartbeat proof, Command.CloneDetectionHeartbeat own) {
     return proof.count() >= own.count()
-        && !process.equals(proof.process())
-        && proof.equals(createSealed(proof.count(), proof.process(), key));
+        && !proof.equals(own)
+        && proof.equals(createSealed(proof.count(), proof.nonce(), key));
   }
 
   /** Ignores unrelated refusals. */

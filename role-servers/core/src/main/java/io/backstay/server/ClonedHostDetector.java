@@ -68,6 +68,9 @@ final class ClonedHostDetector {
       newest.put(server, new LastHeartbeat(heartbeat, now));
       return;
     }
+    if (heartbeat.equals(known.heartbeat())) return;
+    // A clone keeps asking until it has an answer, so an old suspicion came from a delayed message.
+    suspects.values().removeIf(since -> now - since > SILENCE_MAX.toNanos());
     Long suspected = suspects.putIfAbsent(server, now);
     if (suspected == null || known.nanos() <= suspected)
       throw ErrorCode.STARTING.exception("another host may also be running " + server);

@@ -11,7 +11,10 @@ import io.backstay.model.ServerRecord;
 import io.backstay.platform.Env;
 import io.backstay.wire.Command.CloneDetectionHeartbeat;
 import io.backstay.wire.Reply;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
@@ -26,13 +29,17 @@ class CloneHeartbeatSenderTest {
   @TempDir private Path directory;
 
   private void send(Function<CloneDetectionHeartbeat, Reply> witness) throws Exception {
-    new CloneHeartbeatSender(
-            FileDirectory.openOrCreate(directory),
-            KEY,
-            () -> List.of(new ServerRecord("p1", Role.PROXY, "h2", "h2:1", "")),
-            (_, sign) -> witness.apply((CloneDetectionHeartbeat) sign),
-            Env.system())
-        .send();
+    createSender(witness).send();
+  }
+
+  private CloneHeartbeatSender createSender(Function<CloneDetectionHeartbeat, Reply> witness)
+      throws IOException {
+    return new CloneHeartbeatSender(
+        FileDirectory.openOrCreate(directory),
+        KEY,
+        () -> List.of(new ServerRecord("p1", Role.PROXY, "h2", "h2:1", "")),
+        (_, sign) -> witness.apply((CloneDetectionHeartbeat) sign),
+        Env.system());
   }
 
   @Test
@@ -61,5 +68,25 @@ class CloneHeartbeatSenderTest {
                 new Reply.DuplicateServer(
                     truth, CloneHeartbeatSender.createSealed(own.count(), "original", KEY))))
         .isInstanceOf(BackstayException.class);
+  }
+
+  /** Such a clone has the same sender as the original, and differs only in its older count. */
+  @Test
+  void aCloneThatIncludesTheHostsMemoryIsStopped() throws Exception {
+    ErrorInfo truth = ErrorInfo.of(ErrorCode.ALREADY_RUNNING, "another host");
+    List<CloneDetectionHeartbeat> accepted = new ArrayList<>();
+    CloneHeartbeatSender sender =
+        createSender(heartbeat -> {
+          if (accepted.size() == 2) return new Reply.DuplicateServer(truth, accepted.getLast());
+          accepted.add(heartbeat);
+          return new Reply.Done();
+        });
+    Path file = directory.resolve(CloneHeartbeatSender.FILE);
+    sender.send();
+    byte[] countWhenCloned = Files.readAllBytes(file);
+    sender.send();
+
+    Files.write(file, countWhenCloned);
+    assertThatThrownBy(sender::send).hasMessage("another host");
   }
 }

@@ -92,6 +92,26 @@ class ClonedHostDetectorTest {
     };
   }
 
+  /** A sender repeats its heartbeat to all recipients while any one of them suspects it. */
+  @Test
+  void aRepeatedHeartbeatIsNotReportedAsAClone() throws Exception {
+    for (long count : List.of(100L, 100L, 200L, 200L)) {
+      advance(1);
+      original(count);
+    }
+    assertThat(living.detectedClones()).isEmpty();
+  }
+
+  @Test
+  void occasionalDelayedHeartbeatsAreNotReportedAsAClone() throws Exception {
+    for (long count = 200; count < 2000; count += 100) {
+      advance(10);
+      original(count);
+      if (count % 500 == 0) isRefused(count - 100, ErrorCode.STARTING);
+    }
+    assertThat(living.detectedClones()).isEmpty();
+  }
+
   @Test
   void aResetHostResumesIfNoOtherCopyIsAlive() throws Exception {
     original(100);
