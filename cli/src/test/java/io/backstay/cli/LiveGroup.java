@@ -7,6 +7,7 @@ import io.backstay.cli.command.AuditedInvocation;
 import io.backstay.cli.command.CliContext;
 import io.backstay.cli.harness.CliResult;
 import io.backstay.cli.harness.ScratchGroup;
+import io.backstay.fake.Await;
 import io.backstay.fake.Prerequisites;
 import io.backstay.fake.SchemaValidator;
 import io.backstay.host.group.GroupConfigFile;
@@ -268,6 +269,23 @@ public final class LiveGroup extends ScratchGroup implements AutoCloseable {
     runChecked(
         "bucket", "add", name, bucket.toString(), "--passphrase-file", passphrase.toString());
     return passphrase;
+  }
+
+  /**
+   * Waits until the archives have compacted their images. Call this before damaging an image,
+   * because compaction may otherwise replace the damaged file with an intact one.
+   *
+   * @param copies the number of backed-up volumes, counted once for each of their archives
+   */
+  public void awaitCompaction(int copies) {
+    Await.slowlyUntil(
+        "%d copies are compacted".formatted(copies),
+        () ->
+            copies
+                == metrics()
+                    .lines()
+                    .filter(line -> line.matches("backstay_volume_uncompacted_bytes.* 0\\.0"))
+                    .count());
   }
 
   /** The metrics of all servers, in the text format of Prometheus. */

@@ -103,6 +103,7 @@ class DiskReplacementIT {
   }
 
   private void aCorruptShardIsFoundAndRepaired() throws Exception {
+    group.awaitCompaction(1);
     String image =
         group
             .backstay("object", "list", "vol0")

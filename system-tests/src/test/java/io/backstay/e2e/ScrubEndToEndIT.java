@@ -33,6 +33,7 @@ class ScrubEndToEndIT {
     try (LiveGroup group = LiveGroup.create(directory.resolve("group"), "--archives", "2");
         ContinuousVolume two = backedUp(group, "two", "a0", "a1");
         ContinuousVolume one = backedUp(group, "one", "a0")) {
+      group.awaitCompaction(3);
       JsonNode intact = group.runChecked("verify", "--full");
       assertThat(intact.path("copies").asInt()).isEqualTo(3);
       assertThat(intact.path("repaired").asInt()).isZero();
