@@ -35,6 +35,19 @@ missing_packages() {
 
 has_conda_programs() { [[ -x $conda/bin/weed && -x $conda/bin/garage && -x $conda/bin/actionlint ]]; }
 
+# The libguestfs appliance gets only files that belong to a Debian package. If a newer GCC has replaced libstdc++, the
+# appliance cannot boot until that library is added to its list.
+add_libstdcxx_to_appliance() {
+  local library list
+  library=$(realpath "/usr/lib/$(uname -m)-linux-gnu/libstdc++.so.6")
+  if dpkg-query --search "$library" &>/dev/null; then return; fi
+  list=$(guestfish get-path)/supermin.d/hostfiles-libstdc++
+  if grep -qsxF "$library" "$list"; then return; fi
+  ((EUID == 0)) || die "add the line $library to $list as root, then run this script again"
+  say "adding $library to the libguestfs appliance, in $list"
+  echo "$library" >"$list"
+}
+
 install_tools() {
   local packages
   mapfile -t packages < <(missing_packages)
@@ -44,6 +57,7 @@ install_tools() {
     apt-get update -qq
     DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${packages[@]}" >/dev/null
   fi
+  if includes system; then add_libstdcxx_to_appliance; fi
   if includes ci && ! has_conda_programs; then
     type -P micromamba >/dev/null || die "installing ${conda_packages[*]} needs micromamba: see https://mamba.readthedocs.io"
     say "installing ${conda_packages[*]} from conda-forge"
