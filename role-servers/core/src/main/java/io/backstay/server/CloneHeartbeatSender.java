@@ -89,8 +89,8 @@ public final class CloneHeartbeatSender {
     long count = hasStarted ? (last / COUNTS_PER_INTERVAL + 1) * COUNTS_PER_INTERVAL : last + 1;
     hasStarted = true;
     directory.writeAtomically(FILE, Long.toString(count).getBytes(StandardCharsets.US_ASCII));
-    // A clone that includes the host's memory shares every field of this object with the original,
-    // so only a value that is chosen now tells their heartbeats apart.
+    // Use a new nonce for each heartbeat. An id chosen at startup would be duplicated when a
+    // running virtual machine is cloned with its memory.
     String nonce = Long.toHexString(env.random().nextLong());
     while (isSuspectedClone(createSealed(count, nonce, key))) env.sleep(RETRY_DELAY);
   }
@@ -130,7 +130,11 @@ public final class CloneHeartbeatSender {
     return isSuspected;
   }
 
-  /** A recipient cannot replay this server's earlier heartbeats, because their counts are lower. */
+  /**
+   * Whether {@code proof} is an authentic heartbeat of another instance that has run at least as
+   * long. A replay of this instance's own earlier heartbeats is rejected, because their counts are
+   * lower.
+   */
   private boolean isAhead(
       Command.CloneDetectionHeartbeat proof, Command.CloneDetectionHeartbeat own) {
     return proof.count() >= own.count()

@@ -69,7 +69,8 @@ final class ClonedHostDetector {
       return;
     }
     if (heartbeat.equals(known.heartbeat())) return;
-    // A clone keeps asking until it has an answer, so an old suspicion came from a delayed message.
+    // Expire old entries. A real clone resends its heartbeat every second and is refused well
+    // within this time, so an older entry was caused by a delayed message.
     suspects.values().removeIf(since -> now - since > SILENCE_MAX.toNanos());
     Long suspected = suspects.putIfAbsent(server, now);
     if (suspected == null || known.nanos() <= suspected)

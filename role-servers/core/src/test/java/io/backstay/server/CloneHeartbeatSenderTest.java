@@ -70,7 +70,7 @@ class CloneHeartbeatSenderTest {
         .isInstanceOf(BackstayException.class);
   }
 
-  /** Such a clone has the same sender as the original, and differs only in its older count. */
+  /** Simulates a memory snapshot by reusing the sender object with an older heartbeat count. */
   @Test
   void aCloneThatIncludesTheHostsMemoryIsStopped() throws Exception {
     ErrorInfo truth = ErrorInfo.of(ErrorCode.ALREADY_RUNNING, "another host");

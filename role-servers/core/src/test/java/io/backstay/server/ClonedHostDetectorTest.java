@@ -92,7 +92,7 @@ class ClonedHostDetectorTest {
     };
   }
 
-  /** A sender repeats its heartbeat to all recipients while any one of them suspects it. */
+  /** If one recipient rejects a heartbeat, the sender resends it to all recipients. */
   @Test
   void aRepeatedHeartbeatIsNotReportedAsAClone() throws Exception {
     for (long count : List.of(100L, 100L, 200L, 200L)) {
