@@ -165,8 +165,10 @@ public final class ArchiveOperations implements OperationHandler<ArchiveVolumeMe
     };
   }
 
-  RetainTask retainWork() {
-    return retainWork;
+  /** Shows the effect of a retention policy, without changing anything. */
+  public Reply.RemovalDecisionList previewRetention(Command.PreviewRetention plan)
+      throws BackstayException, IOException, InterruptedException {
+    return retainWork.previewRetention(plan);
   }
 
   /** Shows the effect of a merge or an apply, without changing anything. */

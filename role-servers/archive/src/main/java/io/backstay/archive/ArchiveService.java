@@ -419,7 +419,7 @@ public final class ArchiveService implements RoleService {
       case Command.OutlinePointCoverage outline -> pointCommands.outline(outline);
       case Command.ExamineRestoreTarget target -> targets.examineTarget(target);
       case Command.FindRestoreRoot(long sizeBytes) -> targets.findRestoreRoot(sizeBytes);
-      case Command.PreviewRetention plan -> role.retainWork().previewRetention(plan);
+      case Command.PreviewRetention plan -> role.previewRetention(plan);
       case Command.PreviewPointRemoval plan -> role.planRemoval(plan);
       case Command.TakeHold hold -> {
         pointCommands.takeHold(

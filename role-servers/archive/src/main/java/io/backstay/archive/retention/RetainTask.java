@@ -187,15 +187,22 @@ public final class RetainTask implements OperationTask<ArchiveVolumeMetadata, Wo
     };
   }
 
-  /** Shows the effect of a policy, without changing anything. */
+  /**
+   * Shows the effect of a policy, without changing anything.
+   *
+   * @throws BackstayException with {@link ErrorCode#WRONG_STATE} if the plan asks what the next run
+   *     would do, and retention is suspended because of unreadable diffs
+   */
   public Reply.RemovalDecisionList previewRetention(Command.PreviewRetention plan)
       throws BackstayException, IOException, InterruptedException {
     ArchiveVolumeMetadata volume = asPlanned(plan);
     Optional<RetentionPolicy> policy = volume.retention().or(plan::shared);
     if (policy.isEmpty()) return new Reply.RemovalDecisionList(PointRemovalPreview.NONE);
     // When previewing a proposed policy, show only what that policy itself keeps.
-    List<FormerPolicy> former = plan.policy().isPresent() ? List.of() : formerPolicies(volume);
-    RestorablePoints restorables = points.restorablePoints(volume);
+    boolean isProposal = plan.policy().isPresent();
+    List<FormerPolicy> former = isProposal ? List.of() : formerPolicies(volume);
+    RestorablePoints restorables =
+        isProposal ? points.restorablePoints(volume) : suspender.listPointsForDryRun(volume);
     return Reply.RemovalDecisionList.from(
         plan.fromGid(),
         LazyRemovalDecisions.of(

@@ -12,6 +12,7 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.Point;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -55,6 +56,18 @@ final class RetentionSuspender {
    */
   RestorablePoints listPointsUnlessSuspended(ArchiveVolumeMetadata volume)
       throws BackstayException, IOException {
+    return listPointsUnlessSuspended(volume, suspensions);
+  }
+
+  /** Like {@link #listPointsUnlessSuspended}, but does not start or end a suspension. */
+  RestorablePoints listPointsForDryRun(ArchiveVolumeMetadata volume)
+      throws BackstayException, IOException {
+    return listPointsUnlessSuspended(volume, new HashMap<>(suspensions));
+  }
+
+  private RestorablePoints listPointsUnlessSuspended(
+      ArchiveVolumeMetadata volume, Map<String, Suspension> tracked)
+      throws BackstayException, IOException {
     DiffStore diffs = diffStores.diffStore(volume.volume());
     if (diffs.hasRetryableDiffs()) diffs.retryUnreadable();
     // A diff can become readable or unreadable while the points are being listed.
@@ -67,18 +80,19 @@ final class RetentionSuspender {
             .filter(unreadable -> unreadable.diff().from().begin() < newest)
             .distinct()
             .toList();
-    if (causes.isEmpty()) suspensions.remove(volume.volume());
-    else if (!hasSuspensionExpired(volume.volume(), causes))
+    if (causes.isEmpty()) tracked.remove(volume.volume());
+    else if (!hasSuspensionExpired(volume.volume(), causes, tracked))
       throw suspendedError(volume.volume(), causes);
     return listed;
   }
 
   /** Each newly unreadable diff starts a new suspension, even if an earlier one has expired. */
-  private boolean hasSuspensionExpired(String volume, List<UnreadableDiff> unreadable) {
+  private boolean hasSuspensionExpired(
+      String volume, List<UnreadableDiff> unreadable, Map<String, Suspension> tracked) {
     Set<Diff> causes = unreadable.stream().map(UnreadableDiff::diff).collect(Collectors.toSet());
     long now = nanoTime.getAsLong();
     Suspension suspension =
-        suspensions.merge(
+        tracked.merge(
             volume,
             new Suspension(causes, now),
             (old, fresh) -> old.causes().containsAll(causes) ? old : fresh);

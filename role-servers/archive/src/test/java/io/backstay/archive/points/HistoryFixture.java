@@ -69,6 +69,7 @@ public final class HistoryFixture {
   PointResolver points;
   VolumeTrash trash;
   Scrubber scrubber;
+  ArchiveOperations role;
 
   /** The root of the pool that holds the volumes when the archive is next opened. */
   Optional<Directory> poolRoot = Optional.empty();
@@ -161,7 +162,7 @@ public final class HistoryFixture {
     ArchiveContext archive = new ArchiveContext(context, store, histories, points);
     trash = new VolumeTrash(context, store, histories, points);
     scrubber = new Scrubber(archive);
-    ArchiveOperations role =
+    role =
         new ArchiveOperations(
             context,
             store,

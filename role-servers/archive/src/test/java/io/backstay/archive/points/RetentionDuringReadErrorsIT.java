@@ -2,6 +2,7 @@ package io.backstay.archive.points;
 
 import static io.backstay.archive.points.HistoryFixture.VOLUME;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.backstay.archive.diffs.DiffGenerator;
 import io.backstay.archive.diffs.DiffStore;
@@ -9,8 +10,10 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.Hold;
 import io.backstay.model.OperationReport;
 import io.backstay.model.OperationReport.State;
+import io.backstay.model.PointRemovalPreview;
 import io.backstay.model.RetentionPolicy;
 import io.backstay.model.Work;
+import io.backstay.wire.Command;
 import io.backstay.wire.ScrubInfo;
 import java.time.Duration;
 import java.time.Instant;
@@ -73,6 +76,31 @@ class RetentionDuringReadErrorsIT {
     assertThat(retain("second").state()).isEqualTo(State.DONE);
     assertThat(fixture.gids()).doesNotContain(5L);
     assertThat(fixture.image(LABELLED)).isEqualTo(history.imageAt(LABELLED));
+  }
+
+  @Test
+  void aDryRunReportsTheSuspension() throws Exception {
+    assertThatThrownBy(this::dryRun).hasMessageContaining("retention is suspended");
+
+    fixture.disk.clearFaults();
+    assertThat(dryRun().removed()).isPositive();
+  }
+
+  @Test
+  void aDryRunDoesNotShortenTheSuspension() throws Exception {
+    assertThatThrownBy(this::dryRun).hasMessageContaining("retention is suspended");
+    now = now.plus(Duration.ofDays(8));
+    assertThat(retain("first").state()).isNotEqualTo(State.DONE);
+
+    now = now.plus(Duration.ofDays(8));
+    assertThat(dryRun().removed()).isPositive();
+  }
+
+  private PointRemovalPreview dryRun() throws Exception {
+    return fixture
+        .role
+        .previewRetention(Command.PreviewRetention.forCurrentPolicy(VOLUME))
+        .summary();
   }
 
   @Test
