@@ -35,6 +35,10 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      - name: Install the Python and GCC versions that Debian 12 lacks
+        run: |
+          micromamba create --yes --prefix /opt/toolchain --override-channels --channel conda-forge "python=$(cat .python-version)" gcc=16
+          ln -s /opt/toolchain/bin/python3 /opt/toolchain/bin/gcc /usr/local/bin
       - if: matrix.tests == 'ci'
         run: .ci/run -Pcoverage
       - if: matrix.tests != 'ci'
