@@ -161,6 +161,7 @@ stop_before_shutdown() {
 
 # The same must hold if the command that stops Backstay fails and leaves the servers running.
 break_orderly_stop() {
+  await test -e /dev/backstay/manual
   mount /dev/backstay/manual /mnt
   mkdir /run/systemd/system/backstay.service.d
   printf '[Service]\nExecStop=\nExecStop=/bin/false\n' >/run/systemd/system/backstay.service.d/fail.conf
@@ -183,9 +184,14 @@ next_boot() {
   else
     check_after_boot
   fi
-  check_hidden
   await is_served db
-  await is_served converted
+  # The third boot retires the converted volume.
+  if ((boot <= 3)); then
+    check_hidden
+    await is_served converted
+  else
+    check_revealed
+  fi
   if ((boot == 1)); then set_up; fi
   if ((boot == 2)); then
     if dmesg | grep "nbd.*recovery complete"; then fail "the shutdown did not unmount the volume"; fi
@@ -195,6 +201,7 @@ next_boot() {
   fi
   if ((boot == 3)); then
     pause_applications
+    backstay volume retire converted --yes
     check_revealed
     check_lvm
     resume_applications

@@ -28,7 +28,6 @@ check_hidden() {
 
 check_revealed() {
   step "a retired volume's disk is visible again"
-  backstay volume retire converted --yes
   udevadm settle
   [[ $(readlink -f /dev/disk/by-label/converted) == /dev/vdb1 ]]
 }
