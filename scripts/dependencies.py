@@ -3,9 +3,9 @@
 
 Run it after a build (./backstay help) and after any change of a dependency; DependenciesIT says when. Licences of
 Java libraries come from their POMs in the local Maven repository, those of Go modules from the files in the module
-cache (run deployment/temporal/install.sh before).
+cache. It needs Go on the PATH.
 """
-import glob, os, re, sys, xml.etree.ElementTree as xml
+import glob, os, re, subprocess, sys, xml.etree.ElementTree as xml
 
 root = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 maven = os.path.expanduser(os.environ.get("MAVEN_REPOSITORY", "~/.m2/repository"))
@@ -77,10 +77,13 @@ def licence_of_module(module, version):
 
 
 def modules():
+    # go.mod also names modules that only other operating systems or other modules' tests need.
+    linked = subprocess.check_output(
+        ["go", "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}", "."],
+        cwd=f"{root}/deployment/temporal", env=os.environ | {"CGO_ENABLED": "0"}, text=True).split()
     for line in open(f"{root}/deployment/temporal/go.mod"):
         found = re.match(r"\t(\S+) (v\S+)", line)
-        # What the build did not need is not there, and not in the server.
-        if found and os.path.isdir(module_directory(*found.groups())):
+        if found and found.group(1) in linked:
             yield found.group(1), found.group(2), licence_of_module(*found.groups())
 
 
