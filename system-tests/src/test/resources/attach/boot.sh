@@ -126,7 +126,7 @@ resize_and_roll_back() {
   start_application
 }
 
-# Temporal stops serving when its database operations time out, which happens if emulated JVMs compete with it for the CPU.
+# Requests to Temporal time out if it has to compete with the emulated JVMs for the CPU.
 prioritize_temporal() {
   local pid
   pid=$(pgrep -x temporal) && renice -n -15 -p $(ls "/proc/$pid/task") >/dev/null
@@ -185,7 +185,7 @@ next_boot() {
     check_after_boot
   fi
   await is_served db
-  # The third boot retires the converted volume.
+  # The volume named "converted" was created from an existing disk. The third boot retires it.
   if ((boot <= 3)); then
     check_hidden
     await is_served converted

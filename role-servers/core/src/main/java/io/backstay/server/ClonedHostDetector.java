@@ -69,8 +69,8 @@ final class ClonedHostDetector {
       return;
     }
     if (heartbeat.equals(known.heartbeat())) return;
-    // Expire old entries. A real clone resends its heartbeat every second and is refused well
-    // within this time, so an older entry was caused by a delayed message.
+    // A real clone resends its heartbeat every second, so it is confirmed well within SILENCE_MAX.
+    // A server that has been suspected for longer than that only had a delayed heartbeat.
     suspects.values().removeIf(since -> now - since > SILENCE_MAX.toNanos());
     Long suspected = suspects.putIfAbsent(server, now);
     if (suspected == null || known.nanos() <= suspected)

@@ -12,9 +12,9 @@ import io.backstay.model.ErrorCode;
 import io.backstay.model.Point;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
@@ -40,7 +40,15 @@ final class RetentionSuspender {
   /** Keyed by volume. A restart of the archive extends all suspensions. */
   private final Map<String, Suspension> suspensions = new ConcurrentHashMap<>();
 
-  private record Suspension(Set<Diff> causes, long startNanos) {}
+  private record Suspension(Set<Diff> causes, long startNanos) {
+    boolean hasExpired(long nowNanos) {
+      return nowNanos - startNanos > SUSPENSION_MAX.toNanos();
+    }
+  }
+
+  /** A volume's readable points, and the unreadable diffs that hide others. */
+  private record PointListing(
+      String volume, RestorablePoints points, List<UnreadableDiff> unreadable) {}
 
   RetentionSuspender(DiffStoreRegistry diffStores, PointResolver points, LongSupplier nanoTime) {
     this.diffStores = diffStores;
@@ -56,17 +64,29 @@ final class RetentionSuspender {
    */
   RestorablePoints listPointsUnlessSuspended(ArchiveVolumeMetadata volume)
       throws BackstayException, IOException {
-    return listPointsUnlessSuspended(volume, suspensions);
+    PointListing listing = listPoints(volume);
+    Optional<Suspension> suspension = suspensionOf(listing);
+    suspension.ifPresentOrElse(
+        current -> suspensions.put(volume.volume(), current),
+        () -> suspensions.remove(volume.volume()));
+    requireNotSuspended(listing, suspension);
+    return listing.points();
   }
 
-  /** Like {@link #listPointsUnlessSuspended}, but does not start or end a suspension. */
+  /**
+   * Returns the points for a dry run. Like a real run, it fails while retention is suspended, but
+   * it does not start the seven-day limit.
+   *
+   * @throws BackstayException with {@link ErrorCode#WRONG_STATE} while retention is suspended
+   */
   RestorablePoints listPointsForDryRun(ArchiveVolumeMetadata volume)
       throws BackstayException, IOException {
-    return listPointsUnlessSuspended(volume, new HashMap<>(suspensions));
+    PointListing listing = listPoints(volume);
+    requireNotSuspended(listing, suspensionOf(listing));
+    return listing.points();
   }
 
-  private RestorablePoints listPointsUnlessSuspended(
-      ArchiveVolumeMetadata volume, Map<String, Suspension> tracked)
+  private PointListing listPoints(ArchiveVolumeMetadata volume)
       throws BackstayException, IOException {
     DiffStore diffs = diffStores.diffStore(volume.volume());
     if (diffs.hasRetryableDiffs()) diffs.retryUnreadable();
@@ -80,23 +100,23 @@ final class RetentionSuspender {
             .filter(unreadable -> unreadable.diff().from().begin() < newest)
             .distinct()
             .toList();
-    if (causes.isEmpty()) tracked.remove(volume.volume());
-    else if (!hasSuspensionExpired(volume.volume(), causes, tracked))
-      throw suspendedError(volume.volume(), causes);
-    return listed;
+    return new PointListing(volume.volume(), listed, causes);
   }
 
   /** Each newly unreadable diff starts a new suspension, even if an earlier one has expired. */
-  private boolean hasSuspensionExpired(
-      String volume, List<UnreadableDiff> unreadable, Map<String, Suspension> tracked) {
-    Set<Diff> causes = unreadable.stream().map(UnreadableDiff::diff).collect(Collectors.toSet());
-    long now = nanoTime.getAsLong();
-    Suspension suspension =
-        tracked.merge(
-            volume,
-            new Suspension(causes, now),
-            (old, fresh) -> old.causes().containsAll(causes) ? old : fresh);
-    return now - suspension.startNanos() > SUSPENSION_MAX.toNanos();
+  private Optional<Suspension> suspensionOf(PointListing listing) {
+    if (listing.unreadable().isEmpty()) return Optional.empty();
+    Set<Diff> causes =
+        listing.unreadable().stream().map(UnreadableDiff::diff).collect(Collectors.toSet());
+    Suspension stored = suspensions.get(listing.volume());
+    boolean continues = stored != null && stored.causes().containsAll(causes);
+    return Optional.of(continues ? stored : new Suspension(causes, nanoTime.getAsLong()));
+  }
+
+  private void requireNotSuspended(PointListing listing, Optional<Suspension> suspension)
+      throws BackstayException {
+    if (suspension.isPresent() && !suspension.get().hasExpired(nanoTime.getAsLong()))
+      throw suspendedError(listing.volume(), listing.unreadable());
   }
 
   private static BackstayException suspendedError(String volume, List<UnreadableDiff> causes) {
