@@ -92,9 +92,7 @@ def table(head, rows):
     return "\n".join(lines + [f"| {name} | {version} | {licence} |" for name, version, licence in rows])
 
 
-with open(f"{root}/docs/reference/dependencies.md", "w") as out:
-    out.write(
-        f"""# Dependencies
+page = f"""# Dependencies
 
 The third-party software that Backstay ships, with versions and licences. `scripts/dependencies.py` writes this page, and `DependenciesIT` fails when it is out of date. The libraries are shipped unmodified, so their notices are in the jar files, under `META-INF`.
 
@@ -108,4 +106,5 @@ To look for known vulnerabilities, see [SECURITY.md](../../SECURITY.md#known-vul
 
 {table("module", modules())}
 """
-    )
+with open(f"{root}/docs/reference/dependencies.md", "w") as out:
+    out.write(page)
