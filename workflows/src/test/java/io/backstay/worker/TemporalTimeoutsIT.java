@@ -34,7 +34,8 @@ class TemporalTimeoutsIT {
       WorkflowServiceStubs temporal =
           WorkflowServiceStubs.newServiceStubs(server.access().stubOptions().build());
       try {
-        // The deadline tracks the response time, so that it often expires during the query.
+        // The deadline shrinks after a success and grows after a timeout. It therefore stays close
+        // to the response time, and often expires during the database query.
         double deadlineNanos = 2e6;
         for (int timeouts = 0; timeouts < TIMEOUTS; ) {
           boolean succeeded = describe(temporal, Duration.ofNanos((long) deadlineNanos)).isOk();

@@ -70,7 +70,8 @@ final class ClonedHostDetector {
     }
     if (heartbeat.equals(known.heartbeat())) return;
     // A real clone resends its heartbeat every second, so it is confirmed well within SILENCE_MAX.
-    // A server that has been suspected for longer than that only had a delayed heartbeat.
+    // If a server has been suspected of running on two hosts for longer than that, its outdated
+    // heartbeat was merely delayed.
     suspects.values().removeIf(since -> now - since > SILENCE_MAX.toNanos());
     Long suspected = suspects.putIfAbsent(server, now);
     if (suspected == null || known.nanos() <= suspected)

@@ -46,7 +46,7 @@ final class RetentionSuspender {
     }
   }
 
-  /** A volume's readable points, and the unreadable diffs that hide others. */
+  /** A volume's readable restore points, and the unreadable diffs that hide later points. */
   private record PointListing(
       String volume, RestorablePoints points, List<UnreadableDiff> unreadable) {}
 
