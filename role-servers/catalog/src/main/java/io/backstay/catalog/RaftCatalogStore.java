@@ -404,13 +404,15 @@ final class RaftCatalogStore implements CatalogStore {
   }
 
   /**
-   * In Ratis 3.3.0, a node that joined as a standby never finishes starting, and so would stand for
-   * no election after its promotion. A restart cures that.
+   * In Ratis 3.3, a node that joined as a standby never finishes starting. After a promotion, it
+   * would neither vote nor stand for election. A restart fixes that, except during the joint phase
+   * of a configuration change. The configuration need not be committed: if the leader is lost,
+   * committing it may require this node's vote.
    */
   boolean needsRestart() {
     return division.getInfo().getLifeCycleState() == LifeCycle.State.STARTING
         && newestState().isPresent()
-        && isMembershipStable()
+        && !isJoint(division.getRaftConf())
         && (members().standbys().contains(identity.id())
             || members().voters().contains(identity.id()));
   }
@@ -455,8 +457,12 @@ final class RaftCatalogStore implements CatalogStore {
   /** Whether the configuration is committed, and no change of it is in progress. */
   boolean isMembershipStable() {
     RaftConfiguration configuration = division.getRaftConf();
-    return configuration.getPreviousPeers().isEmpty()
-        && configuration.getLogEntryIndex() <= commitIndex();
+    return !isJoint(configuration) && configuration.getLogEntryIndex() <= commitIndex();
+  }
+
+  /** Whether decisions need a majority of both the old and the new voters. */
+  private static boolean isJoint(RaftConfiguration configuration) {
+    return !configuration.getPreviousPeers().isEmpty();
   }
 
   /** Whether this node is, or is about to stop being, in the configuration. */

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.backstay.device.FileDirectory;
 import io.backstay.model.BackstayException;
+import io.backstay.model.Bytes;
 import io.backstay.model.CatalogNodeList;
 import io.backstay.model.CatalogVersion;
 import io.backstay.model.Role;
@@ -38,6 +39,8 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
 
 /**
  * Catalog nodes with real Ratis and real files. They call each other in memory, over links that a
@@ -72,6 +75,9 @@ final class CatalogCluster implements AutoCloseable {
 
   /** Pairs of caller and receiver. */
   private final Set<List<String>> cuts = ConcurrentHashMap.newKeySet();
+
+  /** The highest commit index that the leader may announce to a node. */
+  private final Map<String, Long> commitLimits = new ConcurrentHashMap<>();
 
   /** Stands in for each node's copy of the catalog. */
   private volatile Membership copy = Membership.UNKNOWN;
@@ -126,8 +132,14 @@ final class CatalogCluster implements AutoCloseable {
     start(name);
   }
 
-  /** Makes these the nodes, starts the new ones, and waits until Raft has exactly these members. */
+  /** Changes the members, and waits until they all have the same state. */
   void setMembers(int voters, String... names) throws Exception {
+    changeMembers(voters, names);
+    awaitSameState(names);
+  }
+
+  /** Makes these the nodes, starts the new ones, and waits until Raft has exactly these members. */
+  void changeMembers(int voters, String... names) throws Exception {
     Membership before = records().membership();
     for (String name : names)
       if (before.findServer(name).isEmpty()) {
@@ -156,7 +168,6 @@ final class CatalogCluster implements AutoCloseable {
                                 .toList()
                                 .equals(List.of(names)))
                 .isPresent());
-    awaitSameState(names);
   }
 
   static CatalogNodeList.Node node(String name) {
@@ -170,6 +181,22 @@ final class CatalogCluster implements AutoCloseable {
   /** Drops the calls of one node to another, but not those in the other direction. */
   void cutLink(String from, String to) {
     cuts.add(List.of(from, to));
+  }
+
+  /** The node keeps receiving entries, but no longer learns that they are committed. */
+  void withholdCommits(String name) throws InterruptedException {
+    commitLimits.put(name, info(leader()).commitIndex());
+  }
+
+  private Command limitCommitIndex(String receiver, Command command)
+      throws InvalidProtocolBufferException {
+    Long limit = commitLimits.get(receiver);
+    if (limit == null
+        || !(command instanceof Command.RaftCall call)
+        || call.kind() != Command.RaftCall.Kind.APPEND_ENTRIES) return command;
+    var request = AppendEntriesRequestProto.parseFrom(call.request().toArray()).toBuilder();
+    request.setLeaderCommit(Math.min(request.getLeaderCommit(), limit));
+    return new Command.RaftCall(call.kind(), Bytes.of(request.build().toByteArray()));
   }
 
   void isolate(String name) {
@@ -296,7 +323,9 @@ final class CatalogCluster implements AutoCloseable {
       // As on a real network, interrupting the caller must not interrupt the receiver. Ratis
       // interrupts the remaining vote requests once it has a majority, which would otherwise abort
       // the receiver's write of its new term.
-      var answer = new FutureTask<>(() -> node.handle(new Peer("g", name, Role.CATALOG), command));
+      Peer caller = new Peer("g", name, Role.CATALOG);
+      var answer =
+          new FutureTask<>(() -> node.handle(caller, limitCommitIndex(server.name(), command)));
       env.startVirtualThread("answer " + name, answer);
       try {
         return answer.get();

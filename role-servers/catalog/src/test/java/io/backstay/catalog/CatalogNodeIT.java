@@ -245,16 +245,21 @@ class CatalogNodeIT {
         false);
   }
 
+  /** The leader may be lost before the node learns that its promotion is committed. */
   @Test
   @Tag("campaign")
   void aStandbyThatWasPromotedCanBeElected() throws Exception {
     try (CatalogCluster catalogCluster = CatalogCluster.startThreeNodes(root)) {
-      catalogCluster.setMembers(3, "c0", "c1", "c2", "c3");
+      catalogCluster.withholdCommits("c3");
+      catalogCluster.changeMembers(3, "c0", "c1", "c2", "c3");
       assertThat(catalogCluster.info(catalogCluster.leader()).standbys())
           .map(CatalogNodeInfo::nodeNameOfRaftId)
           .containsExactly("c3");
       catalogCluster.stop("c2");
-      catalogCluster.setMembers(3, "c0", "c1", "c3");
+      catalogCluster.changeMembers(3, "c0", "c1", "c3");
+      long promotion = catalogCluster.info(catalogCluster.leader()).lastIndex();
+      catalogCluster.await(
+          "the promotion in c3's log", () -> catalogCluster.info("c3").lastIndex() >= promotion);
 
       // Only c3 can now reach a majority.
       catalogCluster.cutLink("c0", "c1");
