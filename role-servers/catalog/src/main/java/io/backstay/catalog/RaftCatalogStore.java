@@ -460,7 +460,7 @@ final class RaftCatalogStore implements CatalogStore {
     return !isJoint(configuration) && configuration.getLogEntryIndex() <= commitIndex();
   }
 
-  /** Whether decisions need a majority of both the old and the new voters. */
+  /** Whether Raft is in joint consensus, which needs majorities of the old and new voters. */
   private static boolean isJoint(RaftConfiguration configuration) {
     return !configuration.getPreviousPeers().isEmpty();
   }

@@ -76,7 +76,7 @@ final class CatalogCluster implements AutoCloseable {
   /** Pairs of caller and receiver. */
   private final Set<List<String>> cuts = ConcurrentHashMap.newKeySet();
 
-  /** The highest commit index that the leader may announce to a node. */
+  /** By node name: the highest commit index that AppendEntries requests may report to it. */
   private final Map<String, Long> commitLimits = new ConcurrentHashMap<>();
 
   /** Stands in for each node's copy of the catalog. */
@@ -132,13 +132,13 @@ final class CatalogCluster implements AutoCloseable {
     start(name);
   }
 
-  /** Changes the members, and waits until they all have the same state. */
+  /** Calls {@link #changeMembers}, then waits until all members have applied the same state. */
   void setMembers(int voters, String... names) throws Exception {
     changeMembers(voters, names);
     awaitSameState(names);
   }
 
-  /** Makes these the nodes, starts the new ones, and waits until Raft has exactly these members. */
+  /** Starts any new nodes, and waits until the named nodes form the Raft configuration. */
   void changeMembers(int voters, String... names) throws Exception {
     Membership before = records().membership();
     for (String name : names)
@@ -183,7 +183,7 @@ final class CatalogCluster implements AutoCloseable {
     cuts.add(List.of(from, to));
   }
 
-  /** The node keeps receiving entries, but no longer learns that they are committed. */
+  /** Keeps replicating the Raft log to the node, but hides all further commits from it. */
   void withholdCommits(String name) throws InterruptedException {
     commitLimits.put(name, info(leader()).commitIndex());
   }

@@ -245,7 +245,7 @@ class CatalogNodeIT {
         false);
   }
 
-  /** The leader may be lost before the node learns that its promotion is committed. */
+  /** The leader is cut off before the standby learns that its promotion to voter is committed. */
   @Test
   @Tag("campaign")
   void aStandbyThatWasPromotedCanBeElected() throws Exception {
