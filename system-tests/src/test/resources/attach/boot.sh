@@ -57,6 +57,8 @@ on_host() {
   prepare
   umount -R root disk
   truncate -s 64M extra.img
+  # At the normal clock rate, the servers' periodic tasks alone saturate the emulated CPUs, and requests time out.
+  export CLOCK_SLOWDOWN=4
   for boot in 1 2 3 4; do
     EXTRA_DISK=extra.img timeout 50m "$scripts/guest" disk.img "$ROOT" /sbin/init 3G | tee console
     grep -q "boot $boot passed" console
@@ -172,7 +174,7 @@ break_orderly_stop() {
 
 next_boot() {
   export BACKSTAY_DIR=/var/lib/backstay/group
-  patience=900
+  patience=300
   echo >>boots
   local boot
   boot=$(wc -l <boots)
