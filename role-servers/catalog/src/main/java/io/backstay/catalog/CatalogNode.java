@@ -85,6 +85,7 @@ public final class CatalogNode implements RoleService {
   private long noted;
 
   private Optional<String> loggedLeader = Optional.empty();
+  private long loggedTerm;
 
   /** The commit index at the previous call of {@link #nudgeFollowers}. */
   private long nudgedAt;
@@ -169,12 +170,15 @@ public final class CatalogNode implements RoleService {
   private void pollAsMember(RaftCatalogStore store) throws IOException {
     Optional<String> leader = store.leader();
     if (leader.isPresent()) ledNanos = env.nanoTime();
-    if (!leader.equals(loggedLeader))
+    // A term without a leader, for example after a split vote, explains a slow failover.
+    long term = store.term();
+    if (!leader.equals(loggedLeader) || term != loggedTerm)
       LOG.info(
           "{} in term {}",
           leader.map(node -> node + " leads the catalog").orElse("the catalog has no leader"),
-          store.term());
+          term);
     loggedLeader = leader;
+    loggedTerm = term;
 
     Optional<String> failure = store.failure();
     if (failure.isPresent()) {
