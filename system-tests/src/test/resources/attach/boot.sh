@@ -174,7 +174,6 @@ break_orderly_stop() {
 
 next_boot() {
   export BACKSTAY_DIR=/var/lib/backstay/group
-  patience=300
   echo >>boots
   local boot
   boot=$(wc -l <boots)
