@@ -83,6 +83,7 @@ public final class BackstayWorker implements AutoCloseable {
   private final ScheduleReconciler schedules;
   private final LateVolumeGauge late;
   private final RetentionMonitor retention;
+  private final StuckRunMonitor stuck;
   private final GapBackupScheduler gaps;
   private final VmGapScheduler vmGaps;
   private final SourceVerifyScheduler sources;
@@ -94,7 +95,6 @@ public final class BackstayWorker implements AutoCloseable {
   private final List<PeriodicTask> tasks = new CopyOnWriteArrayList<>();
   private volatile boolean closed;
   private volatile boolean hasSearchAttributes;
-  private volatile List<StuckRun> stuckRuns = List.of();
   private volatile Map<String, String> failingRetention = Map.of();
   private volatile Optional<String> notPollingReason = Optional.of("not connected yet");
 
@@ -126,6 +126,8 @@ public final class BackstayWorker implements AutoCloseable {
         new SourceVerifyScheduler(servers, TemporalRunClient.forNamespace(namespace, env)::start);
     TemporalRunClient runs = TemporalRunClient.forNamespace(namespace, env);
     this.retention = new RetentionMonitor(new CatalogScheduleStore(servers), schedules, runs);
+    this.stuck =
+        new StuckRunMonitor(() -> new RunLister(temporal, settings.namespace(), env).listStuck());
     this.gaps = new GapBackupScheduler(servers, runs);
     this.vmGaps =
         new VmGapScheduler(servers, runs::start, id -> runs.findOpen(id).isPresent(), env);
@@ -208,9 +210,7 @@ public final class BackstayWorker implements AutoCloseable {
         "redirect backups from unreachable archives",
         failover::check);
     schedulePeriodic(SCHEDULES_INTERVAL, "synchronize the schedules", this::reconcileSchedules);
-    inOwnNamespace(
-        "find stuck runs",
-        () -> stuckRuns = new RunLister(temporal, settings.namespace(), env).listStuck());
+    inOwnNamespace("find stuck runs", stuck::check);
     inOwnNamespace("find late backups", late::update);
     inOwnNamespace(
         "check the retention schedules", () -> failingRetention = retention.findFailing());
@@ -317,9 +317,9 @@ public final class BackstayWorker implements AutoCloseable {
     }
   }
 
-  /** Runs that were stuck at the last check, at most a minute ago. */
+  /** Runs that were stuck at the last two checks, which are a minute apart. */
   public List<StuckRun> stuckRuns() {
-    return stuckRuns;
+    return stuck.stuckRuns();
   }
 
   /** The latest error of each retention schedule that keeps failing; refreshed every minute. */
