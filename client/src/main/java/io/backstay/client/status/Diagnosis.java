@@ -67,6 +67,10 @@ public record Diagnosis(Instant time, List<Problem> problems, List<String> unkno
     for (StatusReport.Server server : report.servers())
       if (server.pool().filter(pool -> pool.state() == PoolInfo.State.UNAVAILABLE).isPresent())
         unknown.add("which points %s has".formatted(server.name()));
+    // A node can answer for its process, and still fail to report its Raft state in time.
+    for (CatalogStatus.Node node : report.catalog().map(CatalogStatus::nodes).orElse(List.of()))
+      if (node.state() == CatalogStatus.NodeHealth.DOWN)
+        unknown.add("the log and the clock of catalog node " + node.name());
     return unknown;
   }
 

@@ -115,27 +115,29 @@ class CatalogStatusTest {
   }
 
   private List<Problem> problems() {
+    return new CatalogNodeDiagnoser(group(), status(), info(), report()).diagnose();
+  }
+
+  private StatusReport report() {
     StatusReport.ProcessState up = StatusReport.ProcessState.UP;
-    StatusReport report =
-        new StatusReport(
-            "g",
-            "/group",
-            NOW,
-            new StatusReport.ProcessStatus(Optional.empty(), up),
-            List.of(),
-            new StatusReport.Temporal(
-                "h0:2", "", Optional.empty(), true, "g", up, Optional.empty(), Optional.empty()),
-            Optional.of(NOW),
-            Optional.of(status()),
-            List.of(),
-            List.of(),
-            1,
-            List.of(),
-            List.of(),
-            List.of(),
-            Optional.empty(),
-            List.of());
-    return new CatalogNodeDiagnoser(group(), status(), info(), report).diagnose();
+    return new StatusReport(
+        "g",
+        "/group",
+        NOW,
+        new StatusReport.ProcessStatus(Optional.empty(), up),
+        List.of(),
+        new StatusReport.Temporal(
+            "h0:2", "", Optional.empty(), true, "g", up, Optional.empty(), Optional.empty()),
+        Optional.of(NOW),
+        Optional.of(status()),
+        List.of(),
+        List.of(),
+        1,
+        List.of(),
+        List.of(),
+        List.of(),
+        Optional.empty(),
+        List.of());
   }
 
   private void assertOnlyProblem(Kind kind, String words) {
@@ -242,6 +244,14 @@ class CatalogStatusTest {
   void theClockThatDiffersFromTheMajorityIsWrong() {
     c2.clock = NOW.plus(Duration.ofMinutes(6));
     assertOnlyProblem(Kind.CLOCK_SKEWED, "the clock of h2");
+  }
+
+  @Test
+  void aNodeThatDoesNotAnswerIsReportedAsUnchecked() {
+    assertThat(Diagnosis.unknown(report(), "c0")).isEmpty();
+    answers.remove("c2");
+    assertThat(Diagnosis.unknown(report(), "c0"))
+        .containsExactly("the log and the clock of catalog node c2");
   }
 
   @Test
