@@ -19,6 +19,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
@@ -167,10 +168,14 @@ class AnyHostDiesIT {
   @Order(6)
   void aHostBootsWithAWrongClock() throws Exception {
     for (String host : withRoles())
-      outage(
+      trial(
           "has a wrong clock",
           host,
           victim -> reboot(victim, "+1h"),
+          victim -> {
+            await("a finding about the clock", () -> findingKinds().contains("clock-skewed"));
+            awaitNotification(victim, cause -> cause.contains("the clock of " + victim));
+          },
           victim -> reboot(victim, "+0"));
   }
 
@@ -275,7 +280,9 @@ class AnyHostDiesIT {
   private void outage(String what, String host, Fault begin, Fault end)
       throws IOException, InterruptedException {
     for (String node : NODES) on(node, "rm -f " + NOTIFIED);
-    trial(what, host, begin, this::awaitNotification, end);
+    // A host that becomes active also reports that each volume has only one copy.
+    Fault notified = victim -> awaitNotification(victim, cause -> !cause.contains("only copy"));
+    trial(what, host, begin, notified, end);
   }
 
   private void trial(String what, String host, Fault begin, Fault meanwhile, Fault end)
@@ -378,7 +385,8 @@ class AnyHostDiesIT {
     return asOperator("point list scheduled").size();
   }
 
-  private void awaitNotification(String victim) throws IOException, InterruptedException {
+  private void awaitNotification(String victim, Predicate<String> isExpectedCause)
+      throws IOException, InterruptedException {
     await(
         "a notification about " + victim,
         () -> {
@@ -386,7 +394,10 @@ class AnyHostDiesIT {
             // A host without power has no files to read.
             if (host.equals(victim) && !hosts.isUp(host)) continue;
             Path notified = hosts.pathOn(host, NOTIFIED);
-            if (Files.exists(notified) && Files.size(notified) > 0) return true;
+            if (Files.exists(notified)
+                && Files.readAllLines(notified).stream()
+                    .filter(line -> line.startsWith("Cause:"))
+                    .anyMatch(isExpectedCause)) return true;
           }
           return false;
         });
@@ -396,15 +407,14 @@ class AnyHostDiesIT {
   private void awaitHealthy() throws IOException, InterruptedException {
     await("three healthy nodes", () -> operator("catalog status").exit() == 0);
     // The volumes have no second copy here.
-    await(
-        "a healthy group",
-        () ->
-            Cbor.jsonMapper()
-                .readTree(operator("-o json doctor").out())
-                .get("findings")
-                .findValuesAsText("kind")
-                .stream()
-                .allMatch("copies-not-spread"::equals));
+    await("a healthy group", () -> findingKinds().stream().allMatch("copies-not-spread"::equals));
+  }
+
+  private List<String> findingKinds() throws IOException, InterruptedException {
+    return Cbor.jsonMapper()
+        .readTree(operator("-o json doctor").out())
+        .get("findings")
+        .findValuesAsText("kind");
   }
 
   private void assertNothingIsLost() throws IOException, InterruptedException {
