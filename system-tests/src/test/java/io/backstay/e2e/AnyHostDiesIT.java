@@ -280,7 +280,7 @@ class AnyHostDiesIT {
   private void outage(String what, String host, Fault begin, Fault end)
       throws IOException, InterruptedException {
     for (String node : NODES) on(node, "rm -f " + NOTIFIED);
-    // A host that becomes active also reports that each volume has only one copy.
+    // Ignore the warning about single copies, which a host sends when it takes over notifications.
     Fault notified = victim -> awaitNotification(victim, cause -> !cause.contains("only copy"));
     trial(what, host, begin, notified, end);
   }

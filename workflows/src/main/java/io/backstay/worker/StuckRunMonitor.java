@@ -17,7 +17,7 @@ final class StuckRunMonitor {
     this.lister = lister;
   }
 
-  /** A failed check does not count, and neither does the one before it: Temporal may restart. */
+  /** If listing fails, the suspected runs are forgotten, because Temporal may be restarting. */
   void check() {
     List<StuckRun> previous = suspected;
     suspected = List.of();

@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 
-/** {@code doctor} advises terminating a stuck run, so a healthy one must not appear (rule F3). */
+/** Healthy runs are not reported as stuck, since the advice is to terminate them (rule F3). */
 class StuckRunMonitorTest {
   private static final Instant START = Instant.parse("2027-01-09T12:00:00Z");
   private static final StuckRun RESTORE = withoutPollers("restore/vol0", START);

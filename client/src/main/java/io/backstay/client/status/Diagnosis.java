@@ -67,7 +67,7 @@ public record Diagnosis(Instant time, List<Problem> problems, List<String> unkno
     for (StatusReport.Server server : report.servers())
       if (server.pool().filter(pool -> pool.state() == PoolInfo.State.UNAVAILABLE).isPresent())
         unknown.add("which points %s has".formatted(server.name()));
-    // A node can answer for its process, and still fail to report its Raft state in time.
+    // A node may answer the general status request, but time out on the one for its Raft state.
     for (CatalogStatus.Node node : report.catalog().map(CatalogStatus::nodes).orElse(List.of()))
       if (node.state() == CatalogStatus.NodeHealth.DOWN)
         unknown.add("the log and the clock of catalog node " + node.name());
