@@ -6,6 +6,7 @@ import io.backstay.client.status.HealthReport;
 import io.backstay.client.status.HealthReport.Level;
 import io.backstay.client.status.StatusReport;
 import io.backstay.client.status.StatusReport.ProcessState;
+import io.backstay.client.status.StatusReportBuilder;
 import io.backstay.diagnosis.Problem;
 import io.backstay.diagnosis.Remedy;
 import io.backstay.diagnosis.RemedyKind;
@@ -25,33 +26,7 @@ class CheckOutputTest {
   private static final Instant NOW = Instant.parse("2026-11-21T03:00:00Z");
 
   private static StatusReport report(List<Problem> problems, StatusReport.Volume... volumes) {
-    StatusReport.Temporal temporal =
-        new StatusReport.Temporal(
-            "t:1",
-            "",
-            Optional.empty(),
-            true,
-            "n",
-            ProcessState.UP,
-            Optional.empty(),
-            Optional.empty());
-    return new StatusReport(
-        "g",
-        "/d",
-        NOW,
-        new StatusReport.ProcessStatus(Optional.empty(), ProcessState.UP),
-        List.of(),
-        temporal,
-        Optional.of(NOW),
-        Optional.empty(),
-        List.of(volumes),
-        List.of(),
-        1,
-        List.of(),
-        List.of(),
-        List.of(),
-        Optional.empty(),
-        problems);
+    return new StatusReportBuilder(NOW).volumes(volumes).serverProblems(problems).build();
   }
 
   private static Problem problem(Problem.Kind kind, String found) {

@@ -119,25 +119,7 @@ class CatalogStatusTest {
   }
 
   private StatusReport report() {
-    StatusReport.ProcessState up = StatusReport.ProcessState.UP;
-    return new StatusReport(
-        "g",
-        "/group",
-        NOW,
-        new StatusReport.ProcessStatus(Optional.empty(), up),
-        List.of(),
-        new StatusReport.Temporal(
-            "h0:2", "", Optional.empty(), true, "g", up, Optional.empty(), Optional.empty()),
-        Optional.of(NOW),
-        Optional.of(status()),
-        List.of(),
-        List.of(),
-        1,
-        List.of(),
-        List.of(),
-        List.of(),
-        Optional.empty(),
-        List.of());
+    return new StatusReportBuilder(NOW).catalog(status()).build();
   }
 
   private void assertOnlyProblem(Kind kind, String words) {

@@ -7,6 +7,7 @@ import com.sun.net.httpserver.HttpServer;
 import io.backstay.client.status.DoctorReport;
 import io.backstay.client.status.Finding;
 import io.backstay.client.status.StatusReport;
+import io.backstay.client.status.StatusReportBuilder;
 import io.backstay.fake.SchemaValidator;
 import io.backstay.host.group.GroupLayout;
 import io.backstay.platform.Env;
@@ -90,24 +91,7 @@ class NotifierTest {
 
   private void round(List<Finding> first, List<Finding> second) throws Exception {
     Iterator<List<Finding>> polls = List.of(first, second).iterator();
-    var status =
-        new StatusReport(
-            "g",
-            "/",
-            now,
-            null,
-            List.of(),
-            null,
-            Optional.of(now),
-            Optional.empty(),
-            List.of(),
-            List.of(),
-            1,
-            List.of(),
-            List.of(),
-            List.of(),
-            Optional.empty(),
-            List.of());
+    StatusReport status = new StatusReportBuilder(now).build();
     new Notifier(
             store,
             new NotificationComposer("g", "h1", env),
