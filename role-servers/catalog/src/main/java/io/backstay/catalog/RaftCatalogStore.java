@@ -371,11 +371,35 @@ final class RaftCatalogStore implements CatalogStore {
 
   Reply deliverRaftCall(String sender, Command.RaftCall call) throws BackstayException {
     try {
+      if (call.kind() == Command.RaftCall.Kind.REQUEST_VOTE) enableVotingForFounder(sender);
       return RaftTransport.deliver(server, sender, call);
     } catch (IOException | CompletionException | IllegalStateException e) {
       // Ratis refuses calls in this way while it starts or stops. The caller tries again.
       throw ErrorCode.STARTING.exception(String.valueOf(e.getMessage()));
     }
+  }
+
+  /**
+   * In Ratis 3.3, a new node votes only after a leader has sent it a heartbeat as a member. But
+   * during the change from one voter to three, a restarted founder needs such a vote to lead again.
+   * Its vote request therefore also counts as that heartbeat. The heartbeat changes neither the
+   * term nor the log, and Ratis still decides the vote.
+   */
+  private void enableVotingForFounder(String candidate) throws IOException {
+    if (!isStarting()) return;
+    RaftConfiguration configuration = division.getRaftConf();
+    SortedSet<String> oldVoters =
+        ids(
+            isJoint(configuration)
+                ? configuration.getPreviousPeers()
+                : configuration.getCurrentPeers());
+    if (oldVoters.size() == 1
+        && CatalogNodeInfo.nodeNameOfRaftId(oldVoters.first()).equals(candidate))
+      RaftTransport.deliverHeartbeat(division, RaftPeerId.valueOf(oldVoters.first()));
+  }
+
+  private boolean isStarting() {
+    return division.getInfo().getLifeCycleState() == LifeCycle.State.STARTING;
   }
 
   RaftFiles.Identity identity() {
@@ -410,7 +434,7 @@ final class RaftCatalogStore implements CatalogStore {
    * committing it may require this node's vote.
    */
   boolean needsRestart() {
-    return division.getInfo().getLifeCycleState() == LifeCycle.State.STARTING
+    return isStarting()
         && newestState().isPresent()
         && !isJoint(division.getRaftConf())
         && (members().standbys().contains(identity.id())

@@ -28,8 +28,10 @@ import org.apache.ratis.rpc.RpcType;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerRpc;
 import org.apache.ratis.server.ServerFactory;
+import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.util.IOUtils;
+import org.apache.ratis.util.ProtoUtils;
 
 /**
  * Carries the calls of Ratis over the group's own connections. They therefore need no port, and are
@@ -102,6 +104,24 @@ public final class RaftTransport implements RpcType {
           }
         };
     return new Reply.RaftResponse(Bytes.of(reply.toByteArray()));
+  }
+
+  /** Hands Ratis a heartbeat in the receiver's current term, without entries or a commit index. */
+  static void deliverHeartbeat(RaftServer.Division receiver, RaftPeerId leader) throws IOException {
+    var header =
+        RaftRpcRequestProto.newBuilder()
+            .setRequestorId(leader.toByteString())
+            .setReplyId(receiver.getId().toByteString())
+            .setRaftGroupId(
+                ProtoUtils.toRaftGroupIdProtoBuilder(receiver.getMemberId().getGroupId()));
+    receiver
+        .getRaftServer()
+        .appendEntries(
+            AppendEntriesRequestProto.newBuilder()
+                .setServerRequest(header)
+                .setLeaderTerm(receiver.getInfo().getCurrentTerm())
+                .setLeaderCommit(RaftLog.INVALID_LOG_INDEX)
+                .build());
   }
 
   /** Ratis checks neither id. A node that was filled again must not answer for its former self. */

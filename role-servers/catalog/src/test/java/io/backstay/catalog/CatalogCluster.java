@@ -38,9 +38,9 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
-import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
 
 /**
  * Catalog nodes with real Ratis and real files. They call each other in memory, over links that a
@@ -78,6 +78,8 @@ final class CatalogCluster implements AutoCloseable {
 
   /** By node name: the highest commit index that AppendEntries requests may report to it. */
   private final Map<String, Long> commitLimits = new ConcurrentHashMap<>();
+
+  private volatile Predicate<AppendEntriesRequestProto> droppedAppends = _ -> false;
 
   /** Stands in for each node's copy of the catalog. */
   private volatile Membership copy = Membership.UNKNOWN;
@@ -138,8 +140,8 @@ final class CatalogCluster implements AutoCloseable {
     awaitSameState(names);
   }
 
-  /** Starts any new nodes, and waits until the named nodes form the Raft configuration. */
-  void changeMembers(int voters, String... names) throws Exception {
+  /** Starts any new nodes, and commits the new list. The leader then changes the configuration. */
+  void requestMembers(int voters, String... names) throws Exception {
     Membership before = records().membership();
     for (String name : names)
       if (before.findServer(name).isEmpty()) {
@@ -153,6 +155,15 @@ final class CatalogCluster implements AutoCloseable {
             voters, "c0", Stream.of(names).map(CatalogCluster::node).toList());
     copy = new Membership(records().servers(), Optional.of(next), Optional.empty());
     assertSucceeds(new Command.ChangeCatalogNodes(SIGNER.sign(Cbor.write(next))));
+  }
+
+  void changeMembers(int voters, String... names) throws Exception {
+    requestMembers(voters, names);
+    awaitMembers(voters, names);
+  }
+
+  /** Waits until the named nodes form the Raft configuration. */
+  void awaitMembers(int voters, String... names) throws InterruptedException {
     await(
         "the members " + List.of(names),
         () ->
@@ -188,15 +199,20 @@ final class CatalogCluster implements AutoCloseable {
     commitLimits.put(name, info(leader()).commitIndex());
   }
 
-  private Command limitCommitIndex(String receiver, Command command)
-      throws InvalidProtocolBufferException {
-    Long limit = commitLimits.get(receiver);
-    if (limit == null
-        || !(command instanceof Command.RaftCall call)
+  /** Drops the matching AppendEntries requests until {@link #reconnect} is called. */
+  void dropAppends(Predicate<AppendEntriesRequestProto> matches) {
+    droppedAppends = matches;
+  }
+
+  private Command injectAppendFaults(String receiver, Command command) throws IOException {
+    if (!(command instanceof Command.RaftCall call)
         || call.kind() != Command.RaftCall.Kind.APPEND_ENTRIES) return command;
-    var request = AppendEntriesRequestProto.parseFrom(call.request().toArray()).toBuilder();
-    request.setLeaderCommit(Math.min(request.getLeaderCommit(), limit));
-    return new Command.RaftCall(call.kind(), Bytes.of(request.build().toByteArray()));
+    var request = AppendEntriesRequestProto.parseFrom(call.request().toArray());
+    if (droppedAppends.test(request)) throw new IOException("the request was dropped");
+    long commit =
+        Math.min(request.getLeaderCommit(), commitLimits.getOrDefault(receiver, Long.MAX_VALUE));
+    return new Command.RaftCall(
+        call.kind(), Bytes.of(request.toBuilder().setLeaderCommit(commit).build().toByteArray()));
   }
 
   void isolate(String name) {
@@ -208,6 +224,7 @@ final class CatalogCluster implements AutoCloseable {
 
   void reconnect() {
     cuts.clear();
+    droppedAppends = _ -> false;
   }
 
   Reply callNode(String name, Command command) {
@@ -325,7 +342,7 @@ final class CatalogCluster implements AutoCloseable {
       // the receiver's write of its new term.
       Peer caller = new Peer("g", name, Role.CATALOG);
       var answer =
-          new FutureTask<>(() -> node.handle(caller, limitCommitIndex(server.name(), command)));
+          new FutureTask<>(() -> node.handle(caller, injectAppendFaults(server.name(), command)));
       env.startVirtualThread("answer " + name, answer);
       try {
         return answer.get();

@@ -29,6 +29,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -270,6 +272,61 @@ class CatalogNodeIT {
           "c3 as the leader",
           () -> catalogCluster.callNode("c3", write(1)) instanceof Reply.Written);
     }
+  }
+
+  /** The founder needs the votes of nodes that do not know yet that they are members. */
+  @Test
+  @Tag("campaign")
+  void theChangeToThreeVotersResumesAfterTheFounderRestarts() throws Exception {
+    try (CatalogCluster catalogCluster = new CatalogCluster(root)) {
+      catalogCluster.dropAppends(
+          request -> !request.getInitializing() || hasThreeVoters(request, 1));
+      catalogCluster.requestMembers(3, THREE);
+      catalogCluster.await(
+          "the joint configuration", () -> catalogCluster.info("c0").voters().size() == 3);
+
+      assertChangeResumesAfterRestart(catalogCluster, "c0");
+    }
+  }
+
+  /** The new nodes restart with a log that ends with the joint configuration. */
+  @Test
+  @Tag("campaign")
+  void theChangeToThreeVotersResumesAfterAllNodesRestart() throws Exception {
+    try (CatalogCluster catalogCluster = new CatalogCluster(root)) {
+      catalogCluster.dropAppends(request -> hasThreeVoters(request, 0));
+      catalogCluster.requestMembers(3, THREE);
+      catalogCluster.await(
+          "the joint configuration",
+          () ->
+              Stream.of("c1", "c2")
+                  .anyMatch(name -> catalogCluster.info(name).voters().size() == 3));
+
+      assertChangeResumesAfterRestart(catalogCluster, THREE);
+    }
+  }
+
+  /** Whether the request carries such a configuration. Only a joint one has old voters. */
+  private static boolean hasThreeVoters(AppendEntriesRequestProto request, int oldVoters) {
+    return request.getEntriesList().stream()
+        .map(LogEntryProto::getConfigurationEntry)
+        .anyMatch(entry -> entry.getPeersCount() == 3 && entry.getOldPeersCount() == oldVoters);
+  }
+
+  private static void assertChangeResumesAfterRestart(
+      CatalogCluster catalogCluster, String... names) throws Exception {
+    for (String name : names) catalogCluster.stop(name);
+    catalogCluster.reconnect();
+    for (String name : names) catalogCluster.start(name);
+
+    catalogCluster.assertSucceeds(write(1));
+    catalogCluster.awaitMembers(3, THREE);
+    catalogCluster.awaitSameState(THREE);
+    catalogCluster.stop(catalogCluster.leader());
+    catalogCluster.assertSucceeds(write(2));
+    assertThat(catalogCluster.records().servers())
+        .map(ServerRecord::name)
+        .contains("c0", "c1", "c2", "a1", "a2");
   }
 
   @Test
