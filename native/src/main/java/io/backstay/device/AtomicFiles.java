@@ -68,8 +68,11 @@ public final class AtomicFiles {
     File[] temporaries =
         directory.toFile().listFiles((parent, name) -> TEMPORARY_NAME.matcher(name).matches());
     if (temporaries == null) return;
-    for (File temporary : temporaries)
-      if (temporary.lastModified() < cutoffMillis) temporary.delete();
+    for (File temporary : temporaries) {
+      // 0 means that the file is gone. Its writer may reuse the name at any moment.
+      long modifiedMillis = temporary.lastModified();
+      if (modifiedMillis != 0 && modifiedMillis < cutoffMillis) temporary.delete();
+    }
   }
 
   private static void write(FileChannel channel, byte[] content) throws IOException {
